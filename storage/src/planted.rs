@@ -55,6 +55,8 @@ highwater_protocol::plantable! {
     TombstoneGoesAtOnce: "compaction removes tombstones at once",
     AbortedRecordsStay: "compaction removes an abort marker and keeps the aborted records",
     AbortedKeysCount: "compaction takes an aborted record for the newest of its key",
+    AbortedEntryStays: "compaction removes an abort marker and keeps its entry in the index",
+    AbortedListReadLater: "a read takes its aborted transactions from newer segments than its records",
     NotPinned: "files to send are not protected from retention and compaction",
     DamageShipped: "files are sent without checking their CRC",
     ReceivedNotSynced: "a received file is not synced",

@@ -101,6 +101,7 @@ impl LogReader {
         let segment_of = |offset| segment_with(&segments, offset).cloned();
         let slice = read_with(&segment_of, from, below, max_bytes, at_least_one)?;
         let Some(slice) = slice else { return Ok(None) };
+        let segments = if planted!(AbortedListReadLater) { self.segments_from(from) } else { segments };
         let mut aborted = Vec::new();
         visit_aborted(&segments, slice.first, slice.next, &mut |one| aborted.push(one))?;
         aborted.sort_by_key(|one| one.first_offset);

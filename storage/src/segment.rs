@@ -558,6 +558,14 @@ impl SegmentContent {
         }
     }
 
+    /// Adds the transaction that a frame aborts, if it is such a marker.
+    pub(crate) fn add_aborted(&mut self, frame: &Frame<'_>) {
+        if let Rows::Memory(SegmentRows { aborted, .. }) = &mut self.rows {
+            aborted.extend(AbortedTransaction::by(frame));
+            self.aborted = aborted.len();
+        }
+    }
+
     /// Adds a frame of `total` bytes at `position`.
     pub(crate) fn add_frame(&mut self, position: u64, total: usize, id: EntryId, frame: &Frame<'_>) {
         self.add_frame_with_timestamp(position, total, id, frame, cheap_max_timestamp(frame, total));
@@ -573,15 +581,14 @@ impl SegmentContent {
         newest: Option<i64>,
     ) {
         self.terms.add(id, self.next_offset);
-        if let Rows::Memory(SegmentRows { rows, aborted }) = &mut self.rows {
-            if rows.last().is_none_or(|row| position >= row.position + ROW_EVERY) {
-                let newest_before = self.timestamps.highest().unwrap_or(i64::MIN);
-                let (offset, index) = (self.next_offset, id.index);
-                rows.push(Row { position, offset, index, max_timestamp_before: newest_before });
-            }
-            aborted.extend(AbortedTransaction::by(frame));
-            self.aborted = aborted.len();
+        if let Rows::Memory(SegmentRows { rows, .. }) = &mut self.rows
+            && rows.last().is_none_or(|row| position >= row.position + ROW_EVERY)
+        {
+            let newest_before = self.timestamps.highest().unwrap_or(i64::MIN);
+            let (offset, index) = (self.next_offset, id.index);
+            rows.push(Row { position, offset, index, max_timestamp_before: newest_before });
         }
+        self.add_aborted(frame);
         match frame {
             Frame::Batch(batch, _) => self.next_offset = batch.next_offset(),
             Frame::Internal { kind, next_offset, .. } => {

@@ -88,7 +88,8 @@ impl<T> Enrolments<T> {
 
     /// Removes the queues of a producer up to an epoch.
     pub(crate) fn end(&mut self, ends: Pair) -> Vec<Waiting<T>> {
-        let ended = self.queues.extract_if(Pair { id: ends.id, epoch: i16::MIN }..=ends, |_, _| true);
+        let ended =
+            self.queues.extract_if(Pair { id: ends.id, epoch: i16::MIN }..=ends, |_, _| !planted!(LateConsentCounts));
         ended.flat_map(|(_, queue)| queue.requests).collect()
     }
 

@@ -84,6 +84,12 @@ impl Transactions {
             return None;
         }
         let open = self.get(mark.ends.id).filter(|known| known.first_offset.is_some());
+        if planted!(EmptyMarkerSkipped) && open.is_none()
+            || planted!(CoordinatorEpochDecides)
+                && self.iter().any(|(_, known)| known.coordinator_epoch > mark.coordinator_epoch)
+        {
+            return None;
+        }
         let first_offset = open.and_then(|known| known.first_offset);
         let timestamp = open.map(|known| known.timestamp).filter(|timestamp| *timestamp >= 0);
         let last_stable_offset = self.last_stable_offset_without(mark.ends.id, log_start, Offset(next_offset.0 + 1));
@@ -159,7 +165,7 @@ impl Transactions {
 
     /// Forgets a producer without an open transaction.
     pub(crate) fn remove(&mut self, producer: i64) {
-        if !self.has_open(producer) {
+        if !self.has_open(producer) || planted!(OpenProducerExpires) {
             self.producers.remove(&producer);
         }
     }

@@ -160,9 +160,9 @@ async fn add_to_one(
     transaction: &AddPartitionsToTxnTransaction,
     is_from_broker: bool,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
-    // Read the index first: the image is then at least as new.
-    let listed_at = context.shell.node.image_index();
+    // Read the image first: all its topics were then created at this index or before.
     let image = context.shell.image();
+    let listed_at = context.shell.node.image_index();
     let id = &transaction.transactional_id;
     let require =
         |resource: Resource<'_>| if is_from_broker { Ok(()) } else { context.require(Operation::Write, resource) };
@@ -249,8 +249,8 @@ pub(crate) fn add_offsets(context: &RequestContext, request: AddOffsetsToTxnRequ
         if context_later.shell.image().topic(OFFSETS_TOPIC).is_none() {
             create_topic(&context_later.shell, OFFSETS_TOPIC).await;
         }
-        let listed_at = context_later.shell.node.image_index();
         let image = context_later.shell.image();
+        let listed_at = context_later.shell.node.image_index();
         let Some(topic) = image.topic(OFFSETS_TOPIC) else { return response(ErrorCode::CoordinatorNotAvailable) };
         let partition = ListedPartition {
             topic: OFFSETS_TOPIC.into(),

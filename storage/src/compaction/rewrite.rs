@@ -131,6 +131,9 @@ impl SegmentRewrite {
                 Filtered::Unchanged => whole,
                 Filtered::Batch(bytes) => bytes.freeze(),
                 Filtered::Nothing => {
+                    if planted!(AbortedEntryStays) {
+                        self.segment.content.write().add_aborted(&found.frame);
+                    }
                     self.gap = Some((found.id, found.next.offset));
                     return Ok(true);
                 }

@@ -327,6 +327,7 @@ impl Image {
     /// Whether all brokers know transactions.
     pub fn has_transactions(&self) -> bool {
         self.features.get(FORMATS).is_some_and(|level| *level >= TRANSACTIONS_LEVEL)
+            || planted!(TransactionsBeforeUpgrade)
     }
 
     /// Returns the number of brokers that are not fenced.

@@ -62,7 +62,9 @@ impl DataMachine {
         let required = required_replicas(at);
         let until = |wait| match acks {
             // The end of a transaction relies on what its producer was told.
-            Acks::Leader if header.is_transactional() => Until::Committed(wait),
+            Acks::Leader if header.is_transactional() && !planted!(TransactionAcknowledgedEarly) => {
+                Until::Committed(wait)
+            }
             Acks::Leader => Until::Appended(wait),
             Acks::All => Until::Replicated(wait, required),
         };

@@ -53,7 +53,9 @@ impl DataMachine {
     /// Ends a transaction.
     pub(super) fn mark(&mut self, at: &LeaderContext<'_>, mark: Mark, token: Token, out: &mut Outcome<Reply>) {
         let Some(batch) = self.transactions.marker(&mark, at, self.log_start, self.next_offset) else {
-            out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::Marked));
+            if !planted!(RepeatedMarkerRejected) {
+                out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::Marked));
+            }
             return;
         };
         self.producers.note_active(mark.ends.id, at.now);

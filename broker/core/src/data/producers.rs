@@ -195,7 +195,7 @@ impl Producers {
     ) -> Vec<i64> {
         let is_idle = |id: &&i64| {
             let expiration_ms = match transactions.get(**id) {
-                Some(known) if known.first_offset.is_some() => return false,
+                Some(known) if known.first_offset.is_some() && !planted!(OpenProducerExpires) => return false,
                 Some(_) => expiration_ms.max(KEPT_AFTER_MARKER_MS),
                 None => expiration_ms,
             };

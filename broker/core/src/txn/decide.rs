@@ -94,14 +94,19 @@ impl TxnMachine {
                 // Only the producer itself knows its pair, and may go on with it.
                 let last = named.filter(|_| is_current);
                 let fenced = known.prepare(Marker::Abort, true, None, at.wall);
+                if planted!(FenceBumpsOnce) {
+                    return Verdict::Change(Arc::clone(id), fenced.clone(), Reply::Producer(fenced.producer));
+                }
                 return Verdict::ChangeAndWait(Arc::clone(id), Transaction { last, ..fenced });
             }
             // The answer to the same request was lost.
             Phase::Empty if is_last => return Verdict::Reply(Reply::Producer(known.producer)),
+            _ if planted!(InitRepeatsEnd) && is_last => return Verdict::Reply(Reply::Producer(known.producer)),
             Phase::Empty | Phase::Complete(_) => {}
         }
         let producer = match unused_id {
             _ if !known.is_used_up() => Pair { epoch: known.producer.epoch + 1, ..known.producer },
+            _ if planted!(LastEpochGivenOut) => Pair { epoch: i16::MAX, ..known.producer },
             Some(new_id) => Pair { id: new_id, epoch: 0 },
             None => return Verdict::Reply(Reply::NeedsProducerId),
         };
@@ -130,7 +135,10 @@ impl TxnMachine {
             |partition: &&ListedPartition| !known.partitions.contains_key(&(partition.topic_id, partition.partition));
         let is_open = known.phase == Phase::Ongoing;
         let new: Vec<&ListedPartition> = partitions.iter().filter(|one| !is_open || is_new(one)).collect();
-        if is_open && new.is_empty() {
+        let has_name = |one: &&ListedPartition| {
+            known.partitions.values().any(|old| old.topic == one.topic && old.partition == one.partition)
+        };
+        if is_open && (new.is_empty() || planted!(TopicsMatchedByName) && new.iter().all(has_name)) {
             return Verdict::Reply(Reply::Enrolled(known.began.into()));
         }
         let mut state = if is_open {
@@ -249,7 +257,7 @@ fn end_with_new_epoch(
         next => next,
     };
     // Without an open transaction, its end is empty: no partition gets a marker.
-    let new = known.prepare(result, true, next, now);
+    let new = known.prepare(result, !planted!(EndKeepsEpoch), next, now);
     let reply = Reply::Ended(new.announced());
     Verdict::Change(Arc::clone(id), new, reply)
 }
@@ -271,7 +279,7 @@ impl Transaction {
     /// Aborts the open transaction because it took too long. A client that gets a new epoch with every transaction can go on
     /// after that; others are fenced.
     pub(super) fn abort_by_server(&self, now: Timestamp) -> Self {
-        let aborted = self.prepare(Marker::Abort, true, None, now);
+        let aborted = self.prepare(Marker::Abort, !planted!(TimeoutKeepsEpoch), None, now);
         Self { last: aborted.last.filter(|_| self.renews_epoch), ..aborted }
     }
 }

@@ -108,7 +108,11 @@ impl Machine for TxnMachine {
         for (id, known) in &self.transactions {
             match known.phase {
                 Phase::Ongoing => {
-                    let began = known.started.unwrap_or(at.wall);
+                    // The clock of the last coordinator may be hours ahead of this one.
+                    let began = known
+                        .started
+                        .filter(|started| *started <= at.wall || planted!(TimeoutFollowsClock))
+                        .unwrap_or(at.wall);
                     let left = i64::from(known.timeout_ms).saturating_sub(at.wall.0.saturating_sub(began.0));
                     let left = u64::try_from(left).unwrap_or(0).max(MIN_TIMEOUT_MS);
                     self.soft.timeouts.set(id, Some(at.now.after_ms(left)));

@@ -144,9 +144,9 @@ impl Transaction {
             transaction_last_update_timestamp_ms: self.changed.0,
             transaction_start_timestamp_ms: self.started.map_or(-1, |started| started.0),
             previous_producer_id: self.last.map_or(-1, |last| last.id),
-            next_producer_id: self.next.unwrap_or(-1),
+            next_producer_id: self.next.filter(|_| !planted!(NextNotWritten)).unwrap_or(-1),
             client_transaction_version: if self.renews_epoch { 2 } else { 0 },
-            last_producer_epoch: self.last.map_or(-1, |last| last.epoch),
+            last_producer_epoch: self.last.filter(|_| !planted!(LastNotWritten)).map_or(-1, |last| last.epoch),
             ended_epoch: self.ended_epoch,
         };
         let key = TransactionLogKey { transactional_id: transactional_id.to_owned() };

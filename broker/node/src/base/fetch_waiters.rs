@@ -94,7 +94,7 @@ impl FetchWaiters {
         let [bytes, stable] = [bytes, stable].map(|bytes| i64::try_from(bytes).unwrap_or(i64::MAX));
         self.0.lock().waiters.retain(|waiter| {
             let Some(waiter) = waiter.upgrade() else { return false };
-            if waiter.count(if waiter.reads_committed { stable } else { bytes }) {
+            if waiter.count(if waiter.reads_committed && !planted!(UnstableBytesWake) { stable } else { bytes }) {
                 outbox.wake(Arc::clone(&waiter));
             }
             !waiter.is_done()

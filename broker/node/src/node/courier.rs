@@ -79,7 +79,7 @@ impl Node {
 
     fn ask_coordinator(&self, from: PartitionId, enrol: &Enrol, outbox: &mut dyn Outbox) {
         let Some(replica) = self.partition(from.0, from.1) else { return };
-        // Read the index first: the image is then at least as new.
+        // The replica exists, so its topic was created at this index or before.
         let listed_at = self.image_index();
         let image = self.image();
         let coordinator = image
@@ -107,7 +107,7 @@ impl Node {
     /// Sends one request to each node that leads some of the partitions. Those without a known leader are asked later.
     fn send_marks(&self, from: PartitionId, marks: SendMarks, outbox: &mut dyn Outbox) {
         let SendMarks { transactional_id, mark, partitions } = marks;
-        let known_index = self.image_index();
+        let known_index = self.controller().published_index().map_or(0, |index| index.0);
         let image = self.image();
         let mut by_node: BTreeMap<i32, Vec<PartitionId>> = BTreeMap::new();
         let mut deleted = Vec::new();
@@ -138,13 +138,13 @@ impl Node {
     /// Finds a partition by its topic's id. Only an image that is as new as the one that had the topic can tell that it was
     /// deleted. A topic of the same name does not count.
     fn whereabouts(&self, listed: &ListedPartition, image: &Image, known_index: u64) -> Whereabouts {
+        let is_new_enough = known_index >= listed.listed_at || planted!(OldImageBelieved);
+        let is_deleted = is_new_enough && image.topic_by_id(listed.topic_id).is_none();
         match self.leader(listed.topic_id, listed.partition) {
-            Some(leader) => Whereabouts::LedBy(leader.node_id),
-            None if planted!(LeaderlessCountsAsDeleted) => Whereabouts::Deleted,
-            None if known_index >= listed.listed_at && image.topic_by_id(listed.topic_id).is_none() => {
-                Whereabouts::Deleted
-            }
-            None => Whereabouts::Unknown,
+            // A leader's announcement may arrive after its topic was deleted.
+            Some(leader) if !is_deleted || planted!(DeletedTopicAwaited) => Whereabouts::LedBy(leader.node_id),
+            _ if is_deleted || planted!(LeaderlessCountsAsDeleted) => Whereabouts::Deleted,
+            _ => Whereabouts::Unknown,
         }
     }
 

@@ -252,6 +252,15 @@ impl<M: Machine> Replica<M> {
         self.with_lock(|inner| Index(inner.raw.raft.raft_log.committed))
     }
 
+    /// The commit index, if the published view includes it. It may not while the replica is offline or waits for a
+    /// truncation.
+    pub(crate) fn published_index(self: &Arc<Self>) -> Option<Index> {
+        self.with_lock(|inner| {
+            let publishes = inner.offline.is_none() && inner.stalled.is_none();
+            (publishes || planted!(CommitCountsAsImage)).then(|| inner.committed())
+        })
+    }
+
     /// Reads the log without the replica's lock.
     pub fn reader(&self) -> &LogReader {
         &self.reader

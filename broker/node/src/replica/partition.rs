@@ -74,6 +74,10 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
     }
 
     fn committed(&self) -> Option<View> {
+        if planted!(StableBeforeCommit) {
+            let folded = self.inner.lock().machine.view().last_stable_offset;
+            return self.committed().map(|view| View { last_stable_offset: folded.min(view.high_watermark), ..view });
+        }
         self.committed()
     }
 

@@ -45,8 +45,12 @@ struct DiskState {
     /// How many write-backs have failed, of any file.
     failures: u64,
     fail_reads_of: Option<String>,
+    before_segment_read: Option<Interlude>,
     capacity: Option<u64>,
 }
+
+/// What another thread does while this one waits for the disk.
+pub type Interlude = Box<dyn FnOnce() + Send>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Inode {
@@ -121,6 +125,12 @@ impl SimDisk {
     /// Makes all reads of files whose path contains `text` fail.
     pub fn fail_reads_of(&self, text: &str) {
         self.0.lock().fail_reads_of = Some(text.to_owned());
+    }
+
+    /// Runs an action in the middle of the next read of a segment file. `None` cancels that.
+    pub fn before_segment_read(&self, interlude: Option<Interlude>) {
+        // The old action may own files of this disk, so it is dropped without the lock.
+        let _old = std::mem::replace(&mut self.0.lock().before_segment_read, interlude);
     }
 
     /// Drops a file from the page cache. The next read by anyone brings it back.
@@ -484,6 +494,10 @@ impl DiskFile for SimFile {
     }
 
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        let interlude = self.world.lock().before_segment_read.take_if(|_| text(&self.path).ends_with(".log"));
+        if let Some(interlude) = interlude {
+            interlude();
+        }
         self.world.lock().check_read(&self.path)?;
         self.with(|content| {
             content.is_evicted = false;

@@ -8,11 +8,12 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::marker::{EndedTransaction, Marker, TransactionMarker};
 use highwater_protocol::records::record::Record;
 use highwater_storage::compaction::CompactionOptions;
+use highwater_storage::disk::sim::Interlude;
 
 use super::*;
 use crate::common::roll;
 
-/// A committed record of a key, and an aborted one of the same key after it.
+/// A committed record of a key, an aborted one of the same key, a record of another key, and the marker.
 fn written(log: &mut Log) {
     append_internal(log, FrameKind::Noop, 1);
     let append = |log: &mut Log, mut frame: bytes::BytesMut| {
@@ -20,18 +21,18 @@ fn written(log: &mut Log) {
         stamp(&mut frame, offset, id.term);
         log.append(&[LogEntry { id, frame: frame.freeze() }]).unwrap();
     };
-    for is_aborted in [false, true] {
+    for (key, is_aborted) in [("key", false), ("key", true), ("other", false)] {
         let mut builder = BatchBuilder::new(Compression::None);
         if is_aborted {
             builder = builder.producer(7, 0, 0).transactional();
         }
-        builder.push(&Record::new(Some("key"), Some("value"), 1));
+        builder.push(&Record::new(Some(key), Some("value"), 1));
         append(log, builder.build().unwrap());
     }
     let ended = EndedTransaction {
         decision: DecisionNumber { term: LeaderEpoch(1), index: Index(9) },
         first_offset: Some(Offset(1)),
-        last_stable_offset: Offset(3),
+        last_stable_offset: Offset(4),
     };
     let marker = TransactionMarker {
         producer_id: 7,
@@ -61,14 +62,8 @@ fn accepted(log: &Log) -> Vec<i64> {
     found
 }
 
-/// The aborted record of a key is newer than the committed one. If it counts as the newest, compaction removes the
-/// committed one, and the aborted one later: the key is gone. If its marker is removed and the record stays, consumers
-/// get an aborted record.
-#[test]
-pub(super) fn rule_compaction_aborted_records_neither_replace_others_nor_outlive_their_marker() {
-    let (_disk, store, mut log) = fresh("one");
-    written(&mut log);
-    roll(&store, &mut log, 1);
+/// Returns a pass over the whole log, to be run later.
+fn compaction(log: &Log) -> Interlude {
     let options = CompactionOptions {
         raft_first_index: log.last().index,
         last_stable_offset: log.next_offset(),
@@ -80,7 +75,32 @@ pub(super) fn rule_compaction_aborted_records_neither_replace_others_nor_outlive
         segment_bytes: 1 << 16,
         free_bytes: u64::MAX,
     };
-    assert_eq!(accepted(&log), [0]);
-    log.handle().compact(&options, &mut |_| Ok(())).unwrap();
-    assert_eq!(accepted(&log), [0]);
+    let handle = log.handle();
+    Box::new(move || assert_eq!(handle.compact(&options, &mut |_| Ok(())).unwrap().segments, 1))
+}
+
+/// The aborted record of a key is newer than the committed one. If it counts as the newest, compaction removes the
+/// committed one, and the aborted one later: the key is gone. If its marker is removed and the record stays, consumers
+/// get an aborted record.
+#[test]
+pub(super) fn rule_compaction_aborted_records_neither_replace_others_nor_outlive_their_marker() {
+    let (_disk, store, mut log) = fresh("one");
+    written(&mut log);
+    roll(&store, &mut log, 1);
+    assert_eq!(accepted(&log), [0, 2]);
+    compaction(&log)();
+    assert_eq!(accepted(&log), [0, 2]);
+}
+
+/// Compaction replaces a segment while a fetch reads it. With the old records and the new list of aborted transactions, the
+/// consumer gets an aborted record. And if the new list still had the transaction, consumers would never find its marker.
+#[test]
+pub(super) fn rule_compaction_records_and_aborted_transactions_are_replaced_together() {
+    let (disk, store, mut log) = fresh("one");
+    written(&mut log);
+    roll(&store, &mut log, 1);
+    disk.before_segment_read(Some(compaction(&log)));
+    assert_eq!(accepted(&log), [0, 2]);
+    let (_, aborted) = log.reader().read_committed(Offset(2), log.next_offset(), 1 << 16, true).unwrap().unwrap();
+    assert_eq!(aborted, []);
 }
