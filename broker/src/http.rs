@@ -20,6 +20,7 @@ use crate::api::leaderless::leaderless_reason;
 use crate::lag::GroupLags;
 use crate::server::certificate::Certificate;
 use crate::shell::Shell;
+use crate::transaction_metrics;
 
 /// Holds the node once it is ready.
 pub(crate) type StartedShell = Arc<OnceLock<Arc<Shell>>>;
@@ -53,9 +54,9 @@ fn router(started: StartedShell) -> Router {
 
 async fn metrics(State(started): State<StartedShell>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
     let shell = Arc::clone(started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?);
-    let groups = GroupLags::collect(&shell).await;
+    let (groups, transactions) = tokio::join!(GroupLags::collect(&shell), transaction_metrics::collect(&shell));
     // The age of a record may have to be read from the disk.
-    let text = tokio::task::spawn_blocking(move || shell.metrics.text(&shell, &groups)).await;
+    let text = tokio::task::spawn_blocking(move || shell.metrics.text(&shell, &groups, &transactions)).await;
     text.map(|text| ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
         .map_err(|_| (StatusCode::INTERNAL_SERVER_ERROR, "failed to collect metrics: see the log\n"))
 }

@@ -28,5 +28,6 @@ mod server;
 mod shell;
 mod start;
 mod threads;
+mod transaction_metrics;
 
 pub use start::{Running, StartError, start};

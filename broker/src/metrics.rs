@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use highwater_core::controller::image::Image;
 use highwater_core::controller::security::quotas::QuotaKey;
+use highwater_core::txn::Description;
 use highwater_node::{CompactionPass, FlushReport, Partition};
 use highwater_protocol::api::ApiKey;
 use highwater_storage::compaction::CompactionResult;
@@ -17,6 +18,7 @@ use crate::api::{PartitionLeader, ReplicaNodes};
 use crate::lag::{self, GroupLags};
 use crate::limits::CLIENT_SOFTWARES;
 use crate::shell::Shell;
+use crate::transaction_metrics;
 
 /// Upper bounds of latency buckets, in microseconds.
 const BUCKETS_US: [u64; 12] =
@@ -169,7 +171,7 @@ impl Metrics {
     }
 
     /// Returns all metrics in Prometheus' text format.
-    pub(crate) fn text(&self, shell: &Shell, groups: &GroupLags) -> String {
+    pub(crate) fn text(&self, shell: &Shell, groups: &GroupLags, transactions: &[Description]) -> String {
         let mut page = Page::default();
         self.write_shell(&mut page, shell);
         shell.certificates.write_metrics(&mut page);
@@ -177,6 +179,7 @@ impl Metrics {
         self.write_requests(&mut page);
         write_partitions(&mut page, shell);
         lag::write(&mut page, shell, groups);
+        transaction_metrics::write(&mut page, shell, transactions);
         page.0
     }
 
@@ -416,12 +419,12 @@ impl Page {
         }
     }
 
-    fn counter(&mut self, name: &str, help: &str, value: impl std::fmt::Display) {
+    pub(crate) fn counter(&mut self, name: &str, help: &str, value: impl std::fmt::Display) {
         self.family(name, "counter", help);
         self.sample(name, "", value);
     }
 
-    fn gauge(&mut self, name: &str, help: &str, value: impl std::fmt::Display) {
+    pub(crate) fn gauge(&mut self, name: &str, help: &str, value: impl std::fmt::Display) {
         self.family(name, "gauge", help);
         self.sample(name, "", value);
     }

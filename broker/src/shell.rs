@@ -8,6 +8,7 @@ use std::time::Duration;
 use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::{Reply, Request};
+use highwater_core::txn::Connection;
 use highwater_node::{Clock, Node, Partition, Rejection};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_storage::error::StorageError;
@@ -122,6 +123,7 @@ impl Shell {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Client {
     pub(crate) address: SocketAddr,
+    pub(crate) connection: Connection,
     /// Index of the configured listener that it connected to.
     pub(crate) listener: usize,
     /// Whether it has fetched records, as only a consumer does.

@@ -37,6 +37,7 @@ use highwater_protocol::message::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 use highwater_protocol::message::update_features_request::FeatureUpdateKey;
+use highwater_protocol::message::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use highwater_protocol::message::*;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -273,6 +274,10 @@ fn transactions<A: Ask>() -> Vec<Question<A>> {
         }),
         question(ApiKey::EndTxn, &[WRITE_TRANSACTION], |to, at| {
             to.ask(&EndTxnRequest { transactional_id: at.group.clone(), ..Default::default() });
+        }),
+        question(ApiKey::WriteTxnMarkers, &[need!(CLUSTER_WIDE, Alter Cluster, ClusterAction Cluster)], |to, at| {
+            let topics = vec![WritableTxnMarkerTopic { name: at.topic.clone(), partition_indexes: vec![99] }];
+            to.ask(&WriteTxnMarkersRequest { markers: vec![WritableTxnMarker { topics, ..Default::default() }] });
         }),
         question(ApiKey::DescribeTransactions, &[DESCRIBE_TRANSACTION], |to, at| {
             to.ask(&DescribeTransactionsRequest { transactional_ids: vec![at.group.clone()] });

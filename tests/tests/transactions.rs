@@ -1,4 +1,4 @@
-//! Transactions of one node, by hand: what consumers of committed records see, and what a restart keeps.
+//! Transactions by hand: what consumers of committed records see, what a restart keeps, delayed requests, and lost coordinators.
 
 use std::path::Path;
 use std::process::Command;
@@ -11,22 +11,24 @@ use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_protocol::message::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
+use highwater_protocol::message::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use highwater_protocol::message::{
-    DescribeTransactionsRequest, EndTxnRequest, FetchRequest, FindCoordinatorRequest, InitProducerIdRequest,
-    OffsetFetchRequest, TxnOffsetCommitRequest,
+    AddOffsetsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest, FetchRequest, FindCoordinatorRequest,
+    InitProducerIdRequest, OffsetFetchRequest, TxnOffsetCommitRequest, WriteTxnMarkersRequest,
 };
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
-use highwater_tests::calls;
+use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::{Process, Start, any_port, pause};
 use highwater_tests::wire::Wire;
+use highwater_tests::{calls, http};
 
 use crate::released::{archive, unpacked};
 
 const TOPIC: &str = "t";
 const GROUP: &str = "g";
-const DEADLINE: Duration = Duration::from_secs(20);
+const DEADLINE: Duration = Duration::from_secs(60);
 const READ_COMMITTED: i8 = 1;
 
 fn start(dir: &Path) -> (Process, Wire) {
@@ -58,11 +60,15 @@ fn write(wire: &mut Wire, id: &str, value: &str, offset: i64) -> (i64, i16) {
     write_at(wire, id, value, offset, now_ms())
 }
 
-fn write_at(wire: &mut Wire, id: &str, value: &str, offset: i64, timestamp: i64) -> (i64, i16) {
+fn find_coordinators(wire: &mut Wire, id: &str) {
     for (key_type, key) in [(0, GROUP), (1, id)] {
         let request = FindCoordinatorRequest { key_type, coordinator_keys: vec![key.to_owned()], ..Default::default() };
         until(|| (wire.call(&request, 4).expect("answers").coordinators[0].error_code == 0).then_some(()));
     }
+}
+
+fn write_at(wire: &mut Wire, id: &str, value: &str, offset: i64, timestamp: i64) -> (i64, i16) {
+    find_coordinators(wire, id);
     let init = InitProducerIdRequest {
         transactional_id: Some(id.to_owned()),
         transaction_timeout_ms: 60_000,
@@ -213,4 +219,94 @@ fn transactions_of_level_3_are_complete() {
     let dir = unpacked("level-3");
     let (_process, mut wire) = start(&dir.path().join("data"));
     finish(&mut wire);
+}
+
+fn metric(process: &Process, name: &str) -> f64 {
+    let (_, page) = http::get(process.http(), "/metrics").expect("answers");
+    page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok()).expect("the metric exists")
+}
+
+/// Aborts a transaction in one partition, as `kafka-transactions.sh abort` does.
+fn write_abort_marker(wire: &mut Wire, (producer_id, producer_epoch): (i64, i16)) -> ErrorCode {
+    let topics = vec![WritableTxnMarkerTopic { name: TOPIC.to_owned(), partition_indexes: vec![0] }];
+    let markers = vec![WritableTxnMarker { producer_id, producer_epoch, topics, ..Default::default() }];
+    let answer = wire.call(&WriteTxnMarkersRequest { markers }, 1).expect("answers");
+    ErrorCode::from_number(answer.markers[0].topics[0].partitions[0].error_code)
+}
+
+#[test]
+fn a_live_transaction_is_in_the_metrics_and_cannot_be_aborted_in_one_partition() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (process, mut wire) = start(dir.path());
+    calls::create_topic(&mut wire, TOPIC, 1, &[]).expect("answers").expect("creates");
+    let producer = write(&mut wire, "live", "a", 1);
+    assert_eq!(write_abort_marker(&mut wire, producer), ErrorCode::TransactionCoordinatorFenced);
+    assert_eq!(metric(&process, "highwater_transactions_open"), 1.0);
+    until(|| (metric(&process, "highwater_transaction_oldest_seconds") > 0.0).then_some(()));
+    end(&mut wire, "live", producer, true);
+    for name in
+        ["highwater_transactions_open", "highwater_transaction_oldest_seconds", "highwater_transaction_markers_pending"]
+    {
+        assert_eq!(metric(&process, name), 0.0, "{name}");
+    }
+}
+
+/// With the older protocol, the commit of one transaction looks like that of the next.
+#[test]
+fn a_delayed_commit_does_not_end_the_next_transaction() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (process, mut old) = start(dir.path());
+    calls::create_topic(&mut old, TOPIC, 1, &[]).expect("answers").expect("creates");
+    let (producer_id, producer_epoch) = write(&mut old, "id", "a", 1);
+    let commit = EndTxnRequest { transactional_id: "id".to_owned(), producer_id, producer_epoch, committed: true };
+    let mut new = Wire::connect(process.kafka()).expect("connects");
+    assert_eq!(new.call(&commit, 3).expect("answers").error_code, 0);
+    let begin = AddOffsetsToTxnRequest {
+        transactional_id: "id".to_owned(),
+        producer_id,
+        producer_epoch,
+        group_id: GROUP.to_owned(),
+    };
+    until(|| (new.call(&begin, 3).expect("answers").error_code == 0).then_some(()));
+    assert_eq!(old.call(&commit, 3).expect_err("is closed").kind(), std::io::ErrorKind::UnexpectedEof);
+    assert_eq!(new.call(&EndTxnRequest { committed: false, ..commit }, 3).expect("answers").error_code, 0);
+}
+
+/// The only replica of the coordinator is restored from a copy that is older than two open transactions.
+#[test]
+fn transactions_that_no_coordinator_knows_are_aborted() {
+    let settings = &[("transaction.state.log.num.partitions", "1"), ("offsets.topic.num.partitions", "1")];
+    let mut cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings });
+    let connect = |cluster: &Cluster| Wire::connect(cluster.process(0).kafka()).expect("connects");
+    let lead_on_first_node = |cluster: &Cluster| {
+        cluster.wait_until_healthy(DEADLINE);
+        for topic in [TOPIC, "__consumer_offsets"] {
+            cluster.operate(&["partition", "transfer-leader", topic, "0", "--to", "1"]);
+        }
+    };
+    cluster.operate(&["topic", "create", TOPIC, "-p", "1", "-r", "3"]);
+    find_coordinators(&mut connect(&cluster), "any");
+    cluster.operate(&["partition", "move", "__transaction_state", "0", "--to", "1", "--wait"]);
+    let copy = tempfile::tempdir().expect("a directory");
+    let (dir, old) = (cluster.directory(0), copy.path().join("old"));
+    cluster.stop(0);
+    assert!(Command::new("cp").arg("-a").args([&dir, &old]).status().expect("cp runs").success());
+    cluster.start_missing();
+    lead_on_first_node(&cluster);
+    let mut wire = connect(&cluster);
+    let first = write(&mut wire, "first", "a", 1);
+    write(&mut wire, "second", "b", 2);
+    cluster.stop(0);
+    cluster.kill(&[1, 2]);
+    std::fs::remove_dir_all(&dir).and_then(|()| std::fs::rename(&old, &dir)).expect("restores");
+    cluster.start_missing();
+    lead_on_first_node(&cluster);
+
+    let mut wire = connect(&cluster);
+    until(|| (write_abort_marker(&mut wire, first) == ErrorCode::None).then_some(()));
+    // The broker finds the other one, and both in the group's partition.
+    until(|| (metric(cluster.process(0), "highwater_hanging_transactions_aborted_total") >= 3.0).then_some(()));
+    let read = fetch(&mut wire, READ_COMMITTED);
+    assert_eq!((read.last_stable_offset, read.aborted_transactions.map(|aborted| aborted.len())), (4, Some(2)));
+    assert_eq!(offset(&mut wire, true), Ok(-1));
 }

@@ -36,6 +36,7 @@ const EXPECTED: &[(i16, i16, i16)] = &[
     (24, 0, 5),
     (25, 0, 4),
     (26, 0, 5),
+    (27, 0, 2),
     (28, 0, 6),
     (29, 0, 3),
     (30, 0, 3),
@@ -176,6 +177,7 @@ fn every_version_of_every_key_is_answered() {
     ask!(wire, asked, AddOffsetsToTxnRequest::default());
     ask!(wire, asked, EndTxnRequest::default());
     ask!(wire, asked, TxnOffsetCommitRequest::default());
+    ask!(wire, asked, WriteTxnMarkersRequest::default());
     ask!(wire, asked, DescribeTransactionsRequest::default());
     ask!(wire, asked, ListTransactionsRequest::default());
     ask!(wire, asked, OffsetForLeaderEpochRequest { replica_id: -1, ..Default::default() });

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use highwater_protocol::ids::{DecisionNumber, LeaderEpoch};
+use highwater_protocol::ids::{DecisionNumber, LeaderEpoch, Offset};
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
@@ -14,6 +14,19 @@ pub struct Pair {
     pub id: i64,
     /// Producer epoch.
     pub epoch: i16,
+}
+
+/// A transaction that is open in a partition, as its leader saw it at one moment.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct OpenTransaction {
+    /// The producer.
+    pub producer: Pair,
+    /// The offset of its first batch.
+    pub first_offset: Offset,
+    /// The leader's term.
+    pub(crate) term: LeaderEpoch,
+    /// The end of the log at that moment.
+    pub(crate) log_end: Offset,
 }
 
 /// An effect.

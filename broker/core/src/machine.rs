@@ -13,7 +13,7 @@ use highwater_protocol::records::batch::BatchHeader;
 
 use crate::cluster::Cluster;
 use crate::config::topic::{FlushMode, TopicConfig};
-use crate::effect::Effect;
+use crate::effect::{Effect, OpenTransaction};
 use crate::view::ReaderView;
 
 /// Identifies a waiting request within one replica.
@@ -136,6 +136,10 @@ pub trait Machine: Default + Send + 'static {
     /// Returns when an entry counts as durable, as of the last folded entry.
     fn flush_mode(&self) -> FlushMode {
         FlushMode::Fsync
+    }
+    /// Returns the transactions that are open in this log, for the leader of a term.
+    fn open_transactions(&self, _term: LeaderEpoch) -> Vec<OpenTransaction> {
+        Vec::new()
     }
     /// Returns the view as of the last folded entry.
     fn view(&self) -> Self::View;

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::BytesMut;
 use highwater_protocol::ids::{DecisionNumber, Index, LeaderEpoch, Offset};
 use highwater_protocol::records::batch::{BatchHeader, stamp};
-use highwater_protocol::records::marker::{EndedTransaction, TransactionMarker};
+use highwater_protocol::records::marker::{EndedTransaction, Marker, TransactionMarker};
 use prost::Message;
 
-use crate::effect::{Mark, Pair};
+use crate::effect::{Mark, OpenTransaction, Pair};
 use crate::machine::LeaderContext;
 
 /// What a log knows of a transactional producer.
@@ -21,6 +21,8 @@ pub(crate) struct ProducerInLog {
     pub(crate) epoch: i16,
     /// The first offset of its open transaction.
     pub(crate) first_offset: Option<Offset>,
+    /// The offset of its last batch, if that was folded after the snapshot.
+    last_offset: Option<Offset>,
     /// The decision of its last marker.
     pub(crate) decision: DecisionNumber,
     /// The coordinator's term in its last marker; -1 if there was none.
@@ -83,6 +85,42 @@ impl Transactions {
         if mark.decision <= self.decision(mark.ends.id) && !planted!(RepeatedMarkerCounts) {
             return None;
         }
+        Some(self.build_marker(mark, at, log_start, next_offset))
+    }
+
+    /// Returns the open transactions, oldest first.
+    pub(crate) fn all_open(&self, term: LeaderEpoch, log_end: Offset) -> Vec<OpenTransaction> {
+        let open = |&(first_offset, id): &(Offset, i64)| {
+            Some(OpenTransaction { producer: Pair { id, epoch: self.get(id)?.epoch }, first_offset, term, log_end })
+        };
+        self.open.iter().filter_map(open).collect()
+    }
+
+    /// Builds the marker that aborts a transaction which no coordinator knows. Returns `None` if the producer may have written
+    /// since the coordinators were asked: those records may belong to a new transaction. The marker repeats the last decision,
+    /// so that the next one of a coordinator still counts.
+    pub(crate) fn abort_hanging(
+        &self,
+        hanging: OpenTransaction,
+        at: &LeaderContext<'_>,
+        log_start: Offset,
+        next_offset: Offset,
+    ) -> Option<BytesMut> {
+        let known = self.get(hanging.producer.id)?;
+        let is_unchanged = hanging.term == at.epoch
+            && known.first_offset == Some(hanging.first_offset)
+            && known.last_offset.is_none_or(|last| last < hanging.log_end);
+        let mark = Mark {
+            ends: hanging.producer,
+            epoch: known.epoch,
+            result: Marker::Abort,
+            decision: known.decision,
+            coordinator_epoch: known.coordinator_epoch,
+        };
+        is_unchanged.then(|| self.build_marker(&mark, at, log_start, next_offset))
+    }
+
+    fn build_marker(&self, mark: &Mark, at: &LeaderContext<'_>, log_start: Offset, next_offset: Offset) -> BytesMut {
         let open = self.get(mark.ends.id).filter(|known| known.first_offset.is_some());
         if planted!(EmptyMarkerSkipped) && open.is_none()
             || planted!(CoordinatorEpochDecides)
@@ -102,7 +140,7 @@ impl Transactions {
         };
         let mut batch = marker.to_batch(timestamp.unwrap_or(at.wall.0)).expect("an uncompressed batch can be built");
         stamp(&mut batch, next_offset, at.epoch);
-        Some(batch)
+        batch
     }
 
     /// Same as [`Self::last_stable_offset`], once a producer's transaction has ended.
@@ -141,6 +179,7 @@ impl Transactions {
         let known = self.entry(header.producer_id, header.producer_epoch);
         known.epoch = known.epoch.max(header.producer_epoch);
         known.timestamp = known.timestamp.max(header.claimed_timestamp());
+        known.last_offset = Some(Offset(header.base_offset));
         if known.first_offset.is_none() {
             let first = Offset(header.base_offset);
             known.first_offset = Some(first);
@@ -189,6 +228,7 @@ impl Transactions {
         let new = ProducerInLog {
             epoch,
             first_offset: None,
+            last_offset: None,
             decision: DecisionNumber::default(),
             coordinator_epoch: -1,
             marked_at: Offset(-1),
@@ -219,6 +259,7 @@ impl Transactions {
             let known = ProducerInLog {
                 epoch: i16::try_from(saved.epoch).unwrap_or(i16::MAX),
                 first_offset: saved.first_offset.map(Offset),
+                last_offset: None,
                 decision: DecisionNumber { term: LeaderEpoch(saved.decision_term), index: Index(saved.decision_index) },
                 coordinator_epoch: saved.coordinator_epoch,
                 marked_at: Offset(saved.marked_at),

@@ -1,5 +1,7 @@
 //! The limits of a node, each with a name.
 
+/// How often a node looks for hanging transactions. It asks the coordinators about those that are open at two checks in a row.
+pub const HANGING_CHECK_MS: u64 = 15_000;
 /// If a log has at least this many unflushed bytes, a flush syncs its segment instead of journalling the bytes.
 /// Measured on ext4: from about this size on, writing the bytes twice costs more than syncing the segment.
 pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;

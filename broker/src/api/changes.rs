@@ -15,7 +15,7 @@ use highwater_protocol::message::{
     AlterUserScramCredentialsRequest, CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest,
     DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest, ElectLeadersRequest,
     IncrementalAlterConfigsRequest, Message, OffsetDeleteRequest, Request, UnregisterBrokerRequest,
-    UpdateFeaturesRequest,
+    UpdateFeaturesRequest, WriteTxnMarkersRequest,
 };
 use highwater_protocol::wire::Reader;
 
@@ -66,7 +66,7 @@ impl<R: ChangeRequest + Send + 'static> Report<R> {
             Answer::Pending(response) => Answer::Pending(Box::pin(async move { self.finish(response.await) })),
             Answer::Exclusive(response) => Answer::Exclusive(Box::pin(async move { self.finish(response.await) })),
             Answer::Preparing(answer) => Answer::Preparing(Box::pin(async move { self.follow(answer.await) })),
-            Answer::ErrorOnly(error) => Answer::ErrorOnly(error),
+            Answer::ErrorOnly(_) | Answer::Reconnect => answer,
         }
     }
 
@@ -371,5 +371,25 @@ impl ChangeRequest for UnregisterBrokerRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let code = response.map(|response| response.error_code);
         vec![change(format!("broker:{}", self.broker_id), "unregister", code)]
+    }
+}
+
+impl ChangeRequest for WriteTxnMarkersRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        // The response has the order of the request.
+        let topics = response.iter().flat_map(|response| &response.markers).flat_map(|marker| &marker.topics);
+        let mut codes = topics.flat_map(|topic| &topic.partitions).map(|partition| partition.error_code);
+        let mut changes = Vec::new();
+        for marker in &self.markers {
+            let verb = if marker.transaction_result { "commit" } else { "abort" };
+            for one in &marker.topics {
+                changes.extend(one.partition_indexes.iter().map(|partition| {
+                    let detail =
+                        format!("{verb} the transaction of producer {} in partition {partition}", marker.producer_id);
+                    change(topic(&one.name), detail, codes.next())
+                }));
+            }
+        }
+        changes
     }
 }

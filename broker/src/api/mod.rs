@@ -65,6 +65,8 @@ use crate::shell::{Client, Shell};
 pub(crate) enum Answer {
     /// No response. An error closes the connection: a produce with `acks=0`.
     ErrorOnly(Pin<Box<dyn Future<Output = Option<ErrorCode>> + Send>>),
+    /// No response: the client has to repeat the request on a new connection.
+    Reconnect,
     /// The response is ready.
     Ready(Response),
     /// Slow work has to be done first. The connection's next request waits for it, so that records keep their order.
@@ -237,6 +239,15 @@ impl RequestContext {
         body: impl Future<Output = M> + Send + 'static,
     ) -> Answer {
         Answer::Exclusive(Box::pin(self.encode_later(body)))
+    }
+
+    /// Responds when `body` is ready, or closes the connection if there is none. The next request waits until then.
+    fn respond_or_reconnect<M: Message>(&self, body: impl Future<Output = Option<M>> + Send + 'static) -> Answer {
+        let (context, started) = (self.clone(), Instant::now());
+        Answer::Preparing(Box::pin(body.map(move |body| {
+            context.shell.metrics.record_response(M::KEY, started.elapsed());
+            body.map_or(Answer::Reconnect, |body| context.respond(&body))
+        })))
     }
 
     fn encode_later<M: Message + Send + 'static>(

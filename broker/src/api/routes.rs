@@ -47,6 +47,9 @@ const ROUTES: &[(ApiKey, Handler)] = &[
     }),
     (ApiKey::AddOffsetsToTxn, |context, reader, _| Ok(transactions::add_offsets(context, body(context, reader)?))),
     (ApiKey::EndTxn, |context, reader, _| Ok(transactions::end(context, body(context, reader)?))),
+    (ApiKey::WriteTxnMarkers, |context, reader, actions| {
+        changes::report(context, reader, actions, |context, request, _| transactions::write_markers(context, request))
+    }),
     (ApiKey::TxnOffsetCommit, |context, reader, actions| {
         Ok(groups::commit_in_transaction(context, body(context, reader)?, actions))
     }),

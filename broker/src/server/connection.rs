@@ -58,6 +58,8 @@ enum CloseReason {
     Tls,
     #[error("a produce with acks=0 failed: {0}")]
     Refused(ErrorCode),
+    #[error("a request of a transaction may be delayed; the client repeats it on a new connection")]
+    Outdated,
     #[error("the session has ended: {0}")]
     SessionEnded(SessionEnd),
     #[error("the login failed")]
@@ -143,7 +145,7 @@ pub(crate) async fn serve(
             tracing::debug!(%client, %error, "connection closed");
         }
         // Normal: clients keep idle connections, and reconnect when they need one.
-        CloseReason::Idle(_) | CloseReason::SessionEnded(SessionEnd::Expired) => {
+        CloseReason::Idle(_) | CloseReason::Outdated | CloseReason::SessionEnded(SessionEnd::Expired) => {
             tracing::debug!(%client, reason = %ended, "connection closed")
         }
         ended => {
@@ -327,7 +329,7 @@ impl Connection {
         let answers = self.pending.iter().map(|one| match &one.answer {
             Answer::Ready(response) => response.len(),
             Answer::Preparing(_) | Answer::Pending(_) | Answer::ErrorOnly(_) => 0,
-            Answer::Exclusive(_) => UNSENT_RESPONSE_BYTES,
+            Answer::Exclusive(_) | Answer::Reconnect => UNSENT_RESPONSE_BYTES,
         });
         self.pending.len() < PENDING_REQUESTS && answers.sum::<usize>() < UNSENT_RESPONSE_BYTES
     }
@@ -357,7 +359,8 @@ impl Connection {
         {
             let answered = match &mut first.answer {
                 Answer::Ready(response) => Some(Some(std::mem::take(response))),
-                Answer::Preparing(_) => None,
+                Answer::Reconnect if ready.is_empty() => return Err(CloseReason::Outdated),
+                Answer::Preparing(_) | Answer::Reconnect => None,
                 // Computing it would keep others waiting while this client reads none of its responses.
                 Answer::Exclusive(_) if !ready.is_empty() => None,
                 Answer::Pending(future) | Answer::Exclusive(future) => future.as_mut().now_or_never().map(Some),

@@ -2,10 +2,11 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use highwater_core::controller::security::quotas::QuotaKey;
+use highwater_core::txn::Connection;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
@@ -13,6 +14,9 @@ use super::handshake::{self, Entrance};
 use super::{connection, neighbour};
 use crate::meters::BURST;
 use crate::shell::{Client, Shell};
+
+/// Counts the connections of all listeners.
+static ACCEPTED: AtomicU64 = AtomicU64::new(0);
 
 /// Accepts connections of one listener until the node stops.
 pub(crate) async fn accept(
@@ -40,7 +44,9 @@ pub(crate) async fn accept(
                 set_socket_options(&stream, address.ip());
                 let follows = shell.config.listeners[listener].follows_client;
                 let reached_at = if follows { neighbour::reached_address(&stream, address) } else { None };
-                let client = Client { address, listener, reached_at, has_fetched: false };
+                let connection =
+                    Connection { opened: shell.clock().now, number: ACCEPTED.fetch_add(1, Ordering::Relaxed) };
+                let client = Client { address, connection, listener, reached_at, has_fetched: false };
                 let (shell, mut stopping, entrance) = (Arc::clone(&shell), stopping.clone(), Arc::clone(&entrance));
                 tokio::spawn(async move {
                     let entering = async {

@@ -51,6 +51,11 @@ fn with_new_partitions(
     let Some(topic) = image.topic(&wanted.name) else {
         return Err((ErrorCode::UnknownTopicOrPartition, "the topic does not exist".to_owned()));
     };
+    if wanted.name == crate::txn::TRANSACTIONS_TOPIC {
+        let message =
+            format!("{} cannot get more partitions: transactional ids would lose their coordinators", wanted.name);
+        return Err((ErrorCode::InvalidRequest, message));
+    }
     let now = topic.partitions.len();
     let Some(more) =
         usize::try_from(wanted.count).ok().and_then(|count| count.checked_sub(now)).filter(|more| *more > 0)

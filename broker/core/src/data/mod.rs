@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::{DecisionNumber, EntryId, Monotonic, Offset, Timestamp};
+use highwater_protocol::ids::{DecisionNumber, EntryId, LeaderEpoch, Monotonic, Offset, Timestamp};
 use highwater_protocol::records::batch::BatchHeader;
 use highwater_protocol::records::marker::TransactionMarker;
 use prost::Message;
@@ -21,7 +21,7 @@ use self::command::{Command, Snapshot};
 pub use self::producers::Producer;
 use self::producers::Producers;
 use crate::config::topic::FlushMode;
-use crate::effect::{Mark, Pair, QuestionId};
+use crate::effect::{Mark, OpenTransaction, Pair, QuestionId};
 use crate::enrolments::Enrolments;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::transactions::Transactions;
@@ -87,6 +87,8 @@ pub enum Request {
     },
     /// End a transaction here.
     Mark(Mark),
+    /// Abort a transaction that no coordinator knows. The reply is [`Reply::Noted`] if it has changed or ended since.
+    AbortHanging(OpenTransaction),
     /// Reject a batch, because the disk is full. The text says so.
     ProduceOnFullDisk(String),
     /// Delete all records below an offset (DeleteRecords).
@@ -169,6 +171,16 @@ impl Machine for DataMachine {
                 self.enrolled(at, producer, question, answer, out);
             }
             Request::Mark(mark) => self.mark(at, mark, token, out),
+            Request::AbortHanging(hanging) => {
+                out.append =
+                    self.transactions.abort_hanging(hanging, at, self.log_start, self.next_offset).map(Append::Batch);
+                let (wait, reply) = if out.append.is_some() {
+                    (Wait::NewEntry, Reply::Marked)
+                } else {
+                    (Wait::LastFolded, Reply::Noted)
+                };
+                out.replies.push((token, Until::Committed(wait), reply));
+            }
             Request::ProduceOnFullDisk(message) => {
                 self.rejected_at = Some(at.now);
                 let reply = Reply::Rejected { code: ErrorCode::KafkaStorageError, message, records: Vec::new() };
@@ -253,6 +265,10 @@ impl Machine for DataMachine {
 
     fn flush_mode(&self) -> FlushMode {
         self.flush_mode
+    }
+
+    fn open_transactions(&self, term: LeaderEpoch) -> Vec<OpenTransaction> {
+        self.transactions.all_open(term, self.next_offset)
     }
 
     fn view(&self) -> View {

@@ -29,7 +29,7 @@ use std::sync::Arc;
 
 use highwater_protocol::coordinator_record::GroupMetadataValue;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::{EntryId, Monotonic, Offset, Timestamp};
+use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Offset, Timestamp};
 use highwater_protocol::message::leave_group_response::MemberResponse;
 use highwater_protocol::message::{
     ConsumerGroupHeartbeatResponse, HeartbeatRequest, HeartbeatResponse, LeaveGroupRequest, LeaveGroupResponse,
@@ -53,7 +53,7 @@ pub use self::transactional::OffsetsTransaction;
 use self::transactional::TransactionalCommit;
 use crate::config::group::{ConsumerSettings, GroupConfig};
 use crate::controller::image::{Image, ResourceType, Topic};
-use crate::effect::Pair;
+use crate::effect::{OpenTransaction, Pair};
 use crate::enrolments::Enrolments;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::transactions::{SavedTransaction, Transactions};
@@ -180,6 +180,11 @@ impl Machine for GroupMachine {
                 self.enrolled(at, producer, question, answer, &mut decision);
             }
             Request::Mark(mark) => self.mark(at, mark, token, &mut decision, out),
+            Request::AbortHanging(hanging) => {
+                out.append =
+                    self.transactions.abort_hanging(hanging, at, LOG_START, self.next_offset).map(Append::Batch);
+                decision.reply(token, if out.append.is_some() { Reply::Marked } else { Reply::Noted });
+            }
             Request::CommitOffsets { request, version, transaction: None } => {
                 let verdict = self.check_commit(&request, version, at.now);
                 let (topics, changes) = offsets::commit(&request, verdict, at);
@@ -297,6 +302,10 @@ impl Machine for GroupMachine {
             self.finish_type_change(id, change);
         }
         Some(self.view())
+    }
+
+    fn open_transactions(&self, term: LeaderEpoch) -> Vec<OpenTransaction> {
+        self.transactions.all_open(term, self.next_offset)
     }
 
     fn view(&self) -> View {

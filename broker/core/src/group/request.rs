@@ -16,7 +16,7 @@ use highwater_protocol::message::{
 use super::classic::Join;
 use super::consumer::ConsumerHeartbeat;
 use super::transactional::OffsetsTransaction;
-use crate::effect::{Mark, Pair, QuestionId};
+use crate::effect::{Mark, OpenTransaction, Pair, QuestionId};
 
 /// A request to the coordinator of a group. Topics have their name, and their id if it is known.
 pub enum Request {
@@ -52,6 +52,8 @@ pub enum Request {
     },
     /// End a transaction here.
     Mark(Mark),
+    /// Abort a transaction that no coordinator knows. The reply is [`Reply::Noted`] if it has changed or ended since.
+    AbortHanging(OpenTransaction),
     /// OffsetFetch.
     FetchOffsets {
         /// The group, with the partitions that exist.

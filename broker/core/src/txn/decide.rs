@@ -60,7 +60,14 @@ impl TxnMachine {
                 let all = self.transactions.iter().map(|(id, known)| self.description(id, known));
                 Verdict::Reply(Reply::Listed(all.collect()))
             }
-            Request::Marked { .. } => unreachable!("answers of partitions are no decisions"),
+            Request::ListUnfinished => {
+                let unfinished = self
+                    .transactions
+                    .iter()
+                    .filter(|(_, known)| matches!(known.phase, Phase::Ongoing | Phase::Prepared(_)));
+                Verdict::Reply(Reply::Listed(unfinished.map(|(id, known)| self.description(id, known)).collect()))
+            }
+            Request::Marked { .. } | Request::OnConnection(..) => unreachable!("`decide` handles these"),
         }
     }
 

@@ -10,6 +10,7 @@
 //!
 //! Requests that depend on the end of a transaction wait for it, where Apache Kafka answers CONCURRENT_TRANSACTIONS.
 
+mod connections;
 mod decide;
 mod request;
 mod soft;
@@ -24,6 +25,8 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset};
 use prost::Message;
 
+pub use self::connections::Connection;
+use self::connections::Connections;
 use self::decide::Verdict;
 pub use self::request::{Description, Reply, Request};
 use self::soft::{SoftState, WaitingRequest};
@@ -73,7 +76,11 @@ impl Machine for TxnMachine {
                 }
                 self.complete_transactions(at, out);
             }
-            request => self.decide_or_wait(at, WaitingRequest { token, request, until: None }, out),
+            Request::OnConnection(connection, request) => {
+                let waiting = WaitingRequest { token, request: *request, connection: Some(connection), until: None };
+                self.decide_or_wait(at, waiting, out);
+            }
+            request => self.decide_or_wait(at, WaitingRequest { token, request, connection: None, until: None }, out),
         }
     }
 
@@ -103,6 +110,7 @@ impl Machine for TxnMachine {
 
     fn elected(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
         self.deposed();
+        self.soft.connections = Connections::since(at.now);
         self.soft.next_expiry = Some(at.now.after_ms(EXPIRY_CHECK_MS));
         let mut prepared = Vec::new();
         for (id, known) in &self.transactions {
@@ -188,7 +196,10 @@ impl TxnMachine {
                 let known = Transaction::from_record(value, self.transactions.get(&id), at);
                 self.transactions.insert(id, known);
             }
-            None => drop(self.transactions.remove(&id)),
+            None => {
+                self.transactions.remove(&id);
+                self.soft.connections.forget(&id);
+            }
         }
     }
 
@@ -197,7 +208,13 @@ impl TxnMachine {
         let token = waiting.token;
         match self.verdict(at, &waiting.request) {
             Verdict::Reply(reply) => out.replies.push((token, Until::Committed(Wait::LastFolded), reply)),
+            Verdict::Change(id, ..) if self.may_be_delayed(&id, &waiting) => {
+                out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::OutdatedConnection));
+            }
             Verdict::Change(id, new, reply) => {
+                if let Some(connection) = waiting.connection {
+                    self.soft.connections.note(&id, connection);
+                }
                 self.change(at, &id, &new, out);
                 out.replies.push((token, Until::Committed(Wait::NewEntry), reply));
             }
@@ -207,6 +224,12 @@ impl TxnMachine {
             }
             Verdict::Wait(id) => self.soft.wait(&id, waiting, at.now),
         }
+    }
+
+    /// Whether a request may belong to an earlier transaction of the same epoch.
+    fn may_be_delayed(&self, id: &str, waiting: &WaitingRequest) -> bool {
+        matches!(waiting.request, Request::Add { renews_epoch: false, .. } | Request::End { renews_epoch: false, .. })
+            && waiting.connection.is_some_and(|connection| self.soft.connections.is_outdated(id, connection))
     }
 
     /// Records the new state of an id, and starts what follows from it.

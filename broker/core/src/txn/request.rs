@@ -7,6 +7,8 @@ use highwater_protocol::ids::{DecisionNumber, Timestamp};
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
+use super::Connection;
+use super::state::Phase;
 use crate::effect::{ListedPartition, Pair};
 
 /// A request to the coordinator of a transactional id.
@@ -69,6 +71,10 @@ pub enum Request {
     Describe(Arc<str>),
     /// ListTransactions.
     List,
+    /// List the transactions that are open, or wait for markers.
+    ListUnfinished,
+    /// A client's request, with the connection on which it came. The reply may be [`Reply::OutdatedConnection`].
+    OnConnection(Connection, Box<Request>),
 }
 
 /// The reply to a request.
@@ -82,6 +88,8 @@ pub enum Reply {
     Enrolled(DecisionNumber),
     /// The result is final. The producer to use from now on.
     Ended(Pair),
+    /// Nothing was done, because the request may be a delayed one: close its connection.
+    OutdatedConnection,
     /// The answer was noted.
     Noted,
     /// A transactional id.
@@ -110,6 +118,11 @@ pub struct Description {
 }
 
 impl Description {
+    /// Whether a transaction is open, and its result is not decided yet.
+    pub fn is_ongoing(&self) -> bool {
+        self.state == Phase::Ongoing.name()
+    }
+
     /// All states of a transactional id, by Kafka's names.
     pub const STATES: &[&str] = &[
         "Empty",

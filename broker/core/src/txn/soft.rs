@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use highwater_protocol::ids::Monotonic;
 use uuid::Uuid;
 
+use super::connections::{Connection, Connections};
 use super::request::Request;
 use super::state::{Phase, Transaction};
 use crate::group::time::Deadlines;
@@ -20,6 +21,7 @@ const INIT_PATIENCE_MS: u64 = 10_000;
 pub(super) struct WaitingRequest {
     pub(super) token: Token,
     pub(super) request: Request,
+    pub(super) connection: Option<Connection>,
     /// When it is rejected. `None` if it has not waited yet.
     pub(super) until: Option<Monotonic>,
 }
@@ -33,6 +35,7 @@ pub(super) struct SoftState {
     pub(super) timeouts: Deadlines,
     /// When markers are sent again.
     pub(super) resend: Deadlines,
+    pub(super) connections: Connections,
     pub(super) next_expiry: Option<Monotonic>,
 }
 

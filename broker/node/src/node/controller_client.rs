@@ -145,6 +145,7 @@ impl Node {
             }
             Some(PeerRequest::Enrol(request)) => pending = Some(self.enrol(request, clock, outbox)),
             Some(PeerRequest::Mark(request)) => pending = Some(self.mark(request, clock, outbox)),
+            Some(PeerRequest::Known(request)) => pending = Some(self.known_transactions(request, clock, outbox)),
             None => {}
         }
         let controller = Arc::clone(self.controller());

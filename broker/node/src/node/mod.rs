@@ -5,6 +5,7 @@ pub(crate) mod compaction;
 pub(crate) mod controller_client;
 pub(crate) mod courier;
 pub(crate) mod deleted_topics;
+pub(crate) mod hanging;
 pub(crate) mod hosting;
 pub(crate) mod lag;
 pub(crate) mod leader_transfer;
@@ -45,6 +46,7 @@ use crate::error::{Fatal, NodeError, Rejection};
 use crate::limits::LEADER_BALANCE_MS;
 use crate::node::controller_client::RegistrationState;
 use crate::node::deleted_topics::DeletedTopics;
+use crate::node::hanging::HangingCheck;
 use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::producer_ids::ProducerIds;
 use crate::peer::frame::PeerMessage;
@@ -74,6 +76,7 @@ pub struct Node {
     /// The log already says that the disk is nearly full.
     pub(crate) is_known_full: AtomicBool,
     producer_ids: ProducerIds,
+    pub(crate) hanging: Mutex<HangingCheck>,
     pub(crate) deleted_topics: DeletedTopics,
 }
 
@@ -123,6 +126,7 @@ impl Node {
             is_stopping: AtomicBool::new(false),
             is_known_full: AtomicBool::new(false),
             producer_ids: ProducerIds::default(),
+            hanging: Mutex::default(),
             deleted_topics: DeletedTopics::default(),
         });
         node.start_controller(clock, outbox)?;

@@ -28,6 +28,7 @@ impl Node {
         self.context.leaders.log_new(clock.now);
         self.context.problems.log_due(clock.now);
         self.register(clock, outbox);
+        self.check_hanging_transactions(clock, outbox);
         let image = self.image();
         // The only node left of several may still have partitions to recover.
         if self.peers_count() == 0 && image.brokers.len() < 2 {

@@ -6,13 +6,13 @@ use highwater_storage::log::Snapshot;
 use highwater_storage::transfer::{Manifest, TransferFile};
 use prost::{Message, Oneof};
 
-pub use super::transactions::{EnrolRequest, EnrolResponse, MarkRequest, MarkResponse};
+pub use super::transactions::{EnrolRequest, EnrolResponse, KnownRequest, KnownResponse, MarkRequest, MarkResponse};
 
 /// A request to another node, as it is encoded.
 #[derive(Clone, PartialEq, Message)]
 pub struct RequestEnvelope {
     /// The request.
-    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9")]
     pub request: Option<PeerRequest>,
 }
 
@@ -43,6 +43,9 @@ pub enum PeerRequest {
     /// End a transaction in these partitions.
     #[prost(message, tag = "8")]
     Mark(MarkRequest),
+    /// Which of these open transactions do your coordinators know?
+    #[prost(message, tag = "9")]
+    Known(KnownRequest),
 }
 
 /// Asks for a piece of a segment transfer.
@@ -77,7 +80,7 @@ pub struct Piece {
 #[derive(Clone, PartialEq, Message)]
 pub struct ResponseEnvelope {
     /// The response; `None` if the receiver does not know the request or cannot answer it.
-    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9")]
     pub response: Option<PeerResponse>,
 }
 
@@ -108,6 +111,9 @@ pub enum PeerResponse {
     /// Where the transaction has ended.
     #[prost(message, tag = "8")]
     Marked(MarkResponse),
+    /// The open transactions that coordinators know.
+    #[prost(message, tag = "9")]
+    Known(KnownResponse),
 }
 
 /// The reply of the controller's leader.

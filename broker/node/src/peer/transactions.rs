@@ -67,7 +67,39 @@ pub struct MarkResponse {
     done: Vec<PartitionName>,
 }
 
+/// Asks all coordinators of a node about transactions that are open in partitions.
 #[derive(Clone, PartialEq, Message)]
+pub struct KnownRequest {
+    #[prost(message, repeated, tag = "1")]
+    pub(crate) open: Vec<ProducerInPartition>,
+}
+
+/// What the coordinators of a node know.
+#[derive(Clone, PartialEq, Message)]
+pub struct KnownResponse {
+    /// The partitions of the coordinators' topic that have answered, and confirmed that they lead.
+    #[prost(int32, repeated, tag = "1")]
+    pub(crate) coordinators: Vec<i32>,
+    /// The transactions that one of them will end.
+    #[prost(message, repeated, tag = "2")]
+    pub(crate) known: Vec<ProducerInPartition>,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Message)]
+pub(crate) struct ProducerInPartition {
+    #[prost(int64, tag = "1")]
+    producer_id: i64,
+    #[prost(message, optional, tag = "2")]
+    partition: Option<PartitionName>,
+}
+
+impl ProducerInPartition {
+    pub(crate) fn new(producer: Pair, partition: PartitionId) -> Self {
+        Self { producer_id: producer.id, partition: Some(partition.into()) }
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Message)]
 struct PartitionName {
     #[prost(bytes = "vec", tag = "1")]
     topic_id: Vec<u8>,

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use highwater_core::config::topic::TopicConfig;
+use highwater_core::effect::OpenTransaction;
 use highwater_core::machine::Machine;
 use highwater_core::view::View;
 use highwater_protocol::ids::{EntryId, Index, Offset};
@@ -33,6 +34,8 @@ pub trait Partition: Send + Sync {
     fn committed(&self) -> Option<View>;
     /// The nodes whose replicas have nearly all committed records, if this replica leads.
     fn nearly_caught_up_nodes(self: Arc<Self>) -> Vec<i32>;
+    /// The transactions that are open in this partition.
+    fn open_transactions(self: Arc<Self>) -> Vec<OpenTransaction>;
     /// Reads the log without the replica's lock.
     fn reader(&self) -> &LogReader;
     /// The fetches that wait at this replica.
@@ -83,6 +86,10 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
 
     fn nearly_caught_up_nodes(self: Arc<Self>) -> Vec<i32> {
         Replica::nearly_caught_up_nodes(&self)
+    }
+
+    fn open_transactions(self: Arc<Self>) -> Vec<OpenTransaction> {
+        self.with_lock(|inner| inner.machine.open_transactions(inner.epoch()))
     }
 
     fn reader(&self) -> &LogReader {

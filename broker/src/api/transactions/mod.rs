@@ -1,16 +1,18 @@
-//! Transactions: InitProducerId (key 22) with a transactional id, AddPartitionsToTxn (24), AddOffsetsToTxn (25), EndTxn (26),
-//! DescribeTransactions (65) and ListTransactions (66).
+//! Transactions: InitProducerId (key 22) with a transactional id, AddPartitionsToTxn (24), AddOffsetsToTxn (25) and EndTxn (26).
 //!
 //! Clients follow one of two protocols. With the newer one (EndTxn 5, Produce 12), a producer gets a new epoch with every
 //! transaction, and the leader of a partition adds it to the transaction. With the older one, the client adds partitions
 //! before it writes to them.
 
+mod describe;
+mod markers;
+
 use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
 use highwater_core::effect::{ListedPartition, Pair};
-use highwater_core::group::{OFFSETS_TOPIC, compile_regex};
-use highwater_core::txn::{Description, Reply, Request, TRANSACTIONS_TOPIC};
+use highwater_core::group::OFFSETS_TOPIC;
+use highwater_core::txn::{Reply, Request, TRANSACTIONS_TOPIC};
 use highwater_node::coordinator_partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -20,14 +22,14 @@ use highwater_protocol::message::add_partitions_to_txn_request::{
 use highwater_protocol::message::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
-use highwater_protocol::message::describe_transactions_response::{TopicData, TransactionState};
 use highwater_protocol::message::{
     AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
-    DescribeTransactionsRequest, DescribeTransactionsResponse, EndTxnRequest, EndTxnResponse, InitProducerIdRequest,
-    InitProducerIdResponse, ListTransactionsRequest, ListTransactionsResponse, list_transactions_response,
+    EndTxnRequest, EndTxnResponse, InitProducerIdRequest, InitProducerIdResponse,
 };
 use highwater_protocol::records::marker::Marker;
 
+pub(crate) use self::describe::{describe, list};
+pub(crate) use self::markers::write_markers;
 use super::authorization::Resource;
 use super::groups::{coordinator_reply, create_topic, submit_to};
 use super::producers::{init_failed, next_id};
@@ -46,6 +48,9 @@ const INIT_KNOWS_FENCED: i16 = 4;
 const ADD_KNOWS_FENCED: i16 = 2;
 const END_KNOWS_FENCED: i16 = 2;
 
+/// The error of a request that has to be repeated on a new connection. No client gets it.
+const RECONNECT: ErrorCode = ErrorCode::NetworkException;
+
 /// Returns the error code that a client's version knows.
 fn known_code(code: ErrorCode, version: i16, knows_fenced: i16) -> ErrorCode {
     if code == ErrorCode::ProducerFenced && version < knows_fenced { ErrorCode::InvalidProducerEpoch } else { code }
@@ -59,8 +64,8 @@ async fn ask(context: &RequestContext, id: &str, mut request: Request) -> Result
             let topic = image.topic(TRANSACTIONS_TOPIC).ok_or(ErrorCode::NotCoordinator)?;
             let coordinator = context.shell.node.txn(topic.id, coordinator_partition(topic, id));
             let mut actions = Actions::default();
-            let pending =
-                submit_to(context, &coordinator.ok_or(ErrorCode::NotCoordinator)?, request.clone(), &mut actions);
+            let request = Request::OnConnection(context.client.connection, Box::new(request.clone()));
+            let pending = submit_to(context, &coordinator.ok_or(ErrorCode::NotCoordinator)?, request, &mut actions);
             actions.run(&context.shell.notifiers);
             pending
         };
@@ -71,6 +76,7 @@ async fn ask(context: &RequestContext, id: &str, mut request: Request) -> Result
                     *unused_id = new_id;
                 }
             }
+            Reply::OutdatedConnection => return Err(RECONNECT),
             Reply::Rejected(code) => return Err(code),
             reply => return Ok(reply),
         }
@@ -113,15 +119,16 @@ pub(crate) fn end(context: &RequestContext, request: EndTxnRequest) -> Answer {
         unused_id: None,
     };
     let context_later = context.clone();
-    context.respond_later(async move {
-        match ask(&context_later, &id, end).await {
+    context.respond_or_reconnect(async move {
+        Some(match ask(&context_later, &id, end).await {
             Ok(Reply::Ended(Pair { id, epoch })) if renews_epoch => {
                 EndTxnResponse { producer_id: id, producer_epoch: epoch, ..EndTxnResponse::default() }
             }
             Ok(Reply::Ended(_)) => EndTxnResponse::default(),
             Ok(other) => unreachable!("unexpected reply to EndTxn: {other:?}"),
+            Err(RECONNECT) => return None,
             Err(code) => failed(known_code(code, context_later.version, END_KNOWS_FENCED)),
-        }
+        })
     })
 }
 
@@ -131,7 +138,7 @@ pub(crate) fn add_partitions(context: &RequestContext, request: AddPartitionsToT
         return context.respond(&AddPartitionsToTxnResponse { error_code: code.number(), ..Default::default() });
     }
     let context_later = context.clone();
-    context.respond_later(async move {
+    context.respond_or_reconnect(async move {
         if !is_from_broker {
             let transaction = AddPartitionsToTxnTransaction {
                 transactional_id: request.v3_and_below_transactional_id,
@@ -140,26 +147,27 @@ pub(crate) fn add_partitions(context: &RequestContext, request: AddPartitionsToT
                 topics: request.v3_and_below_topics,
                 ..Default::default()
             };
-            let results_by_topic_v3_and_below = add_to_one(&context_later, &transaction, false).await;
-            return AddPartitionsToTxnResponse { results_by_topic_v3_and_below, ..Default::default() };
+            let results_by_topic_v3_and_below = add_to_one(&context_later, &transaction, false).await?;
+            return Some(AddPartitionsToTxnResponse { results_by_topic_v3_and_below, ..Default::default() });
         }
         let mut results_by_transaction = Vec::new();
         for transaction in request.transactions {
             results_by_transaction.push(AddPartitionsToTxnResult {
-                topic_results: add_to_one(&context_later, &transaction, true).await,
+                topic_results: add_to_one(&context_later, &transaction, true).await?,
                 transactional_id: transaction.transactional_id,
             });
         }
-        AddPartitionsToTxnResponse { results_by_transaction, ..Default::default() }
+        Some(AddPartitionsToTxnResponse { results_by_transaction, ..Default::default() })
     })
 }
 
-/// Adds partitions to one transaction, or verifies that they are there. If one of them cannot be added, none is.
+/// Adds partitions to one transaction, or verifies that they are there. If one of them cannot be added, none is. Returns `None`
+/// if the client has to reconnect.
 async fn add_to_one(
     context: &RequestContext,
     transaction: &AddPartitionsToTxnTransaction,
     is_from_broker: bool,
-) -> Vec<AddPartitionsToTxnTopicResult> {
+) -> Option<Vec<AddPartitionsToTxnTopicResult>> {
     // Read the image first: all its topics were then created at this index or before.
     let image = context.shell.image();
     let listed_at = context.shell.node.image_index();
@@ -198,7 +206,7 @@ async fn add_to_one(
             results_by_partition: topic.partitions.iter().map(one).collect(),
         }
     };
-    transaction.topics.iter().map(result).collect()
+    (code != RECONNECT).then(|| transaction.topics.iter().map(result).collect())
 }
 
 async fn decide(
@@ -230,6 +238,10 @@ fn find(
     listed_at: u64,
 ) -> Result<ListedPartition, ErrorCode> {
     let known = image.topic(&topic.name).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    // Its partitions take no markers, so the transaction would never end.
+    if topic.name == TRANSACTIONS_TOPIC {
+        return Err(ErrorCode::InvalidTopicException);
+    }
     let is_there = usize::try_from(partition).is_ok_and(|partition| partition < known.partitions.len());
     let listed = ListedPartition { topic: topic.name.as_str().into(), topic_id: known.id, partition, listed_at };
     is_there.then_some(listed).ok_or(ErrorCode::UnknownTopicOrPartition)
@@ -245,13 +257,13 @@ pub(crate) fn add_offsets(context: &RequestContext, request: AddOffsetsToTxnRequ
         return context.respond(&response(code));
     }
     let context_later = context.clone();
-    context.respond_later(async move {
+    context.respond_or_reconnect(async move {
         if context_later.shell.image().topic(OFFSETS_TOPIC).is_none() {
             create_topic(&context_later.shell, OFFSETS_TOPIC).await;
         }
         let image = context_later.shell.image();
         let listed_at = context_later.shell.node.image_index();
-        let Some(topic) = image.topic(OFFSETS_TOPIC) else { return response(ErrorCode::CoordinatorNotAvailable) };
+        let Some(topic) = image.topic(OFFSETS_TOPIC) else { return Some(response(ErrorCode::CoordinatorNotAvailable)) };
         let partition = ListedPartition {
             topic: OFFSETS_TOPIC.into(),
             topic_id: topic.id,
@@ -265,114 +277,6 @@ pub(crate) fn add_offsets(context: &RequestContext, request: AddOffsetsToTxnRequ
             ..Default::default()
         };
         let code = decide(&context_later, &transaction, vec![partition]).await.err().unwrap_or(ErrorCode::None);
-        response(known_code(code, context_later.version, ADD_KNOWS_FENCED))
-    })
-}
-
-pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRequest) -> Answer {
-    let image = context.shell.image();
-    let rights = context.rights(&image);
-    let allowed = request.transactional_ids.into_iter().map(|id| {
-        let allowed = rights.require(Operation::Describe, Resource::TransactionalId(&id));
-        (id, allowed)
-    });
-    let allowed: Vec<(String, Result<(), ErrorCode>)> = allowed.collect();
-    let context_later = context.clone();
-    context.respond_later(async move {
-        let mut transaction_states = Vec::new();
-        for (id, allowed) in allowed {
-            let described = match allowed {
-                Err(code) => Err(code),
-                Ok(()) if id.is_empty() => Err(ErrorCode::InvalidRequest),
-                Ok(()) => ask(&context_later, &id, Request::Describe(id.as_str().into())).await,
-            };
-            transaction_states.push(match described {
-                Ok(Reply::Described(found)) => describe_one(&context_later, *found),
-                Ok(other) => unreachable!("unexpected reply to DescribeTransactions: {other:?}"),
-                Err(code) => {
-                    TransactionState { error_code: code.number(), transactional_id: id, ..TransactionState::default() }
-                }
-            });
-        }
-        DescribeTransactionsResponse { transaction_states, ..DescribeTransactionsResponse::default() }
-    })
-}
-
-/// Shows only topics that the client may see.
-fn describe_one(context: &RequestContext, found: Description) -> TransactionState {
-    let image = context.shell.image();
-    let rights = context.rights(&image);
-    let mut topics: Vec<TopicData> = Vec::new();
-    for listed in &found.partitions {
-        match topics.iter_mut().find(|topic| *topic.topic == *listed.topic) {
-            Some(topic) => topic.partitions.push(listed.partition),
-            None if rights.may(Operation::Describe, Resource::Topic(&listed.topic)) => {
-                topics.push(TopicData { topic: listed.topic.to_string(), partitions: vec![listed.partition] });
-            }
-            None => {}
-        }
-    }
-    TransactionState {
-        error_code: 0,
-        transactional_id: found.id,
-        transaction_state: found.state.to_owned(),
-        transaction_timeout_ms: found.timeout_ms,
-        transaction_start_time_ms: found.started.map_or(-1, |started| started.0),
-        producer_id: found.producer.id,
-        producer_epoch: found.producer.epoch,
-        topics,
-    }
-}
-
-/// Lists the transactional ids whose coordinator is this node.
-pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest) -> Answer {
-    let failed = |code: ErrorCode| ListTransactionsResponse { error_code: code.number(), ..Default::default() };
-    // What the client may not see is left out of the response.
-    context.rights(&context.shell.image());
-    let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
-    let Ok(pattern) = pattern.map(compile_regex).transpose() else {
-        return context.respond(&failed(ErrorCode::InvalidRegularExpression));
-    };
-    let (known, unknown_state_filters): (Vec<String>, Vec<String>) =
-        request.state_filters.into_iter().partition(|state| Description::STATES.contains(&state.as_str()));
-    let filters_states = !known.is_empty() || !unknown_state_filters.is_empty();
-    let mut actions = Actions::default();
-    let coordinators = context.shell.node.txns().into_iter();
-    let pending: Vec<_> =
-        coordinators.map(|coordinator| submit_to(context, &coordinator, Request::List, &mut actions)).collect();
-    actions.run(&context.shell.notifiers);
-    let context_later = context.clone();
-    context.respond_later(async move {
-        let mut found = Vec::new();
-        for pending in pending {
-            match coordinator_reply(pending).await {
-                Ok(Reply::Listed(listed)) => found.extend(listed),
-                Ok(other) => unreachable!("unexpected reply to ListTransactions: {other:?}"),
-                Err(ErrorCode::NotCoordinator) => {}
-                Err(code) => return failed(code),
-            }
-        }
-        let now = context_later.shell.clock().wall;
-        let image = context_later.shell.image();
-        let rights = context_later.rights(&image);
-        // As in Kafka, ids without a transaction are old.
-        let age = |one: &Description| now.0.saturating_sub(one.started.map_or(-1, |started| started.0));
-        let is_wanted = |one: &Description| {
-            (!filters_states || known.iter().any(|state| state == one.state))
-                && (request.producer_id_filters.is_empty() || request.producer_id_filters.contains(&one.producer.id))
-                && (request.duration_filter < 0 || age(one) > request.duration_filter)
-                && pattern.as_ref().is_none_or(|pattern| pattern.is_match(one.id.as_bytes()))
-                && rights.may(Operation::Describe, Resource::TransactionalId(&one.id))
-        };
-        let state = |one: Description| list_transactions_response::TransactionState {
-            transactional_id: one.id,
-            producer_id: one.producer.id,
-            transaction_state: one.state.to_owned(),
-        };
-        ListTransactionsResponse {
-            transaction_states: found.into_iter().filter(is_wanted).map(state).collect(),
-            unknown_state_filters,
-            ..ListTransactionsResponse::default()
-        }
+        (code != RECONNECT).then(|| response(known_code(code, context_later.version, ADD_KNOWS_FENCED)))
     })
 }

@@ -1,0 +1,177 @@
+//! Hanging transactions: those that are open in a partition, although no coordinator will end them. They block consumers of
+//! committed records. One can exist only after committed data was lost, as in a forced recovery.
+//!
+//! A partition is on its transaction's list before its first batch is written, and stays there until its marker is committed.
+//! So a transaction hangs if it is open both before and after all coordinators have said that they do not know it. No clock
+//! takes part in that.
+
+use std::collections::BTreeSet;
+
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, join_all};
+use highwater_core::effect::OpenTransaction;
+use highwater_core::txn::{self, Description, TRANSACTIONS_TOPIC};
+use highwater_core::view::ReaderView;
+use highwater_core::{data, group};
+use highwater_protocol::ids::{Monotonic, Offset};
+
+use crate::base::clock::Clock;
+use crate::base::ids::PartitionId;
+use crate::base::outbox::Outbox;
+use crate::error::Rejection;
+use crate::limits::HANGING_CHECK_MS;
+use crate::node::Node;
+use crate::node::courier::PendingResponse;
+use crate::peer::messages::{KnownRequest, KnownResponse, PeerRequest, PeerResponse};
+use crate::peer::transactions::ProducerInPartition;
+use crate::replica::replies::Reply;
+
+/// An open transaction with its partition.
+type Candidate = (PartitionId, OpenTransaction);
+
+/// The state of the periodic check.
+#[derive(Default)]
+pub(crate) struct HangingCheck {
+    next: Monotonic,
+    /// Where the transactions began that were open at the last check.
+    open_before: BTreeSet<(PartitionId, Offset)>,
+    search: Option<BoxFuture<'static, Option<Vec<Candidate>>>>,
+    aborts: Vec<BoxFuture<'static, Result<bool, Rejection>>>,
+    aborted: u64,
+}
+
+impl Node {
+    /// How many hanging transactions this node has found and aborted since its start.
+    pub fn hanging_transactions_aborted(&self) -> u64 {
+        self.hanging.lock().aborted
+    }
+
+    /// Returns the transactions that are open or wait for markers, for each coordinator that has confirmed that it leads here.
+    pub fn unfinished_transactions(
+        &self,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> impl Future<Output = Vec<(i32, Vec<Description>)>> + Send + use<> {
+        let mut replies = Vec::new();
+        for coordinator in self.txns().into_iter().filter(|coordinator| coordinator.serving().is_some()) {
+            let partition = coordinator.key().partition;
+            replies.push(coordinator.submit(txn::Request::ListUnfinished, clock, outbox).map(
+                move |reply| match reply {
+                    Ok(txn::Reply::Listed(unfinished)) => Some((partition, unfinished)),
+                    _ => None,
+                },
+            ));
+        }
+        join_all(replies).map(|replies| replies.into_iter().flatten().collect())
+    }
+
+    /// Asks all coordinators about open transactions. Returns those that none of them knows, or `None` if one did not answer.
+    pub fn find_hanging(
+        &self,
+        mut candidates: Vec<Candidate>,
+        outbox: &mut dyn Outbox,
+    ) -> impl Future<Output = Option<Vec<Candidate>>> + Send + use<> {
+        let name = |(partition, open): &Candidate| ProducerInPartition::new(open.producer, *partition);
+        let request = KnownRequest { open: candidates.iter().map(name).collect() };
+        let topic = self.image().topic(TRANSACTIONS_TOPIC).cloned();
+        let leaders =
+            topic.iter().flat_map(|topic| topic.partitions.iter().filter_map(|one| self.leader(topic.id, one.index)));
+        let mut replies = Vec::new();
+        for node_id in leaders.map(|leader| leader.node_id).collect::<BTreeSet<_>>() {
+            let (sender, reply) = Reply::pair();
+            let handler = move |response, outbox: &mut dyn Outbox| sender.send(Ok(response), outbox);
+            self.context.requests.send(node_id, PeerRequest::Known(request.clone()), Box::new(handler), outbox);
+            replies.push(reply);
+        }
+        async move {
+            let (mut coordinators, mut known) = (BTreeSet::new(), BTreeSet::new());
+            for reply in replies {
+                let Ok(Some(PeerResponse::Known(response))) = reply.await else { return None };
+                coordinators.extend(response.coordinators);
+                known.extend(response.known);
+            }
+            candidates.retain(|candidate| !known.contains(&name(candidate)));
+            topic?.partitions.iter().all(|one| coordinators.contains(&one.index)).then_some(candidates)
+        }
+    }
+
+    /// Aborts a transaction that [`Self::find_hanging`] has returned. The result is false if it has changed or ended since.
+    pub fn abort_hanging(
+        &self,
+        ((topic_id, partition), hanging): Candidate,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> BoxFuture<'static, Result<bool, Rejection>> {
+        let (key, result) = if let Some(replica) = self.data(topic_id, partition) {
+            let reply = replica.submit(data::Request::AbortHanging(hanging), clock, outbox);
+            (replica.key().clone(), async { Ok(reply.await? == data::Reply::Marked) }.boxed())
+        } else if let Some(replica) = self.group(topic_id, partition) {
+            let reply = replica.submit(group::Request::AbortHanging(hanging), clock, outbox);
+            (replica.key().clone(), async { Ok(reply.await? == group::Reply::Marked) }.boxed())
+        } else {
+            return Reply::rejected(Rejection::Closing).boxed();
+        };
+        let (producer_id, first_offset) = (hanging.producer.id, hanging.first_offset.0);
+        let log = move |result: &Result<bool, Rejection>| {
+            if matches!(result, Ok(true)) {
+                tracing::warn!(replica = %key, producer_id, first_offset, "aborted a transaction that no coordinator knows");
+            }
+        };
+        result.inspect(log).boxed()
+    }
+
+    /// Answers [`Self::find_hanging`] of any node.
+    pub(crate) fn known_transactions(
+        &self,
+        request: &KnownRequest,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> PendingResponse {
+        let open: BTreeSet<ProducerInPartition> = request.open.iter().cloned().collect();
+        Box::pin(self.unfinished_transactions(clock, outbox).map(move |answers| {
+            let listed = answers.iter().flat_map(|(_, unfinished)| unfinished).flat_map(|transaction| {
+                let partitions = transaction.partitions.iter();
+                partitions.map(|one| ProducerInPartition::new(transaction.producer, (one.topic_id, one.partition)))
+            });
+            PeerResponse::Known(KnownResponse {
+                coordinators: answers.iter().map(|(partition, _)| *partition).collect(),
+                known: listed.filter(|listed| open.contains(listed)).collect(),
+            })
+        }))
+    }
+
+    /// Continues the periodic check: searches, aborts what was found, and counts it.
+    pub(crate) fn check_hanging_transactions(&self, clock: Clock, outbox: &mut dyn Outbox) {
+        let HangingCheck { next, open_before, search, aborts, aborted } = &mut *self.hanging.lock();
+        if let Some(hanging) = search.as_mut().and_then(FutureExt::now_or_never) {
+            *search = None;
+            aborts.extend(hanging.into_iter().flatten().map(|one| self.abort_hanging(one, clock, outbox)));
+        }
+        aborts.retain_mut(|abort| {
+            let result = abort.now_or_never();
+            *aborted += u64::from(matches!(result, Some(Ok(true))));
+            result.is_none()
+        });
+        if *next > clock.now {
+            return;
+        }
+        *next = clock.now.after_ms(HANGING_CHECK_MS);
+        let start = |(partition, open): &Candidate| (*partition, open.first_offset);
+        let mut open = self.open_transactions();
+        let before = std::mem::replace(open_before, open.iter().map(start).collect());
+        open.retain(|candidate| before.contains(&start(candidate)));
+        *search = (!open.is_empty()).then(|| self.find_hanging(open, outbox).boxed());
+    }
+
+    /// Returns the transactions that block consumers of the partitions that are led here.
+    fn open_transactions(&self) -> Vec<Candidate> {
+        let mut all = Vec::new();
+        for partition in self.partitions() {
+            if partition.serving().is_some_and(|serving| serving.view.unstable_from().is_some()) {
+                let id = partition.key().partition_id();
+                all.extend(partition.open_transactions().into_iter().map(|open| (id, open)));
+            }
+        }
+        all
+    }
+}

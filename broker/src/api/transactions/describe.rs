@@ -1,0 +1,125 @@
+//! DescribeTransactions (key 65) and ListTransactions (66).
+
+use highwater_core::group::compile_regex;
+use highwater_core::txn::{Description, Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::describe_transactions_response::{TopicData, TransactionState};
+use highwater_protocol::message::{
+    DescribeTransactionsRequest, DescribeTransactionsResponse, ListTransactionsRequest, ListTransactionsResponse,
+    list_transactions_response,
+};
+
+use super::ask;
+use crate::actions::Actions;
+use crate::api::authorization::Resource;
+use crate::api::groups::{coordinator_reply, submit_to};
+use crate::api::{Answer, RequestContext};
+
+pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRequest) -> Answer {
+    let image = context.shell.image();
+    let rights = context.rights(&image);
+    let allowed = request.transactional_ids.into_iter().map(|id| {
+        let allowed = rights.require(Operation::Describe, Resource::TransactionalId(&id));
+        (id, allowed)
+    });
+    let allowed: Vec<(String, Result<(), ErrorCode>)> = allowed.collect();
+    let context_later = context.clone();
+    context.respond_later(async move {
+        let mut transaction_states = Vec::new();
+        for (id, allowed) in allowed {
+            let described = match allowed {
+                Err(code) => Err(code),
+                Ok(()) if id.is_empty() => Err(ErrorCode::InvalidRequest),
+                Ok(()) => ask(&context_later, &id, Request::Describe(id.as_str().into())).await,
+            };
+            transaction_states.push(match described {
+                Ok(Reply::Described(found)) => describe_one(&context_later, *found),
+                Ok(other) => unreachable!("unexpected reply to DescribeTransactions: {other:?}"),
+                Err(code) => {
+                    TransactionState { error_code: code.number(), transactional_id: id, ..TransactionState::default() }
+                }
+            });
+        }
+        DescribeTransactionsResponse { transaction_states, ..DescribeTransactionsResponse::default() }
+    })
+}
+
+/// Shows only topics that the client may see.
+fn describe_one(context: &RequestContext, found: Description) -> TransactionState {
+    let image = context.shell.image();
+    let rights = context.rights(&image);
+    let mut topics: Vec<TopicData> = Vec::new();
+    for listed in &found.partitions {
+        match topics.iter_mut().find(|topic| *topic.topic == *listed.topic) {
+            Some(topic) => topic.partitions.push(listed.partition),
+            None if rights.may(Operation::Describe, Resource::Topic(&listed.topic)) => {
+                topics.push(TopicData { topic: listed.topic.to_string(), partitions: vec![listed.partition] });
+            }
+            None => {}
+        }
+    }
+    TransactionState {
+        error_code: 0,
+        transactional_id: found.id,
+        transaction_state: found.state.to_owned(),
+        transaction_timeout_ms: found.timeout_ms,
+        transaction_start_time_ms: found.started.map_or(-1, |started| started.0),
+        producer_id: found.producer.id,
+        producer_epoch: found.producer.epoch,
+        topics,
+    }
+}
+
+/// Lists the transactional ids whose coordinator is this node.
+pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest) -> Answer {
+    let failed = |code: ErrorCode| ListTransactionsResponse { error_code: code.number(), ..Default::default() };
+    // What the client may not see is left out of the response.
+    context.rights(&context.shell.image());
+    let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
+    let Ok(pattern) = pattern.map(compile_regex).transpose() else {
+        return context.respond(&failed(ErrorCode::InvalidRegularExpression));
+    };
+    let (known, unknown_state_filters): (Vec<String>, Vec<String>) =
+        request.state_filters.into_iter().partition(|state| Description::STATES.contains(&state.as_str()));
+    let filters_states = !known.is_empty() || !unknown_state_filters.is_empty();
+    let mut actions = Actions::default();
+    let coordinators = context.shell.node.txns().into_iter();
+    let pending: Vec<_> =
+        coordinators.map(|coordinator| submit_to(context, &coordinator, Request::List, &mut actions)).collect();
+    actions.run(&context.shell.notifiers);
+    let context_later = context.clone();
+    context.respond_later(async move {
+        let mut found = Vec::new();
+        for pending in pending {
+            match coordinator_reply(pending).await {
+                Ok(Reply::Listed(listed)) => found.extend(listed),
+                Ok(other) => unreachable!("unexpected reply to ListTransactions: {other:?}"),
+                Err(ErrorCode::NotCoordinator) => {}
+                Err(code) => return failed(code),
+            }
+        }
+        let now = context_later.shell.clock().wall;
+        let image = context_later.shell.image();
+        let rights = context_later.rights(&image);
+        // As in Kafka, ids without a transaction are old.
+        let age = |one: &Description| now.0.saturating_sub(one.started.map_or(-1, |started| started.0));
+        let is_wanted = |one: &Description| {
+            (!filters_states || known.iter().any(|state| state == one.state))
+                && (request.producer_id_filters.is_empty() || request.producer_id_filters.contains(&one.producer.id))
+                && (request.duration_filter < 0 || age(one) > request.duration_filter)
+                && pattern.as_ref().is_none_or(|pattern| pattern.is_match(one.id.as_bytes()))
+                && rights.may(Operation::Describe, Resource::TransactionalId(&one.id))
+        };
+        let state = |one: Description| list_transactions_response::TransactionState {
+            transactional_id: one.id,
+            producer_id: one.producer.id,
+            transaction_state: one.state.to_owned(),
+        };
+        ListTransactionsResponse {
+            transaction_states: found.into_iter().filter(is_wanted).map(state).collect(),
+            unknown_state_filters,
+            ..ListTransactionsResponse::default()
+        }
+    })
+}

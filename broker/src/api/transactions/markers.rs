@@ -1,0 +1,67 @@
+//! WriteTxnMarkers (key 27), with which `kafka-transactions.sh abort` ends a transaction in one partition.
+//!
+//! It only aborts, and only what no coordinator knows. Otherwise a transaction could be aborted here and committed elsewhere.
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::write_txn_markers_request::WritableTxnMarker;
+use highwater_protocol::message::write_txn_markers_response::{
+    WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
+};
+use highwater_protocol::message::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+
+use crate::actions::Actions;
+use crate::api::authorization::Resource;
+use crate::api::{Answer, RequestContext, replica_error_code};
+use crate::shell::Shell;
+
+pub(crate) fn write_markers(context: &RequestContext, request: WriteTxnMarkersRequest) -> Answer {
+    let is_broker = context.rights(&context.shell.image()).may(Operation::ClusterAction, Resource::Cluster);
+    let allowed = if is_broker { Ok(()) } else { context.require(Operation::Alter, Resource::Cluster) };
+    let shell = context.shell.clone();
+    context.respond_later(async move {
+        let mut markers = Vec::new();
+        for marker in &request.markers {
+            let mut topics = Vec::new();
+            for topic in &marker.topics {
+                let mut partitions = Vec::new();
+                for &partition_index in &topic.partition_indexes {
+                    let result = if allowed.is_ok() {
+                        abort(&shell, marker, &topic.name, partition_index).await
+                    } else {
+                        allowed
+                    };
+                    let error_code = result.err().map_or(0, ErrorCode::number);
+                    partitions.push(WritableTxnMarkerPartitionResult { partition_index, error_code });
+                }
+                topics.push(WritableTxnMarkerTopicResult { name: topic.name.clone(), partitions });
+            }
+            markers.push(WritableTxnMarkerResult { producer_id: marker.producer_id, topics });
+        }
+        WriteTxnMarkersResponse { markers }
+    })
+}
+
+/// Succeeds once the producer has no open transaction in the partition.
+async fn abort(shell: &Shell, marker: &WritableTxnMarker, topic: &str, index: i32) -> Result<(), ErrorCode> {
+    let image = shell.image();
+    let topic_id = image.topic(topic).map(|topic| topic.id).filter(|id| image.partition(*id, index).is_some());
+    let topic_id = topic_id.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    let partition = shell.node.partition(topic_id, index).filter(|partition| partition.serving().is_some());
+    let all_open = partition.ok_or(ErrorCode::NotLeaderOrFollower)?.open_transactions();
+    let open = match all_open.into_iter().find(|open| open.producer.id == marker.producer_id) {
+        Some(open) if marker.producer_epoch < open.producer.epoch => return Err(ErrorCode::InvalidProducerEpoch),
+        _ if marker.transaction_result => return Err(ErrorCode::TransactionCoordinatorFenced),
+        Some(open) => open,
+        None => return Ok(()),
+    };
+    let mut actions = Actions::default();
+    let search = shell.node.find_hanging(vec![((topic_id, index), open)], &mut actions);
+    actions.run(&shell.notifiers);
+    let hanging = search.await.ok_or(ErrorCode::CoordinatorNotAvailable)?.pop();
+    let abort =
+        shell.node.abort_hanging(hanging.ok_or(ErrorCode::TransactionCoordinatorFenced)?, shell.clock(), &mut actions);
+    actions.run(&shell.notifiers);
+    let is_aborted = abort.await.map_err(|rejection| replica_error_code(&rejection))?;
+    is_aborted.then_some(()).ok_or(ErrorCode::TransactionCoordinatorFenced)
+}
