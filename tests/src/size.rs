@@ -24,6 +24,11 @@ pub fn size() -> Size {
     }
 }
 
+/// Returns how much a test does: `long` in `tests/long`, and `short` otherwise.
+pub fn scaled<T>(short: T, long: T) -> T {
+    if size() == Size::Long { long } else { short }
+}
+
 /// Returns whether this run skips a test that belongs to larger ones, and prints so. Call it first in the test.
 pub fn skips(smallest: Size, needs: &str) -> bool {
     let is_skipped = size() < smallest;

@@ -11,7 +11,7 @@ use highwater_tests::chance::Chance;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::network::Network;
 use highwater_tests::recorder::Mark;
-use highwater_tests::size::{Size, size, skips};
+use highwater_tests::size::{Size, scaled, skips};
 use highwater_tests::workload::{TOPIC, Workload, partitions};
 
 /// Number of nodes.
@@ -109,7 +109,7 @@ fn power_cuts_lose_no_acknowledged_record() {
 
 fn rounds() -> usize {
     let given = std::env::var("CLUSTER_ROUNDS").ok();
-    let usual = if size() == Size::Long { 100 } else { 1 };
+    let usual = scaled(1, 100);
     given.map_or(usual, |given| given.parse().expect("CLUSTER_ROUNDS is a number"))
 }
 

@@ -22,6 +22,7 @@ use highwater_tests::chance::Chance;
 use highwater_tests::login_node::LoginNode;
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::sasl::{self, Scram};
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use tempfile::TempDir;
 
@@ -381,7 +382,7 @@ fn half_open_connections_do_not_keep_others_from_logging_in() {
     raise_open_files();
     let node = LoginNode::start(&[]);
     let calm = login_latency(&node, || false);
-    for addresses in [1, 200] {
+    for addresses in [1, 200].repeat(scaled(1, 5)) {
         let connect = |number: usize| {
             let host = Ipv4Addr::new(127, 0, 2, u8::try_from(1 + number % addresses).expect("few"));
             Wire::connect_from(host.into(), node.process.kafka()).expect("connects")
@@ -428,7 +429,7 @@ fn wrong_passwords_do_not_slow_down_the_others() {
             guesses
         });
         let begun = Instant::now();
-        let more = || begun.elapsed() < Duration::from_secs(3);
+        let more = || begun.elapsed() < Duration::from_secs(scaled(3, 60));
         let stormy = (latency(inside, 1000, more), login_latency(&node, || false));
         measured.store(true, std::sync::atomic::Ordering::Release);
         (stormy, guessing.join().expect("guesses"))

@@ -14,6 +14,7 @@ use highwater_protocol::message::{
 use highwater_tests::certificates::Certificates;
 use highwater_tests::login_node::{LoginNode, is_closed};
 use highwater_tests::sasl::{self, Scram};
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http};
 
@@ -86,7 +87,7 @@ fn a_failed_login_gets_the_same_answer_whatever_the_reason() {
 fn wrong_passwords_of_unknown_users_take_as_long_as_others() {
     let node = LoginNode::start(&[]);
     let mut shortest = [Duration::MAX; 2];
-    for attempt in 0..20 {
+    for attempt in 0..scaled(20, 500) {
         for (shortest, user) in shortest.iter_mut().zip(["orders", "nobody"]) {
             let mut wire = node.outside();
             sasl::handshake(&mut wire, "PLAIN").expect("answers");
@@ -170,10 +171,11 @@ fn impossible_lengths_and_tls_close_the_connection() {
         assert!(is_closed(&mut wire), "{bytes:?}");
     };
     let lengths = [i32::MAX, -5, 16 * 1024 + 1].map(i32::to_be_bytes);
-    let many = || (0..300).for_each(|number| refused(&lengths[number % 3]));
+    let connections = scaled(300, 10_000);
+    let many = || (0..connections).for_each(|number| refused(&lengths[number % 3]));
     many();
     let grown = node.process.growth_while(many);
-    assert!(grown < 1 << 20, "{grown} bytes more for 300 connections");
+    assert!(grown < 1 << 20, "{grown} bytes more for {connections} connections");
     refused(&[0x16, 3, 1, 0]);
     node.logged("started TLS on a listener without TLS");
 }

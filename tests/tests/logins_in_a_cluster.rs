@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use highwater_tests::process::Process;
 use highwater_tests::sasl;
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use tempfile::TempDir;
 
@@ -44,7 +45,7 @@ fn asked_about(user: &str, node: u8) -> String {
 fn unknown_users_keep_their_salt_on_all_nodes_and_after_a_restart() {
     let dirs = NODES.map(|_| tempfile::tempdir().expect("a directory"));
     let mut answers = Vec::new();
-    for _ in 0..2 {
+    for _ in 0..scaled(2, 20) {
         let nodes = start(&dirs);
         answers.extend(NODES.map(|node| asked_about("nobody", node)));
         assert_ne!(asked_about("somebody", 1), answers[0]);

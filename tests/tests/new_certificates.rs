@@ -10,7 +10,7 @@ use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http;
 use highwater_tests::load::{Load, TOPIC, check_records};
 use highwater_tests::process::pause;
-use highwater_tests::size::{Size, skips};
+use highwater_tests::size::{Size, scaled, skips};
 use highwater_tests::wrong_clock::Clock;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -194,7 +194,8 @@ fn a_new_ca_replaces_the_old_one_in_three_steps() {
         runtime.block_on(found).expect("answers").topics.remove(TOPIC).expect("it exists").partitions
     };
     let load = Load::start(&runtime, &bootstrap, "load", Some(tls()));
-    for (node, (step, authorities)) in [("--new-ca", 2), ("--renew", 2), ("--drop-old-ca", 1)].into_iter().enumerate() {
+    let steps = [("--new-ca", 2), ("--renew", 2), ("--drop-old-ca", 1)].into_iter().enumerate();
+    for (node, (step, authorities)) in steps.cycle().take(3 * scaled(1, 5)) {
         let before = partitions();
         certificates.run(&[step]);
         for node in 0..NODES {

@@ -14,6 +14,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
 use highwater_tests::process::{Process, Start, any_port, pause};
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use tempfile::TempDir;
 
@@ -59,7 +60,6 @@ fn a_thousand_connections_of_a_user_share_its_quota() {
     const CONNECTIONS: usize = 1000;
     const BYTES: usize = 10_000;
     const RATE: usize = 5_000_000;
-    const MEASURED: usize = 3 * RATE;
     let (_dir, process, mut wire) = node();
     let kafka = process.kafka();
     set_quota(&mut wire, ("user", "ANONYMOUS"), "producer_byte_rate", RATE as f64);
@@ -85,7 +85,7 @@ fn a_thousand_connections_of_a_user_share_its_quota() {
         (0..CONNECTIONS).for_each(|number| drop(scope.spawn(move || write(number))));
         // After the burst, each connection has to wait.
         let (before, begun) = reached(&muted, CONNECTIONS);
-        let (after, ended) = reached(&written, before + MEASURED);
+        let (after, ended) = reached(&written, before + scaled(3, 60) * RATE);
         is_done.store(true, Ordering::Relaxed);
         (after - before) as f64 / (ended - begun).as_secs_f64()
     });

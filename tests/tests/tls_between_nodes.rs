@@ -8,6 +8,7 @@ use std::time::Duration;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::binary;
+use highwater_tests::size::scaled;
 
 const DEADLINE: Duration = Duration::from_secs(20);
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
@@ -94,9 +95,11 @@ fn strangers_get_nothing_from_the_port_for_nodes() {
         let said = String::from_utf8_lossy(&said);
         assert!(said.contains(answer) && said.is_empty() == answer.is_empty(), "{said}");
     }
-    let silent: Vec<TcpStream> = (0..1000).filter_map(|_| TcpStream::connect(peer).ok()).collect();
-    cluster.operate(&["topic", "create", "t", "-p", "3", "-r", "3"]);
-    cluster.wait_until_healthy(HEALTHY_WITHIN);
-    drop(silent);
+    for wave in 0..scaled(1, 20) {
+        let silent: Vec<TcpStream> = (0..1000).filter_map(|_| TcpStream::connect(peer).ok()).collect();
+        cluster.operate(&["topic", "create", &format!("t{wave}"), "-p", "3", "-r", "3"]);
+        cluster.wait_until_healthy(HEALTHY_WITHIN);
+        drop(silent);
+    }
     cluster.finish(&[EXPECTED, &["rejected a connection"]].concat());
 }

@@ -9,6 +9,7 @@ use highwater_tests::identity_provider::{AUDIENCE, ISSUER, IdentityProvider, Rep
 use highwater_tests::login_node::{LoginNode, is_closed};
 use highwater_tests::process::pause;
 use highwater_tests::sasl;
+use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use serde_json::json;
 
@@ -126,15 +127,16 @@ fn old_keys_stay_until_the_identity_provider_has_new_ones() {
 /// Anyone can write a token with a key that does not exist.
 #[test]
 fn unknown_keys_do_not_flood_the_identity_provider() {
-    const TOKENS: usize = 200;
+    let begun = Instant::now();
     let certificates = Certificates::new(&["localhost".to_owned()]);
     let key = SigningKey::new("a");
     let provider = IdentityProvider::start(&certificates, Reply::Keys(published(&[&key])));
     let node = start(&provider.url(), &[("ssl.truststore.location", &certificates.text("ca.crt"))]);
     assert!(is_good(&node, &key.token("orders", HOUR)));
-    for number in 0..TOKENS {
+    for number in 0..scaled(200, 10_000) {
         assert!(!is_good(&node, &SigningKey::new(&format!("unknown-{number}")).token("orders", HOUR)));
     }
-    assert_eq!(provider.requests(), 1, "one request a minute");
+    let minutes = begun.elapsed().as_secs() as usize / 60;
+    assert!((1..=1 + minutes).contains(&provider.requests()), "one request a minute");
     assert!(is_good(&node, &key.token("orders", HOUR)));
 }

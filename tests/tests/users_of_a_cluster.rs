@@ -7,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use highwater_client::{Client, ErrorCode, Kind, Record, Sasl, StartFrom, Tls};
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
+use highwater_tests::size::scaled;
 use tokio::runtime::Runtime;
 
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
@@ -66,28 +67,31 @@ fn a_deleted_user_reads_nothing_more_from_any_node() {
     cluster.wait_until_healthy(HEALTHY_WITHIN);
     cluster.operate(&["acl", "allow", "reader", "consume", "topic:t"]);
     let runtime = Runtime::new().expect("a runtime");
-    let after = runtime.block_on(async {
-        let builder = Client::builder(cluster.bootstrap());
-        let node = Tls::directory(certificates.path(&cluster.peer(0).ip().to_string()));
-        let operator = builder.clone().tls(node).connect().await.expect("connects");
-        let topic = operator.metadata(Some(&["t"])).await.expect("answers").topics.remove("t").expect("it exists");
-        let leaders: BTreeSet<i32> = topic.partitions.iter().map(|partition| partition.leader).collect();
-        assert_eq!(leaders.len(), 3, "each node leads a partition");
-        let mechanisms = highwater_client::ScramMechanism::ALL;
-        operator.admin().set_password("reader", "secret", &mechanisms).await.expect("creates the user");
-        let builder = builder.tls(Tls::ca(certificates.path("ca.crt"))).sasl(Sasl::password("reader", "secret"));
-        let reader = builder.connect().await.expect("logs in");
-        let is_stopping = AtomicBool::new(false);
-        let reading = async {
-            let after = read_to_the_end(&reader, &operator).await;
-            is_stopping.store(true, Ordering::Relaxed);
+    let delete_while_reading = |_| {
+        runtime.block_on(async {
+            let builder = Client::builder(cluster.bootstrap());
+            let node = Tls::directory(certificates.path(&cluster.peer(0).ip().to_string()));
+            let operator = builder.clone().tls(node).connect().await.expect("connects");
+            let topic = operator.metadata(Some(&["t"])).await.expect("answers").topics.remove("t").expect("it exists");
+            let leaders: BTreeSet<i32> = topic.partitions.iter().map(|partition| partition.leader).collect();
+            assert_eq!(leaders.len(), 3, "each node leads a partition");
+            let mechanisms = highwater_client::ScramMechanism::ALL;
+            operator.admin().set_password("reader", "secret", &mechanisms).await.expect("creates the user");
+            let builder = builder.tls(Tls::ca(certificates.path("ca.crt"))).sasl(Sasl::password("reader", "secret"));
+            let reader = builder.connect().await.expect("logs in");
+            let is_stopping = AtomicBool::new(false);
+            let reading = async {
+                let after = read_to_the_end(&reader, &operator).await;
+                is_stopping.store(true, Ordering::Relaxed);
+                after
+            };
+            let (after, ()) = tokio::join!(reading, write(&operator, &is_stopping));
+            let error = operator.admin().describe_user("reader").await.expect_err("it is gone");
+            assert_eq!(error.code(), Some(ErrorCode::ResourceNotFound));
             after
-        };
-        let (after, ()) = tokio::join!(reading, write(&operator, &is_stopping));
-        let error = operator.admin().describe_user("reader").await.expect_err("it is gone");
-        assert_eq!(error.code(), Some(ErrorCode::ResourceNotFound));
-        after
-    });
+        })
+    };
+    let after = (0..scaled(1, 20)).map(delete_while_reading).fold(i64::MIN, i64::max);
     assert!(after < GONE_AFTER_MS, "a record of {after} ms after the deletion");
     cluster.finish(&["unknown user", "its user was deleted", "node is silent"]);
 }

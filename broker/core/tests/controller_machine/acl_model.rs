@@ -70,8 +70,12 @@ fn stored(rules: &[Acl]) -> Acls {
     bench.image().security.acls.clone()
 }
 
+fn cases() -> u32 {
+    if std::env::var("TEST_SIZE").is_ok_and(|size| size == "long") { 50_000 } else { 512 }
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 512, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: cases(), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn acls_decide_as_the_model_does(rules in proptest::collection::vec(rule(), 0..12)) {
