@@ -57,6 +57,12 @@ def configured(file: Path, replacements: dict[str, object]) -> str:
     return re.sub("|".join(map(re.escape, replacements)), lambda match: str(replacements[match[0]]), text)
 
 
+def debian_environment(root: Path, *libraries: str) -> dict[str, str]:
+    """Returns the environment for programs that install_debian has unpacked, with further folders of libraries."""
+    folders = [*root.glob("lib/*-linux-gnu"), *root.glob("usr/lib/*-linux-gnu"), *(root / folder for folder in libraries)]
+    return dict(os.environ, LD_LIBRARY_PATH=":".join(map(str, [root / "usr/lib", *folders])))
+
+
 class Process:
     """A program in a process group of its own, with its output in a file. It can be started again."""
 
@@ -93,7 +99,7 @@ class Pipeline:
         self.broker = Broker(os.environ["HIGHWATER"], folder / "broker", *settings)
         cleanup.callback(lambda: self.broker.process and self.broker.kill())
         self.broker.start()
-        self.address: str = self.broker.address
+        self.address = str(self.broker.address)
 
     def start(self, name: str, *command: object, **options: Any) -> Process:
         """Starts a process that is killed at the end of the run. The options are those of Popen."""
@@ -112,6 +118,11 @@ class Pipeline:
 
     def highwater(self, *arguments: object, **options: Any) -> str:
         return self.call(os.environ["HIGHWATER"], *arguments, "-b", self.address, **options)
+
+    def check_rejected(self, message: str, *command: object) -> None:
+        """Checks that a command fails with this message."""
+        done = subprocess.run([str(word) for word in command], capture_output=True, text=True, cwd=self.folder, timeout=120)
+        check(done.returncode and message in done.stderr and "Traceback" not in done.stderr, f"expected {message!r}, got {done}")
 
     def wait_for(self, what: str, condition: Callable[[], T | None], seconds: float = 300, interval: float = 0.1) -> T:
         """Returns the first true result of the condition. Fails at once if a process has failed."""
