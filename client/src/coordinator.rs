@@ -1,4 +1,5 @@
-//! Finds a group's coordinator and holds a separate connection to it, because the response to a join can take minutes.
+//! Finds the coordinator of a group or a transactional id. Holds a separate connection to it, because it holds back
+//! responses: that to a join for minutes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,17 +17,31 @@ use crate::error::{Error, Result, check_code};
 /// Shortest and longest pause between retries.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
 
-/// The connection to a group's coordinator.
+/// What a coordinator is responsible for. The numbers are those of FindCoordinator.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum KeyType {
+    Group = 0,
+    TransactionalId = 1,
+}
+
+impl std::fmt::Display for KeyType {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str(if *self == Self::Group { "group" } else { "transactional id" })
+    }
+}
+
+/// The connection to a coordinator.
 #[derive(Debug)]
 pub(crate) struct Coordinator {
     client: Client,
-    group: String,
+    key_type: KeyType,
+    key: String,
     connection: Mutex<Option<Arc<Connection>>>,
 }
 
 impl Coordinator {
-    pub(crate) fn new(client: Client, group: &str) -> Self {
-        Self { client, group: group.to_owned(), connection: Mutex::default() }
+    pub(crate) fn new(client: Client, key_type: KeyType, key: &str) -> Self {
+        Self { client, key_type, key: key.to_owned(), connection: Mutex::default() }
     }
 
     /// Sends a request in a version up to `highest`. `code` returns the response's error code: if the coordinator has
@@ -58,7 +73,11 @@ impl Coordinator {
             self.forget();
         }
         if has_moved_away || code == ErrorCode::CoordinatorLoadInProgress {
-            return Err(Error::broker(code, &format!("calling the coordinator of group {}", self.group), None));
+            return Err(Error::broker(
+                code,
+                &format!("calling the coordinator of {} {}", self.key_type, self.key),
+                None,
+            ));
         }
         response
     }
@@ -72,8 +91,9 @@ impl Coordinator {
         if let Some(open) = self.connection.lock().as_ref().filter(|connection| !connection.is_closed()) {
             return Ok(Arc::clone(open));
         }
-        let found = self.client.coordinator(&self.group).await;
-        let broker = found.map_err(|error| error.needing(Operation::Read))?;
+        let found = self.client.coordinator(self.key_type, &self.key).await;
+        let needed = if self.key_type == KeyType::Group { Operation::Read } else { Operation::Write };
+        let broker = found.map_err(|error| error.needing(needed))?;
         let opened = Arc::new(self.client.open_connection_to(&broker.address()).await?);
         *self.connection.lock() = Some(Arc::clone(&opened));
         Ok(opened)
@@ -81,25 +101,25 @@ impl Coordinator {
 }
 
 impl Client {
-    /// Finds the coordinator of a group.
-    pub(crate) async fn coordinator(&self, group: &str) -> Result<Broker> {
+    /// Finds the coordinator of a group or a transactional id.
+    pub(crate) async fn coordinator(&self, key_type: KeyType, key: &str) -> Result<Broker> {
         let request = |version| {
             // Old versions have a field for a single key.
             let takes_several = version >= 4;
             FindCoordinatorRequest {
-                key: if takes_several { String::new() } else { group.to_owned() },
-                coordinator_keys: if takes_several { vec![group.to_owned()] } else { Vec::new() },
-                ..FindCoordinatorRequest::default()
+                key: if takes_several { String::new() } else { key.to_owned() },
+                coordinator_keys: if takes_several { vec![key.to_owned()] } else { Vec::new() },
+                key_type: key_type as i8,
             }
         };
         let response = self.call_any_versioned(request).await?;
-        let what = || format!("finding the coordinator of group {group}");
+        let what = || format!("finding the coordinator of {key_type} {key}");
         match response.coordinators.into_iter().next() {
             Some(found) => {
                 check_code(found.error_code, what, found.error_message.as_deref()).needs(
                     self,
                     Operation::Describe,
-                    group,
+                    key,
                 )?;
                 Ok(Broker { id: found.node_id, host: found.host, port: found.port, rack: None })
             }
@@ -107,7 +127,7 @@ impl Client {
                 check_code(response.error_code, what, response.error_message.as_deref()).needs(
                     self,
                     Operation::Describe,
-                    group,
+                    key,
                 )?;
                 Ok(Broker { id: response.node_id, host: response.host, port: response.port, rack: None })
             }

@@ -38,6 +38,10 @@ pub enum Kind {
     Lost,
     /// The producer or consumer was closed.
     Closed,
+    /// The transaction was aborted for a reason that may pass. Repeat its work in a new one.
+    Aborted,
+    /// The producer has lost its transactional id, usually to a newer instance. Stop this one.
+    Fenced,
 }
 
 /// An error of the client.
@@ -113,7 +117,7 @@ impl Error {
     /// Returns whether the same call may succeed later.
     pub fn is_retriable(&self) -> bool {
         match self.kind {
-            Kind::Connect | Kind::Disconnected | Kind::TimedOut => true,
+            Kind::Connect | Kind::Disconnected | Kind::TimedOut | Kind::Aborted => true,
             Kind::Broker(code) => code.is_retriable(),
             Kind::Login
             | Kind::Denied
@@ -122,6 +126,7 @@ impl Error {
             | Kind::Corrupt
             | Kind::NoOffset
             | Kind::Lost
+            | Kind::Fenced
             | Kind::Closed => false,
         }
     }
@@ -131,7 +136,8 @@ impl Error {
         matches!(self.kind, Kind::Connect | Kind::Disconnected | Kind::TimedOut)
     }
 
-    /// Returns whether a record may be in the log although it was not acknowledged.
+    /// Returns whether a record may be in the log although it was not acknowledged, or a transaction may be committed
+    /// although its commit failed.
     pub fn possibly_written(&self) -> bool {
         self.possibly_written
     }

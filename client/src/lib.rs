@@ -1,9 +1,8 @@
 //! Producer, consumer and admin client for any cluster that speaks the Kafka protocol.
 //!
 //! Connect a [`Client`] once and clone it freely. [`Client::producer`], [`Client::consumer`] and [`Client::admin`]
-//! create the rest. No call blocks a thread, and dropping a value does no I/O.
-//!
-//! Transactions are not supported yet.
+//! create the rest. No call blocks a thread, and dropping a value does no I/O, except that a dropped [`Transaction`]
+//! starts a task that aborts it.
 
 #![forbid(unsafe_code)]
 
@@ -33,13 +32,16 @@ pub use bootstrap::bootstrap_addresses;
 #[allow(deprecated, reason = "programs written for earlier versions use this name")]
 pub use cluster::Reached;
 pub use cluster::{Broker, BrokerCheck, Client, ClientBuilder, Metadata, Partition, Topic};
-pub use consumer::{Consumer, ConsumerBuilder, StartFrom};
+pub use consumer::{Consumer, ConsumerBuilder, Isolation, StartFrom};
 pub use error::{Error, Kind, Result};
 pub use group::{Assignor, Commit, GroupProtocol, OffsetAndMetadata, TopicPartition};
 pub use highwater_protocol::error_code::ErrorCode;
 pub use highwater_protocol::records::compression::Compression;
 pub use highwater_protocol::records::record::Header;
-pub use producer::{Acks, Delivery, Producer, ProducerBuilder, TryEnqueue};
+pub use producer::{
+    Acks, Delivery, Producer, ProducerBuilder, Transaction, TransactionalProducer, TransactionalProducerBuilder,
+    TryEnqueue,
+};
 pub use record::{ConsumerRecord, Record, RecordMeta};
 pub use sasl::{Mechanism, Sasl, ScramMechanism};
 pub use tls::Tls;

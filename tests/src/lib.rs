@@ -11,6 +11,7 @@ pub mod identity_provider;
 pub mod load;
 pub mod login_node;
 pub mod loop_disk;
+pub mod lossy_proxy;
 pub mod network;
 pub mod process;
 pub mod recorder;

@@ -23,6 +23,8 @@ const CONTROLLER: &str = "__cluster_metadata";
 
 /// The feature whose level says which formats the brokers of a Highwater cluster use.
 pub const FORMATS: &str = "highwater.version";
+/// The feature whose level says which protocol transactions use. From level 2 on, each has an epoch of its own.
+pub const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// A cluster and its brokers.
 #[derive(Clone, PartialEq, Eq, Debug)]

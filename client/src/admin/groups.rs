@@ -15,6 +15,7 @@ use highwater_protocol::message::{
 
 use super::live_groups::groups_of;
 use super::{Admin, TIMEOUT_MS};
+use crate::coordinator::KeyType;
 use crate::denial::{Needs, denied_name};
 use crate::error::{Error, Kind, Result, check_code};
 use crate::group::offsets::{LAST_VERSION_WITH_NAMES, offset_fetch_code, offset_fetch_group, offset_fetch_request};
@@ -203,8 +204,9 @@ impl Admin {
         let wanted = OffsetFetchRequestGroup { group_id: group.to_owned(), topics: None, ..Default::default() };
         let request = |version| OffsetFetchRequest { require_stable: false, ..offset_fetch_request(&wanted, version) };
         // Use topic names: a broker that does not know a new topic yet cannot resolve its id.
-        let (_, response) =
-            self.call_coordinator_versioned(LAST_VERSION_WITH_NAMES, group, request, offset_fetch_code).await?;
+        let (_, response) = self
+            .call_coordinator_versioned(LAST_VERSION_WITH_NAMES, (KeyType::Group, group), request, offset_fetch_code)
+            .await?;
         let found = offset_fetch_group(response);
         check_code(found.error_code, || format!("looking up the offsets of group {group}"), None).needs(
             &self.client,
@@ -284,21 +286,21 @@ impl Admin {
         request: &R,
         code: impl Fn(&R::Response) -> Option<i16>,
     ) -> Result<(i32, R::Response)> {
-        self.call_coordinator_versioned(i16::MAX, group, |_| request.clone(), code).await
+        self.call_coordinator_versioned(i16::MAX, (KeyType::Group, group), |_| request.clone(), code).await
     }
 
-    /// Like [`Admin::call_coordinator`], for a request whose fields depend on the version.
-    async fn call_coordinator_versioned<R: Request>(
+    /// Like [`Admin::call_coordinator`], for any coordinator, and a request whose fields depend on the version.
+    pub(super) async fn call_coordinator_versioned<R: Request>(
         &self,
         highest: i16,
-        group: &str,
+        (key_type, key): (KeyType, &str),
         request: impl Fn(i16) -> R,
         code: impl Fn(&R::Response) -> Option<i16>,
     ) -> Result<(i32, R::Response)> {
         let deadline = tokio::time::Instant::now() + Duration::from_millis(u64::try_from(TIMEOUT_MS).unwrap_or(0));
         loop {
             let asked = async {
-                let coordinator = self.client.coordinator(group).await?.id;
+                let coordinator = self.client.coordinator(key_type, key).await?.id;
                 let connection = self.client.connection(coordinator).await?;
                 let version = connection.version(R::KEY)?.min(highest);
                 let response = connection.send(&request(version), version)?.await?;
@@ -306,8 +308,9 @@ impl Admin {
                 match code {
                     ErrorCode::CoordinatorLoadInProgress
                     | ErrorCode::CoordinatorNotAvailable
+                    | ErrorCode::ConcurrentTransactions
                     | ErrorCode::NotCoordinator => {
-                        Err(Error::broker(code, &format!("calling the coordinator of group {group}"), None))
+                        Err(Error::broker(code, &format!("calling the coordinator of {key_type} {key}"), None))
                     }
                     _ => Ok((coordinator, response)),
                 }

@@ -1,4 +1,4 @@
-//! The admin client: topics, settings, offsets, groups, replicas, users, ACLs, and the cluster.
+//! The admin client: topics, settings, offsets, groups, transactions, replicas, users, ACLs, and the cluster.
 
 mod acls;
 mod cluster;
@@ -12,13 +12,14 @@ mod quotas;
 #[cfg(test)]
 mod tests;
 mod topics;
+mod transactions;
 mod users;
 
 pub use highwater_protocol::acl::{
     Acl, AclFilter, CLUSTER, EVERYONE, Operation, PatternFilter, PatternType, Permission, ResourceType, WILDCARD,
 };
 
-pub use cluster::{ClusterDescription, FORMATS, Feature, Quorum, QuorumMember};
+pub use cluster::{ClusterDescription, FORMATS, Feature, Quorum, QuorumMember, TRANSACTION_VERSION};
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource};
 pub use groups::{CommittedOffset, GroupDescription, GroupListing, MemberDescription, MemberTarget};
 pub use live_groups::LiveGroups;
@@ -27,9 +28,11 @@ pub use offsets::ListedOffset;
 pub use partitions::Reassignment;
 pub use quotas::{Quota, QuotaEntity};
 pub use topics::NewTopic;
+pub use transactions::{ActiveProducer, TransactionDescription, TransactionListing};
 pub use users::User;
 
 use crate::cluster::Client;
+use crate::consumer::Isolation;
 
 /// Time limit for brokers to carry out a request.
 const TIMEOUT_MS: i32 = 30_000;
@@ -38,10 +41,17 @@ const TIMEOUT_MS: i32 = 30_000;
 #[derive(Clone, Debug)]
 pub struct Admin {
     client: Client,
+    isolation: Isolation,
 }
 
 impl Admin {
     pub(crate) fn new(client: Client) -> Self {
-        Self { client }
+        Self { client, isolation: Isolation::default() }
+    }
+
+    /// Sets where partitions end for [`Admin::list_offsets`]: with [`Isolation::ReadCommitted`], at the last stable offset.
+    #[must_use]
+    pub fn isolation(self, isolation: Isolation) -> Self {
+        Self { isolation, ..self }
     }
 }

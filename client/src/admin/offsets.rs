@@ -134,7 +134,7 @@ impl Admin {
         };
         let request = ListOffsetsRequest {
             replica_id: -1,
-            isolation_level: 0,
+            isolation_level: self.isolation as i8,
             topics: lookups.iter().map(topic).collect(),
             timeout_ms: TIMEOUT_MS,
         };

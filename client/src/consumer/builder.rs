@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use super::fetcher::Fetcher;
 use super::membership::Membership;
 use super::partitions::{PartitionState, Shared};
-use super::{Consumer, Fetch, StartFrom};
+use super::{Consumer, Fetch, Isolation, StartFrom};
 use crate::cluster::Client;
 use crate::error::{Error, Kind, Result, no_partition};
 use crate::group::{Assignor, Commit, GroupProtocol, GroupSettings, RebalanceListener};
@@ -28,6 +28,7 @@ const KEYS: &[&str] = &[
     "group.protocol",
     "group.remote.assignor",
     "heartbeat.interval.ms",
+    "isolation.level",
     "max.partition.fetch.bytes",
     "max.poll.interval.ms",
     "metadata.max.age.ms",
@@ -49,6 +50,7 @@ pub struct ConsumerBuilder {
     start_from: Option<StartFrom>,
     starts: Vec<(String, i32, StartFrom)>,
     fetch: Fetch,
+    isolation: Isolation,
     group: Option<String>,
     commit_interval: Duration,
     settings: GroupSettings,
@@ -62,6 +64,7 @@ impl ConsumerBuilder {
             start_from: Some(StartFrom::Latest),
             starts: Vec::new(),
             fetch: Fetch::default(),
+            isolation: Isolation::default(),
             group: None,
             commit_interval: COMMIT_INTERVAL,
             settings: GroupSettings::new(Commit::Auto(COMMIT_INTERVAL)),
@@ -167,6 +170,12 @@ impl ConsumerBuilder {
         self
     }
 
+    /// Sets whether records of open and aborted transactions are returned. By default they are.
+    pub fn isolation(mut self, isolation: Isolation) -> Self {
+        self.isolation = isolation;
+        self
+    }
+
     /// Sets the limits of fetch requests and of the buffer.
     pub fn fetch(mut self, fetch: Fetch) -> Self {
         self.fetch = fetch;
@@ -208,6 +217,7 @@ impl ConsumerBuilder {
             "group.protocol" => self.settings.protocol = value.parse()?,
             "group.remote.assignor" => self.settings.remote_assignor = Some(value.to_owned()),
             "heartbeat.interval.ms" => self.settings.heartbeat_interval = property::milliseconds(key, value)?,
+            "isolation.level" => self.isolation = value.parse()?,
             "max.partition.fetch.bytes" => self.fetch.max_partition_bytes = property::number(key, value)?,
             "max.poll.interval.ms" => self.settings.max_poll_interval = property::milliseconds(key, value)?,
             "metadata.max.age.ms" => self.settings.metadata_max_age = property::milliseconds(key, value)?,
@@ -231,7 +241,7 @@ impl ConsumerBuilder {
         let (client, fetch) = (self.client, self.fetch);
         let shared = Arc::new(Shared::new(partitions));
         let (sender, found) = mpsc::unbounded_channel();
-        let task = tokio::spawn(Fetcher::new(client, Arc::clone(&shared), fetch, sender).run());
+        let task = tokio::spawn(Fetcher::new(client, Arc::clone(&shared), fetch, self.isolation, sender).run());
         Ok(Consumer::new(shared, found, None, task.abort_handle()))
     }
 
@@ -239,6 +249,7 @@ impl ConsumerBuilder {
         let mut settings = self.settings;
         settings.group = self.group.unwrap_or_default();
         settings.start = self.start_from;
+        settings.isolation = self.isolation;
         settings.topics = self.assigned.iter().map(|(topic, _)| topic.clone()).collect();
         if !self.starts.is_empty() || self.assigned.iter().any(|(_, partitions)| partitions.is_some()) {
             let message =
@@ -249,7 +260,8 @@ impl ConsumerBuilder {
         let shared = Arc::new(Shared::new(Vec::new()));
         let (sender, found) = mpsc::unbounded_channel();
         let group = Membership::start(self.client.clone(), settings, Arc::clone(&shared), sender.clone())?;
-        let task = tokio::spawn(Fetcher::new(self.client, Arc::clone(&shared), self.fetch, sender).run());
+        let task =
+            tokio::spawn(Fetcher::new(self.client, Arc::clone(&shared), self.fetch, self.isolation, sender).run());
         Ok(Consumer::new(shared, found, Some(group), task.abort_handle()))
     }
 
@@ -275,7 +287,7 @@ impl ConsumerBuilder {
         if assigned.is_empty() {
             return Err(Error::new(Kind::Config, "a consumer needs a topic: use topic() or assign()"));
         }
-        let positions = self.client.admin().start_offsets(&assigned).await?;
+        let positions = self.client.admin().isolation(self.isolation).start_offsets(&assigned).await?;
         let placed = assigned.into_iter().zip(positions);
         Ok(placed
             .map(|((topic, partition, start), at)| PartitionState::new(&topic, partition, Some(start), at))

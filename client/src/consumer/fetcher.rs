@@ -17,8 +17,10 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use super::aborted::AbortedTransactions;
 use super::partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
-use super::{Fetch, StartFrom};
+use super::{Fetch, Isolation, StartFrom};
+use crate::admin::Admin;
 use crate::cluster::{Broker, Client, RETRY_BACKOFF};
 use crate::connection::Connection;
 use crate::denial::Needs;
@@ -85,6 +87,7 @@ pub(crate) struct Fetcher {
     client: Client,
     shared: Arc<Shared>,
     fetch: Fetch,
+    isolation: Isolation,
     events: mpsc::UnboundedSender<ConsumerEvent>,
     tasks: JoinSet<Event>,
     fetching_from: BTreeSet<i32>,
@@ -99,12 +102,14 @@ impl Fetcher {
         client: Client,
         shared: Arc<Shared>,
         fetch: Fetch,
+        isolation: Isolation,
         events: mpsc::UnboundedSender<ConsumerEvent>,
     ) -> Self {
         Self {
             client,
             shared,
             fetch,
+            isolation,
             events,
             tasks: JoinSet::new(),
             fetching_from: BTreeSet::new(),
@@ -175,13 +180,13 @@ impl Fetcher {
     }
 
     fn look_up_start_offsets(&mut self, wanted: Vec<(PartitionFetch, StartFrom)>) {
-        let client = self.client.clone();
+        let admin = self.client.admin().isolation(self.isolation);
         self.tasks.spawn(async move {
             let starts: Vec<_> = wanted
                 .iter()
                 .map(|(requested, start)| (requested.topic.to_string(), requested.partition, *start))
                 .collect();
-            let offsets = client.admin().start_offsets(&starts).await;
+            let offsets = admin.start_offsets(&starts).await;
             Event::StartOffsets { requested: wanted.into_iter().map(|(requested, _)| requested).collect(), offsets }
         });
     }
@@ -200,7 +205,7 @@ impl Fetcher {
 
     fn fetch_from(&mut self, leader: i32, requested: Vec<PartitionFetch>) {
         self.fetching_from.insert(leader);
-        let (client, fetch) = (self.client.clone(), self.fetch);
+        let (client, fetch, isolation) = (self.client.clone(), self.fetch, self.isolation);
         let open = self.connections.remove(&leader).filter(|connection| !connection.is_closed());
         self.tasks.spawn(async move {
             let connection = match open {
@@ -209,7 +214,7 @@ impl Fetcher {
             };
             match connection {
                 Ok(connection) => {
-                    let response = send_fetch(&client, &connection, &requested, &fetch).await;
+                    let response = send_fetch(&client, &connection, &requested, &fetch, isolation).await;
                     Event::Fetched { leader, connection: Some(connection), requested, response }
                 }
                 Err(error) => Event::Fetched { leader, connection: None, requested, response: Err(error) },
@@ -302,7 +307,12 @@ impl Fetcher {
     fn handle_records(&mut self, requested: &PartitionFetch, data: PartitionData) {
         let set = data.records.as_ref().and_then(|records| records.bytes()).cloned().unwrap_or_default();
         let wire_bytes = set.len();
-        let decoded = decode_records(requested, set, self.fetch.max_decompressed_bytes);
+        let (end, aborted) = match self.isolation {
+            Isolation::ReadUncommitted => (data.high_watermark, Vec::new()),
+            Isolation::ReadCommitted => (data.last_stable_offset, data.aborted_transactions.unwrap_or_default()),
+        };
+        let decoded =
+            decode_records(requested, set, AbortedTransactions::new(aborted), self.fetch.max_decompressed_bytes);
         let (records, next, leader_epoch) = match decoded {
             Ok(decoded) => decoded,
             Err(error) => {
@@ -311,7 +321,7 @@ impl Fetcher {
             }
         };
         let is_current = self.finish_fetch(requested, |one| {
-            one.high_watermark = Some(data.high_watermark);
+            one.end = Some(end);
             (one.position, one.position_epoch, one.topic_id) = (next, leader_epoch, requested.id);
             one.reported_error = None;
         });
@@ -333,7 +343,7 @@ impl Fetcher {
         let start_over = |one: &mut PartitionState| {
             one.seek(begin);
             // The offset was committed for the old topic.
-            one.committed = -1;
+            (one.committed, one.first_uncommitted) = (-1, None);
         };
         if self.finish_fetch(requested, start_over) {
             let what = format!("{}-{}", requested.topic, requested.partition);
@@ -345,9 +355,9 @@ impl Fetcher {
     /// Continues at the nearest end of the log if the position no longer exists. Reports it.
     fn handle_out_of_range(&mut self, requested: &PartitionFetch) {
         let Some(start) = self.reset_policy(requested) else { return };
-        let (client, requested) = (self.client.clone(), requested.clone());
+        let (admin, requested) = (self.client.admin().isolation(self.isolation), requested.clone());
         self.tasks.spawn(async move {
-            let offset = find_reset_offset(&client, &requested, start).await;
+            let offset = find_reset_offset(&admin, &requested, start).await;
             Event::ResetOffset { requested, offset }
         });
     }
@@ -461,6 +471,7 @@ async fn send_fetch(
     connection: &Connection,
     requested: &[PartitionFetch],
     fetch: &Fetch,
+    isolation: Isolation,
 ) -> Result<FetchResponse> {
     let version = connection.version(ApiKey::Fetch)?;
     let by_id = version >= 13;
@@ -490,6 +501,7 @@ async fn send_fetch(
         max_wait_ms: i32::try_from(fetch.max_wait.as_millis()).unwrap_or(i32::MAX),
         min_bytes: fetch.min_bytes,
         max_bytes: fetch.max_bytes,
+        isolation_level: isolation as i8,
         session_epoch: -1,
         topics,
         ..FetchRequest::default()
@@ -516,8 +528,7 @@ fn by_partition(response: FetchResponse) -> HashMap<(String, i32), PartitionData
 
 /// Returns the offset at which to continue: the configured end of the log, otherwise the existing offset nearest to the
 /// position.
-async fn find_reset_offset(client: &Client, requested: &PartitionFetch, start: StartFrom) -> Result<i64> {
-    let admin = client.admin();
+async fn find_reset_offset(admin: &Admin, requested: &PartitionFetch, start: StartFrom) -> Result<i64> {
     let offset = async |start| {
         let wanted = [(requested.topic.to_string(), requested.partition, start)];
         admin.start_offsets(&wanted).await.map(|offsets| offsets.first().copied().unwrap_or(0))
@@ -536,6 +547,7 @@ async fn find_reset_offset(client: &Client, requested: &PartitionFetch, start: S
 fn decode_records(
     requested: &PartitionFetch,
     mut set: Bytes,
+    mut aborted: AbortedTransactions,
     limit: usize,
 ) -> Result<(VecDeque<ConsumerRecord>, i64, i32)> {
     let corrupt = |error: RecordsError| {
@@ -553,7 +565,7 @@ fn decode_records(
         verify_crc(&batch.bytes).map_err(corrupt)?;
         next = next.max(batch.header.next_offset().0);
         leader_epoch = batch.header.leader_epoch;
-        if batch.header.is_control() {
+        if aborted.skips(&batch) {
             continue;
         }
         let compression = batch.header.compression().map_err(corrupt)?;
@@ -608,7 +620,8 @@ mod tests {
 
     #[test]
     fn records_before_the_position_and_transaction_markers_are_skipped() {
-        let (found, next, leader_epoch) = decode_records(&requested(11), set(), 1 << 20).expect("decodes");
+        let (found, next, leader_epoch) =
+            decode_records(&requested(11), set(), AbortedTransactions::new(Vec::new()), 1 << 20).expect("decodes");
         let offsets: Vec<i64> = found.iter().map(|record| record.offset).collect();
         assert_eq!((offsets, next, leader_epoch), (vec![11, 12], 14, 4));
     }
@@ -616,8 +629,13 @@ mod tests {
     #[test]
     fn an_incomplete_batch_is_left_to_the_next_fetch() {
         let whole = set();
-        let (found, next, _) =
-            decode_records(&requested(10), whole.slice(..whole.len() - 1), 1 << 20).expect("decodes");
+        let (found, next, _) = decode_records(
+            &requested(10),
+            whole.slice(..whole.len() - 1),
+            AbortedTransactions::new(Vec::new()),
+            1 << 20,
+        )
+        .expect("decodes");
         assert_eq!((found.len(), next), (3, 13));
     }
 
@@ -625,7 +643,8 @@ mod tests {
     fn a_damaged_batch_is_an_error() {
         let mut bytes = set().to_vec();
         bytes[70] ^= 1;
-        let error = decode_records(&requested(10), Bytes::from(bytes), 1 << 20).expect_err("damaged");
+        let error = decode_records(&requested(10), Bytes::from(bytes), AbortedTransactions::new(Vec::new()), 1 << 20)
+            .expect_err("damaged");
         assert_eq!(error.kind(), Kind::Corrupt);
     }
 }

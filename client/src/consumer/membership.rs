@@ -118,7 +118,12 @@ impl Consumer {
         left.await.unwrap_or_else(gone)
     }
 
-    fn group(&self) -> Result<&Arc<Group>> {
+    /// Goes back to the first records that were returned but not committed. Call it after a transaction was aborted.
+    pub fn rewind(&mut self) -> Result<()> {
+        self.group().map(|group| group.rewind())
+    }
+
+    pub(crate) fn group(&self) -> Result<&Arc<Group>> {
         let missing = || Error::new(Kind::Config, "this consumer has no group: set one with group()");
         self.group.as_ref().map(|grouped| &grouped.group).ok_or_else(missing)
     }

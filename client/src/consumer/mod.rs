@@ -1,5 +1,6 @@
 //! The consumer: reads configured partitions, or those that its group assigns, as a stream of records.
 
+mod aborted;
 mod builder;
 mod fetcher;
 mod membership;
@@ -20,7 +21,7 @@ use membership::Membership;
 use partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
 
 use crate::error::{Error, Kind, Result};
-use crate::property::MAX_DURATION;
+use crate::property::{MAX_DURATION, invalid_value};
 use crate::record::ConsumerRecord;
 
 /// The first record to read.
@@ -34,6 +35,28 @@ pub enum StartFrom {
     Offset(i64),
     /// The first record with this timestamp or a later one, in milliseconds since the Unix epoch.
     Timestamp(i64),
+}
+
+/// Which records of transactions a consumer returns.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Isolation {
+    /// All of them, including those of open and aborted transactions.
+    #[default]
+    ReadUncommitted = 0,
+    /// Only those of committed transactions. A partition ends at the first record of its oldest open transaction.
+    ReadCommitted = 1,
+}
+
+impl std::str::FromStr for Isolation {
+    type Err = Error;
+
+    fn from_str(name: &str) -> Result<Self> {
+        match name.trim().to_ascii_lowercase().as_str() {
+            "read_uncommitted" => Ok(Self::ReadUncommitted),
+            "read_committed" => Ok(Self::ReadCommitted),
+            _ => Err(invalid_value("isolation.level", name, "read_committed or read_uncommitted")),
+        }
+    }
 }
 
 /// Limits of fetch requests and of the consumer's buffer.
@@ -162,7 +185,7 @@ impl Consumer {
     /// Returns topic, partition and lag of each partition: the records up to the end that the last fetch reported.
     pub fn lag(&self) -> Vec<(String, i32, i64)> {
         let partitions = self.shared.partitions.lock();
-        let lag = |one: &PartitionState| one.high_watermark.map_or(0, |end| end.saturating_sub(one.delivered).max(0));
+        let lag = |one: &PartitionState| one.end.map_or(0, |end| end.saturating_sub(one.delivered).max(0));
         let owned = partitions.iter().filter(|one| one.is_owned);
         owned.map(|one| (one.topic.to_string(), one.partition, lag(one))).collect()
     }

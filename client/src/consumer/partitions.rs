@@ -37,7 +37,10 @@ pub(crate) struct PartitionState {
     pub(crate) processed: (i64, i32),
     /// The last committed offset; -1 if there is none.
     pub(crate) committed: i64,
-    pub(crate) high_watermark: Option<i64>,
+    /// Where the records begin that were returned but are not committed, if there are any.
+    pub(crate) first_uncommitted: Option<i64>,
+    /// The high watermark at the last fetch; the last stable offset if only committed records are read.
+    pub(crate) end: Option<i64>,
     pub(crate) is_paused: bool,
     /// Records are fetched and returned.
     pub(crate) is_active: bool,
@@ -64,7 +67,8 @@ impl PartitionState {
             delivered_epoch: -1,
             processed: (position, -1),
             committed: -1,
-            high_watermark: None,
+            first_uncommitted: None,
+            end: None,
             is_paused: false,
             is_active: true,
             is_owned: true,
@@ -170,6 +174,7 @@ impl Shared {
         let mut partitions = self.partitions.lock();
         let one = partitions.get_mut(fetched.slot).filter(|one| one.position_version == fetched.position_version)?;
         let record = fetched.records.pop_front();
+        one.first_uncommitted = one.first_uncommitted.or(record.as_ref().map(|record| record.offset));
         (one.delivered, one.delivered_epoch) = match &record {
             Some(record) if !fetched.records.is_empty() => (record.offset.saturating_add(1), record.leader_epoch),
             _ => (one.delivered.max(fetched.next_offset), fetched.leader_epoch),

@@ -16,6 +16,7 @@ mod settings;
 pub(crate) mod subscription;
 #[cfg(test)]
 mod tests;
+mod transactional;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -36,7 +37,7 @@ pub use settings::{Commit, GroupProtocol};
 
 use crate::cluster::Client;
 use crate::consumer::partitions::{ConsumerEvent, PartitionState, Shared};
-use crate::coordinator::Coordinator;
+use crate::coordinator::{Coordinator, KeyType};
 use crate::error::{Error, Kind, Result};
 
 /// A topic and a partition number.
@@ -92,7 +93,10 @@ pub(crate) struct Group {
     /// Connection for joins, heartbeats and leaving.
     pub(crate) membership: Coordinator,
     /// Connection for offsets, so that they do not wait for the response to a join.
-    offsets: Coordinator,
+    pub(crate) offsets: Coordinator,
+    /// Partitions that were taken away with records that were returned but not committed, and the offsets after them.
+    /// Locked after the partitions.
+    interrupted: Mutex<BTreeMap<TopicPartition, i64>>,
     /// Locked during a commit: in parallel, an older commit could overwrite a newer one.
     commit_lock: Arc<tokio::sync::Mutex<()>>,
     events: mpsc::UnboundedSender<ConsumerEvent>,
@@ -105,7 +109,7 @@ impl Group {
         shared: Arc<Shared>,
         found: mpsc::UnboundedSender<ConsumerEvent>,
     ) -> Self {
-        let coordinator = || Coordinator::new(client.clone(), &settings.group);
+        let coordinator = || Coordinator::new(client.clone(), KeyType::Group, &settings.group);
         let (membership, offsets) = (coordinator(), coordinator());
         let identity = Mutex::new(Identity::none());
         Self {
@@ -116,6 +120,7 @@ impl Group {
             member_id_lock: tokio::sync::Mutex::default(),
             membership,
             offsets,
+            interrupted: Mutex::default(),
             commit_lock: Arc::default(),
             events: found,
         }
@@ -255,7 +260,12 @@ impl Group {
     }
 
     fn release(&self, released: &PartitionSet) {
-        self.update_each(released, |one| one.is_owned = false);
+        self.update_each(released, |one| {
+            one.is_owned = false;
+            if one.first_uncommitted.take().is_some() {
+                self.interrupted.lock().insert(TopicPartition::new(&*one.topic, one.partition), one.delivered);
+            }
+        });
     }
 
     fn update_each(&self, partitions: &PartitionSet, mut change: impl FnMut(&mut PartitionState)) {

@@ -54,12 +54,12 @@ impl OffsetAndMetadata {
         Self { offset: record.offset.saturating_add(1), leader_epoch, metadata: String::new() }
     }
 
-    fn of((offset, epoch): (i64, i32)) -> Self {
+    pub(super) fn of((offset, epoch): (i64, i32)) -> Self {
         Self { offset, leader_epoch: (epoch >= 0).then_some(epoch), metadata: String::new() }
     }
 }
 
-type Offsets = BTreeMap<TopicPartition, OffsetAndMetadata>;
+pub(crate) type Offsets = BTreeMap<TopicPartition, OffsetAndMetadata>;
 
 impl Group {
     /// Returns the offsets after the last returned records.
@@ -209,12 +209,20 @@ impl Group {
                 check_code(one.error_code, what, None).needs(&self.client, Operation::Read, name)?;
             }
         }
+        self.mark_committed(offsets);
+        Ok(())
+    }
+
+    /// Notes that offsets were committed, alone or with a transaction.
+    pub(crate) fn mark_committed(&self, offsets: &Offsets) {
         for one in self.shared.partitions.lock().iter_mut().filter(|one| one.is_owned) {
             if let Some(offset) = offsets.get(&TopicPartition::new(&*one.topic, one.partition)) {
                 one.committed = offset.offset;
+                one.first_uncommitted =
+                    one.first_uncommitted.and(Some(offset.offset)).filter(|first| *first < one.delivered);
             }
         }
-        Ok(())
+        self.interrupted.lock().retain(|one, end| offsets.get(one).is_none_or(|committed| committed.offset < *end));
     }
 
     /// Returns the group's committed offsets of these partitions.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::assignor::Assignor;
 use super::listener::RebalanceListener;
-use crate::consumer::StartFrom;
+use crate::consumer::{Isolation, StartFrom};
 use crate::error::{Error, Kind, Result};
 use crate::property;
 
@@ -64,6 +64,7 @@ pub(crate) struct GroupSettings {
     pub(crate) topics: Vec<String>,
     pub(crate) pattern: Option<String>,
     pub(crate) start: Option<StartFrom>,
+    pub(crate) isolation: Isolation,
     pub(crate) commit: Commit,
     pub(crate) session_timeout: Duration,
     pub(crate) heartbeat_interval: Duration,
@@ -85,6 +86,7 @@ impl GroupSettings {
             topics: Vec::new(),
             pattern: None,
             start: None,
+            isolation: Isolation::default(),
             commit,
             session_timeout: Duration::from_secs(45),
             heartbeat_interval: Duration::from_secs(3),

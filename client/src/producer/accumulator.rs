@@ -9,6 +9,8 @@
 //!   as soon as no batch is left that may have been written in the old one. Other partitions are not affected.
 //! - A broker accepts any first sequence number from a producer that it does not know. So nothing is sent after a
 //!   partition's first batch until the broker has acknowledged that one.
+//!
+//! A transactional producer gets its epochs from the coordinator. There, one failed batch fails all that wait.
 
 #[cfg(test)]
 mod tests;
@@ -41,6 +43,7 @@ pub(crate) struct BatchSettings {
     pub(crate) batch_bytes: usize,
     pub(crate) linger: Duration,
     pub(crate) idempotent: bool,
+    pub(crate) transactional: bool,
     pub(crate) max_in_flight: usize,
     pub(crate) delivery_timeout: Duration,
     pub(crate) retry_backoff: Duration,
@@ -64,6 +67,8 @@ pub(crate) struct Accumulator {
     identity: Option<ProducerIdentity>,
     /// The sender has stopped, so new records would never be sent.
     has_ended: bool,
+    /// Why the current transaction cannot be committed.
+    transaction_failure: Option<Error>,
 }
 
 #[derive(Debug, Default)]
@@ -113,7 +118,7 @@ impl ProducerIdentity {
 impl Accumulator {
     pub(crate) fn new(settings: BatchSettings) -> Self {
         let (queues, sticky) = (BTreeMap::new(), BTreeMap::new());
-        Self { settings, queues, sticky, next_batch: 0, identity: None, has_ended: false }
+        Self { settings, queues, sticky, next_batch: 0, identity: None, has_ended: false, transaction_failure: None }
     }
 
     /// Adds a record to the last batch of its partition. Returns the delivery, and whether the sender must check for
@@ -128,6 +133,9 @@ impl Accumulator {
     ) -> Result<(oneshot::Receiver<Result<RecordMeta>>, bool)> {
         if self.has_ended {
             return Err(Error::new(Kind::Closed, "the producer is closed"));
+        }
+        if let Some(failure) = &self.transaction_failure {
+            return Err(failure.clone());
         }
         let partition = self.choose_partition(&record, partitions, has_leader, now.0)?;
         let is_sticky = record.partition.is_none() && record.key.is_none();
@@ -227,6 +235,23 @@ impl Accumulator {
     /// Sets the producer id that the broker assigned.
     pub(crate) fn set_identity(&mut self, identity: ProducerIdentity) {
         self.identity = Some(identity);
+    }
+
+    /// Accepts the records of a new transaction. All batches of the last one must be finished.
+    pub(crate) fn begin_transaction(&mut self, identity: ProducerIdentity) {
+        self.transaction_failure = None;
+        if self.identity.replace(identity) != Some(identity) {
+            self.queues.values_mut().for_each(|queue| *queue = Queue::default());
+        }
+    }
+
+    /// Notes why the transaction cannot be committed, unless there is an earlier reason.
+    pub(crate) fn fail_transaction(&mut self, error: &Error) {
+        self.transaction_failure.get_or_insert_with(|| error.clone().with_possibly_written(false));
+    }
+
+    pub(crate) fn transaction_failure(&self) -> Option<Error> {
+        self.transaction_failure.clone()
     }
 
     /// Returns the partitions with a batch that can be sent now.
@@ -367,7 +392,7 @@ impl Accumulator {
         }
     }
 
-    /// Fails batches that exceed the delivery timeout.
+    /// Fails batches that exceed the delivery timeout, or whose transaction has failed.
     pub(crate) fn expire(&mut self, now: Instant) {
         let timeout = self.settings.delivery_timeout;
         let is_late = |batch: &Batch| now.saturating_duration_since(batch.created) >= timeout;
@@ -375,6 +400,9 @@ impl Accumulator {
             let message = format!("a batch for {}-{} was not acknowledged within {timeout:?}", target.0, target.1);
             Error::with_cause(Kind::TimedOut, &message, cause)
         });
+        if let Some(failure) = self.transaction_failure() {
+            self.fail_all(&failure);
+        }
     }
 
     /// Fails all batches that are not in flight.
@@ -402,12 +430,17 @@ impl Accumulator {
     /// old one.
     fn remove_finished(&mut self, target: &PartitionId) {
         let Some(queue) = self.queues.get_mut(target) else { return };
+        if self.settings.transactional && self.transaction_failure.is_none() {
+            let mut failed = queue.batches.iter().filter(|batch| batch.state == State::Done || queue.has_gap);
+            self.transaction_failure =
+                failed.find_map(|batch| Some(batch.last_error.clone()?.with_possibly_written(false)));
+        }
         queue.batches.retain(|batch| batch.state != State::Done);
         if queue.in_flight() > 0 {
             return;
         }
         queue.recovering = false;
-        if queue.has_gap && !queue.batches.iter().any(Batch::may_be_written) {
+        if queue.has_gap && !self.settings.transactional && !queue.batches.iter().any(Batch::may_be_written) {
             let old = queue.identity.take();
             queue.identity = old.and_then(ProducerIdentity::next);
             if queue.identity.is_none() && self.identity.map(|ours| ours.id) == old.map(|old| old.id) {

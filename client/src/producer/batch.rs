@@ -54,6 +54,7 @@ impl Batch {
             Some(level) => builder.level(level),
             None => builder,
         };
+        let builder = if settings.transactional { builder.transactional() } else { builder };
         Self {
             number,
             state: State::Waiting,
@@ -123,6 +124,10 @@ impl Batch {
 
     pub(super) fn finish(&mut self, target: &PartitionId, outcome: &Outcome) {
         self.state = State::Done;
+        self.last_error = match outcome {
+            Outcome::Failed(error) | Outcome::Unwritten(error) => Some(error.clone()),
+            Outcome::Written { .. } => None,
+        };
         for (at, record) in (0i64..).zip(self.records.drain(..)) {
             let result = match outcome {
                 Outcome::Failed(error) | Outcome::Unwritten(error) => Err(error.clone()),

@@ -3,9 +3,12 @@
 mod accumulator;
 mod batch;
 pub mod partitioner;
+mod process;
 mod sender;
+mod session;
 #[cfg(test)]
 mod tests;
+mod transaction;
 
 use std::future::Future;
 use std::pin::Pin;
@@ -25,6 +28,8 @@ use crate::property;
 use crate::record::{Record, RecordMeta};
 use accumulator::{Accumulator, BatchSettings};
 use sender::{RequestSettings, Sender, Shared};
+use session::Session;
+pub use transaction::{Transaction, TransactionalProducer, TransactionalProducerBuilder};
 
 const KEYS: &[&str] = &[
     "acks",
@@ -80,6 +85,7 @@ impl ProducerBuilder {
             batch_bytes: 256 << 10,
             linger: Duration::from_millis(5),
             idempotent: true,
+            transactional: false,
             max_in_flight: MAX_IN_FLIGHT,
             delivery_timeout: Duration::from_secs(120),
             retry_backoff: Duration::from_millis(100),
@@ -226,8 +232,20 @@ impl ProducerBuilder {
         })
     }
 
+    /// Makes the producer write in transactions, under this `transactional.id`. Call it after the other settings.
+    pub fn transactional(mut self, id: impl Into<String>) -> TransactionalProducerBuilder {
+        self.batch_settings.transactional = true;
+        TransactionalProducerBuilder::new(self, id.into())
+    }
+
     /// Starts the producer on the current Tokio runtime. It connects to brokers when there are records to send.
     pub fn build(mut self) -> Producer {
+        let shared = self.prepare();
+        self.start(shared, None)
+    }
+
+    /// Limits the settings, and creates the buffer.
+    fn prepare(&mut self) -> Arc<Shared> {
         property::limit_durations([
             &mut self.batch_settings.linger,
             &mut self.batch_settings.delivery_timeout,
@@ -238,6 +256,15 @@ impl ProducerBuilder {
         if self.batch_settings.idempotent {
             self.batch_settings.max_in_flight = self.batch_settings.max_in_flight.min(MAX_IN_FLIGHT);
         }
+        Arc::new(Shared {
+            accumulator: Mutex::new(Accumulator::new(self.batch_settings.clone())),
+            wake: Notify::new(),
+            closing: AtomicBool::new(false),
+            ended: tokio::sync::watch::Sender::new(false),
+        })
+    }
+
+    fn start(self, shared: Arc<Shared>, session: Option<Arc<Session>>) -> Producer {
         let requests = RequestSettings {
             acks: match self.acks {
                 Acks::None => 0,
@@ -249,13 +276,7 @@ impl ProducerBuilder {
             max_in_flight: self.batch_settings.max_in_flight,
             metadata_max_age: self.metadata_max_age,
         };
-        let shared = Arc::new(Shared {
-            accumulator: Mutex::new(Accumulator::new(self.batch_settings)),
-            wake: Notify::new(),
-            closing: AtomicBool::new(false),
-            ended: tokio::sync::watch::Sender::new(false),
-        });
-        tokio::spawn(Sender::new(self.client.clone(), Arc::clone(&shared), requests).run());
+        tokio::spawn(Sender::new(self.client.clone(), Arc::clone(&shared), requests, session).run());
         let room = self.max_buffered_bytes.min(Semaphore::MAX_PERMITS);
         Producer {
             handle: Arc::new(Handle {
@@ -387,12 +408,7 @@ impl Producer {
 
     /// Waits until all records enqueued so far are acknowledged or have failed.
     pub async fn flush(&self) {
-        let flushed = self.handle.shared.accumulator.lock().flush();
-        self.handle.shared.wake.notify_one();
-        for batch in flushed {
-            // A closed channel also means that the batch is finished.
-            let _done = batch.await;
-        }
+        self.handle.shared.flush().await;
     }
 
     /// Returns the number of records without an acknowledgement, and why the first of them fails to be written, if it

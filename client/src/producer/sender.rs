@@ -20,6 +20,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::accumulator::{Accumulator, Outcome, OutgoingBatch, PartitionId, ProducerIdentity};
+use super::session::Session;
 use crate::cluster::{Broker, Client, RETRY_BACKOFF};
 use crate::connection::Connection;
 use crate::denial::Needs;
@@ -32,6 +33,18 @@ pub(crate) struct Shared {
     pub(crate) wake: Notify,
     pub(crate) closing: AtomicBool,
     pub(crate) ended: tokio::sync::watch::Sender<bool>,
+}
+
+impl Shared {
+    /// Sends all batches at once, and waits until they are finished.
+    pub(crate) async fn flush(&self) {
+        let flushed = self.accumulator.lock().flush();
+        self.wake.notify_one();
+        for batch in flushed {
+            // A closed channel also means that the batch is finished.
+            let _done = batch.await;
+        }
+    }
 }
 
 /// Settings of produce requests.
@@ -62,6 +75,8 @@ enum Event {
         failed: BTreeMap<String, Error>,
     },
     Identity(Result<ProducerIdentity>),
+    /// Partitions were added to the transaction, or it has failed.
+    Added,
 }
 
 /// Leaders that a response names for rejected batches (KIP-951), with their epochs and addresses.
@@ -75,6 +90,9 @@ pub(crate) struct Sender {
     pub(crate) client: Client,
     pub(crate) shared: Arc<Shared>,
     pub(crate) requests: RequestSettings,
+    /// Only a transactional producer has one.
+    session: Option<Arc<Session>>,
+    is_adding_partitions: bool,
     tasks: JoinSet<Event>,
     in_flight: HashMap<i32, usize>,
     connecting_to: BTreeSet<i32>,
@@ -89,12 +107,19 @@ pub(crate) struct Sender {
 }
 
 impl Sender {
-    pub(crate) fn new(client: Client, shared: Arc<Shared>, requests: RequestSettings) -> Self {
+    pub(super) fn new(
+        client: Client,
+        shared: Arc<Shared>,
+        requests: RequestSettings,
+        session: Option<Arc<Session>>,
+    ) -> Self {
         Self {
             next_refresh: Instant::now() + requests.metadata_max_age,
             client,
             shared,
             requests,
+            session,
+            is_adding_partitions: false,
             tasks: JoinSet::new(),
             in_flight: HashMap::new(),
             connecting_to: BTreeSet::new(),
@@ -137,7 +162,7 @@ impl Sender {
 
     /// Sends everything that is ready. Returns whether the producer is closed and finished.
     fn send_ready(&mut self, now: Instant) -> bool {
-        let (ready, wants_identity) = {
+        let (mut ready, wants_identity) = {
             let mut accumulator = self.shared.accumulator.lock();
             accumulator.expire(now);
             if self.shared.closing.load(Ordering::Acquire) {
@@ -155,11 +180,25 @@ impl Sender {
         if wants_identity && !self.is_requesting_id && self.id_retry_at.is_none_or(|moment| moment <= now) {
             self.request_producer_id();
         }
+        self.add_to_transaction(&mut ready);
         for (leader, targets) in self.by_leader(ready) {
             self.send_to(leader, targets, now);
         }
         self.refresh_stale_topics();
         false
+    }
+
+    /// Holds back partitions that the coordinator must know before they get records, and starts to add them.
+    fn add_to_transaction(&mut self, ready: &mut Vec<PartitionId>) {
+        let Some(session) = &self.session else { return };
+        let Some((identity, missing)) = session.take_missing_partitions(ready) else { return };
+        if !std::mem::replace(&mut self.is_adding_partitions, true) {
+            let session = Arc::clone(session);
+            self.tasks.spawn(async move {
+                session.add_partitions(identity, missing).await;
+                Event::Added
+            });
+        }
     }
 
     fn by_leader(&mut self, ready: Vec<PartitionId>) -> BTreeMap<i32, Vec<PartitionId>> {
@@ -207,6 +246,7 @@ impl Sender {
         let sent: Vec<(PartitionId, u64)> =
             batches.iter().map(|batch| (batch.partition.clone(), batch.number)).collect();
         let started = connection.version(ApiKey::Produce).and_then(|version| {
+            let version = self.session.as_ref().map_or(version, |session| version.min(session.protocol.produce));
             let (request, ids) = self.request(batches, version);
             if self.requests.acks == 0 {
                 let written = connection.send_without_response(&request, version)?;
@@ -247,7 +287,8 @@ impl Sender {
             })
             .collect();
         let (acks, timeout_ms) = (self.requests.acks, self.requests.timeout_ms);
-        (ProduceRequest { transactional_id: None, acks, timeout_ms, topic_data }, ids)
+        let transactional_id = self.session.as_ref().map(|session| session.id.clone());
+        (ProduceRequest { transactional_id, acks, timeout_ms, topic_data }, ids)
     }
 
     fn handle(&mut self, event: Event) {
@@ -287,6 +328,7 @@ impl Sender {
                 let obstacle = |target: &PartitionId| failed.get(&target.0).cloned().or_else(|| leaderless(target));
                 self.shared.accumulator.lock().set_obstacles(obstacle);
             }
+            Event::Added => self.is_adding_partitions = false,
             Event::Identity(identity) => {
                 self.is_requesting_id = false;
                 self.id_retry_at = None;
@@ -308,7 +350,10 @@ impl Sender {
         let mut accumulator = self.shared.accumulator.lock();
         for ((target, number), outcome) in answers {
             let outcome = match outcome {
-                Outcome::Failed(error) => Outcome::Failed(error.needs(&self.client, Operation::Write, &target.0)),
+                Outcome::Failed(error) => Outcome::Failed(match &self.session {
+                    Some(session) => session.explain_denial(error, Operation::Write, &target.0),
+                    None => error.needs(&self.client, Operation::Write, &target.0),
+                }),
                 outcome => outcome,
             };
             if let Outcome::Failed(error) | Outcome::Unwritten(error) = &outcome {

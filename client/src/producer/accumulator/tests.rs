@@ -12,6 +12,7 @@ type Delivery = oneshot::Receiver<Result<RecordMeta>>;
 
 fn accumulator(idempotent: bool) -> Accumulator {
     let mut accumulator = Accumulator::new(BatchSettings {
+        transactional: false,
         compression: Compression::None,
         level: None,
         batch_bytes: 200,

@@ -1,0 +1,201 @@
+//! Transactions, as their coordinators and their partitions see them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::describe_producers_request::TopicRequest;
+use highwater_protocol::message::{
+    DescribeProducersRequest, DescribeTransactionsRequest, DescribeTransactionsResponse, InitProducerIdRequest,
+    ListTransactionsRequest,
+};
+use tokio::time::Instant;
+
+use super::Admin;
+use super::topics::missing_result;
+use crate::cluster::RETRY_BACKOFF;
+use crate::coordinator::KeyType;
+use crate::denial::Needs;
+use crate::error::{Error, Result, check_code};
+use crate::group::milliseconds;
+
+/// How long to retry while leaders move.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A transactional id in a list.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct TransactionListing {
+    /// The transactional id.
+    pub id: String,
+    /// The state under Kafka's name: `Empty`, `Ongoing`, `PrepareCommit`, `CompleteAbort`, …
+    pub state: String,
+    /// The producer id.
+    pub producer_id: i64,
+    /// The coordinator's broker id.
+    pub coordinator: i32,
+}
+
+/// A transactional id and its last transaction.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct TransactionDescription {
+    /// The transactional id.
+    pub id: String,
+    /// The state under Kafka's name.
+    pub state: String,
+    /// The producer id.
+    pub producer_id: i64,
+    /// The producer epoch.
+    pub producer_epoch: i16,
+    /// The coordinator's broker id.
+    pub coordinator: i32,
+    /// How long a transaction may be open.
+    pub timeout: Duration,
+    /// When the transaction began, in milliseconds since the Unix epoch.
+    pub started_at: Option<i64>,
+    /// Its partitions that have no marker yet, by topic.
+    pub partitions: Vec<(String, Vec<i32>)>,
+}
+
+impl TransactionDescription {
+    /// Returns whether the transaction has begun and is not decided yet.
+    pub fn is_open(&self) -> bool {
+        self.state == "Ongoing"
+    }
+}
+
+/// An idempotent or transactional producer that a partition remembers.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ActiveProducer {
+    /// The partition.
+    pub partition: i32,
+    /// The producer id.
+    pub producer_id: i64,
+    /// The producer epoch.
+    pub producer_epoch: i32,
+    /// The sequence number of its last record.
+    pub last_sequence: i32,
+    /// The timestamp of its last record, in milliseconds since the Unix epoch.
+    pub last_timestamp: i64,
+    /// The first offset of its open transaction. Consumers of committed records do not get past it.
+    pub transaction_start: Option<i64>,
+}
+
+impl Admin {
+    /// Returns all transactional ids, in order.
+    pub async fn list_transactions(&self) -> Result<Vec<TransactionListing>> {
+        while_leaders_move(|| self.list_transactions_once()).await
+    }
+
+    async fn list_transactions_once(&self) -> Result<Vec<TransactionListing>> {
+        let mut found = Vec::new();
+        for broker in self.client.metadata(Some(&[])).await?.brokers {
+            let response = self.client.call(broker.id, &ListTransactionsRequest::default()).await?;
+            check_code(response.error_code, || format!("listing the transactions of broker {}", broker.id), None)?;
+            found.extend(response.transaction_states.into_iter().map(|one| TransactionListing {
+                id: one.transactional_id,
+                state: one.transaction_state,
+                producer_id: one.producer_id,
+                coordinator: broker.id,
+            }));
+        }
+        found.sort_by(|one, other| one.id.cmp(&other.id));
+        found.dedup_by(|one, other| one.id == other.id);
+        Ok(found)
+    }
+
+    /// Returns the state of a transactional id. Fails if it does not exist.
+    pub async fn describe_transaction(&self, id: &str) -> Result<TransactionDescription> {
+        let request = |_| DescribeTransactionsRequest { transactional_ids: vec![id.to_owned()] };
+        let code = |response: &DescribeTransactionsResponse| Some(response.transaction_states.first()?.error_code);
+        let (coordinator, mut response) =
+            self.call_coordinator_versioned(i16::MAX, (KeyType::TransactionalId, id), request, code).await?;
+        let found = response.transaction_states.pop().ok_or_else(missing_result)?;
+        let what = || format!("describing transactional id {id}");
+        check_code(found.error_code, what, None).needs(&self.client, Operation::Describe, id)?;
+        let mut partitions: Vec<_> = found.topics.into_iter().map(|one| (one.topic, one.partitions)).collect();
+        partitions.sort();
+        partitions.iter_mut().for_each(|(_, numbers)| numbers.sort_unstable());
+        Ok(TransactionDescription {
+            id: found.transactional_id,
+            state: found.transaction_state,
+            producer_id: found.producer_id,
+            producer_epoch: found.producer_epoch,
+            coordinator,
+            timeout: Duration::from_millis(u64::try_from(found.transaction_timeout_ms).unwrap_or(0)),
+            started_at: Some(found.transaction_start_time_ms).filter(|time| *time >= 0),
+            partitions,
+        })
+    }
+
+    /// Aborts the open transaction of an id by fencing its producer, as a new instance would. A commit that reaches the
+    /// coordinator first still counts. Returns false, and changes nothing, if no transaction is open.
+    pub async fn abort_transaction(&self, id: &str) -> Result<bool> {
+        let found = self.describe_transaction(id).await.map_err(|error| error.needing(Operation::Write))?;
+        if !found.is_open() {
+            return Ok(false);
+        }
+        let request = |_| InitProducerIdRequest {
+            transactional_id: Some(id.to_owned()),
+            transaction_timeout_ms: milliseconds(found.timeout),
+            ..InitProducerIdRequest::default()
+        };
+        let key = (KeyType::TransactionalId, id);
+        let (_, response) = self.call_coordinator_versioned(i16::MAX, key, request, |one| Some(one.error_code)).await?;
+        let what = || format!("aborting the transaction of {id}");
+        check_code(response.error_code, what, None).needs(&self.client, Operation::Write, id)?;
+        Ok(true)
+    }
+
+    /// Returns the producers that the partitions of a topic remember, ordered by partition and producer id.
+    pub async fn describe_producers(&self, topic: &str) -> Result<Vec<ActiveProducer>> {
+        while_leaders_move(|| self.describe_producers_once(topic)).await
+    }
+
+    async fn describe_producers_once(&self, topic: &str) -> Result<Vec<ActiveProducer>> {
+        let described = self.describe_topic(topic).await.map_err(|error| error.needing(Operation::Read))?;
+        let mut leaders: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
+        for partition in &described.partitions {
+            leaders.entry(described.leader_of(partition.index)?).or_default().push(partition.index);
+        }
+        let mut found = Vec::new();
+        for (leader, partition_indexes) in leaders {
+            let topics = vec![TopicRequest { name: topic.to_owned(), partition_indexes }];
+            let response = self.client.call(leader, &DescribeProducersRequest { topics }).await?;
+            for answer in response.topics.into_iter().flat_map(|one| one.partitions) {
+                let partition = answer.partition_index;
+                let what = || format!("describing the producers of {topic}-{partition}");
+                check_code(answer.error_code, what, answer.error_message.as_deref()).needs(
+                    &self.client,
+                    Operation::Read,
+                    topic,
+                )?;
+                found.extend(answer.active_producers.into_iter().map(|one| ActiveProducer {
+                    partition,
+                    producer_id: one.producer_id,
+                    producer_epoch: one.producer_epoch,
+                    last_sequence: one.last_sequence,
+                    last_timestamp: one.last_timestamp,
+                    transaction_start: Some(one.current_txn_start_offset).filter(|offset| *offset >= 0),
+                }));
+            }
+        }
+        found.sort_by_key(|one| (one.partition, one.producer_id));
+        Ok(found)
+    }
+}
+
+async fn while_leaders_move<T, F: Future<Output = Result<T>>>(attempt: impl Fn() -> F) -> Result<T> {
+    let deadline = Instant::now() + LEADER_TIMEOUT;
+    let may_pass = |error: &Error| error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition);
+    loop {
+        match attempt().await {
+            Err(error) if may_pass(&error) && Instant::now() < deadline => {}
+            result => return result,
+        }
+        tokio::time::sleep(RETRY_BACKOFF).await;
+    }
+}

@@ -1,0 +1,37 @@
+//! Finds the batches of aborted transactions. A broker sends them like all others, with a list of where they begin.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use highwater_protocol::message::fetch_response::AbortedTransaction;
+use highwater_protocol::records::batch::Batch;
+use highwater_protocol::records::marker::{Marker, TransactionMarker};
+
+/// The aborted transactions in one partition of a fetch response.
+pub(super) struct AbortedTransactions {
+    /// Transactions that begin in a later batch, the next one last.
+    ahead: Vec<AbortedTransaction>,
+    /// Producers whose aborted transaction has begun and has not reached its marker.
+    producers: BTreeSet<i64>,
+}
+
+impl AbortedTransactions {
+    pub(super) fn new(mut ahead: Vec<AbortedTransaction>) -> Self {
+        ahead.sort_unstable_by_key(|one| Reverse(one.first_offset));
+        Self { ahead, producers: BTreeSet::new() }
+    }
+
+    /// Returns whether a batch is aborted or a marker. It must see all batches, in order.
+    pub(super) fn skips(&mut self, batch: &Batch) -> bool {
+        let header = &batch.header;
+        while let Some(begun) = self.ahead.pop_if(|next| next.first_offset < header.next_offset().0) {
+            self.producers.insert(begun.producer_id);
+        }
+        let is_aborted = header.is_transactional() && self.producers.contains(&header.producer_id);
+        let is_abort = |marker: TransactionMarker| marker.result == Marker::Abort;
+        if is_aborted && header.is_control() && TransactionMarker::read(&batch.bytes).is_some_and(is_abort) {
+            self.producers.remove(&header.producer_id);
+        }
+        is_aborted || header.is_control()
+    }
+}
