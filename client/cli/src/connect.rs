@@ -159,6 +159,12 @@ impl Connect {
         Ok(builder)
     }
 
+    /// Returns the value of a property, if it is set.
+    pub(crate) fn value_of(&self, name: &str) -> Result<Option<String>, Failure> {
+        let mut all = self.file_properties()?.into_iter().chain(self.properties()?);
+        Ok(all.rfind(|(key, _)| key == name).map(|(_, value)| value))
+    }
+
     fn properties(&self) -> Result<Vec<(String, String)>, Failure> {
         let pair = |text: &String| {
             let (key, value) =

@@ -64,6 +64,7 @@ impl From<highwater_client::Error> for Failure {
                 ErrorCode::UnknownTopicOrPartition
                 | ErrorCode::UnknownTopicId
                 | ErrorCode::GroupIdNotFound
+                | ErrorCode::TransactionalIdNotFound
                 | ErrorCode::ResourceNotFound,
             ) => Self::NotFound(error.to_string()),
             _ => Self::Error(error.to_string()),

@@ -26,6 +26,7 @@ mod quota;
 mod record;
 mod settings;
 mod topic;
+mod txn;
 mod units;
 mod user;
 mod version;
@@ -54,6 +55,9 @@ pub enum Verb {
     /// List consumer groups, show their lag, reset and delete them.
     #[command(subcommand)]
     Group(group::Group),
+    /// List, show and abort transactions.
+    #[command(subcommand)]
+    Txn(txn::Txn),
     /// List, create and delete users, and change their passwords.
     #[command(subcommand)]
     User(user::User),
@@ -99,6 +103,7 @@ impl Verb {
             Self::Produce(arguments) => block_on(produce::run(arguments)),
             Self::Consume(arguments) => block_on(consume::run(arguments)),
             Self::Group(group) => block_on(group::run(group)),
+            Self::Txn(txn) => block_on(txn::run(txn)),
             Self::User(user) => block_on(user::run(user)),
             Self::Acl(acl) => block_on(acl::run(acl)),
             Self::Cluster(cluster) => block_on(cluster::run(cluster)),

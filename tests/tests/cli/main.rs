@@ -7,6 +7,7 @@ mod records;
 mod security;
 mod test_broker;
 mod topics;
+mod transactions;
 
 use std::io::{BufRead, BufReader};
 

@@ -68,11 +68,18 @@ fn an_upgrade_that_is_finished_says_so() {
     let status = broker.ok(&["cluster", "upgrade", "status"], "");
     assert_eq!(
         rows(&status),
-        ["highwater.version is at level 3; the upgrade is finished", "BROKER SUPPORTED", "1 1-3"]
+        [
+            "highwater.version is at level 3; the upgrade is finished",
+            "transaction.version is at level 2",
+            "BROKER SUPPORTED",
+            "1 1-3"
+        ]
     );
     let object = broker.ok(&["cluster", "upgrade", "status", "--json"], "").objects().remove(0);
     let brokers = json!([{ "id": 1, "lowest": 1, "highest": 3 }]);
-    assert_eq!(object, json!({ "level": 3, "highest": 3, "brokers": brokers }));
+    let transactions = json!({ "level": 2, "highest": 2 });
+    assert_eq!(object, json!({ "level": 3, "highest": 3, "brokers": brokers, "transaction_version": transactions }));
     let object = broker.ok(&["cluster", "upgrade", "finish", "--json"], "").objects().remove(0);
-    assert_eq!(object, json!({ "level": 3, "was": 3 }), "no confirmation is needed for nothing");
+    let unchanged = json!({ "level": 3, "was": 3, "transaction_version": { "level": 2, "was": 2 } });
+    assert_eq!(object, unchanged, "no confirmation is needed for nothing");
 }

@@ -1,6 +1,6 @@
 //! `cluster upgrade`: what a new release may use once all brokers have it.
 
-use highwater_client::admin::{Admin, FORMATS, Feature};
+use highwater_client::admin::{Admin, FORMATS, Feature, TRANSACTION_VERSION};
 use serde_json::{Value, json};
 
 use super::ClusterArguments;
@@ -11,7 +11,7 @@ use crate::{confirm, output};
 /// Commands for upgrades.
 #[derive(clap::Subcommand, Clone, Debug)]
 pub enum Upgrade {
-    /// Show the level of highwater.version, and the levels that each broker supports.
+    /// Show the levels of highwater.version and transaction.version, and the levels that each broker supports.
     Status(ClusterArguments),
     /// Let the brokers use everything that their release can do. They cannot return to an older release afterwards.
     Finish(FinishArguments),
@@ -34,21 +34,28 @@ pub struct FinishArguments {
 struct Levels {
     level: i16,
     brokers: Vec<(i32, Feature)>,
+    /// The level of `transaction.version`.
+    transaction_level: i16,
+    /// Its highest level that all brokers support.
+    highest_transaction_level: i16,
 }
 
 impl Levels {
     async fn read(admin: &Admin) -> Result<Self, Failure> {
-        let mut brokers = Vec::new();
+        let (mut brokers, mut transactions) = (Vec::new(), Vec::new());
         for broker in admin.describe_cluster().await?.brokers {
-            let feature = admin.describe_broker_features(broker.id).await?.remove(FORMATS);
-            let feature = feature.ok_or_else(|| {
+            let mut features = admin.describe_broker_features(broker.id).await?;
+            transactions.push(features.get(TRANSACTION_VERSION).map_or((0, 0), |one| (one.level, one.highest)));
+            let feature = features.remove(FORMATS).ok_or_else(|| {
                 Failure::error(format!("broker {} does not know {FORMATS}: this is no Highwater cluster", broker.id))
             })?;
             brokers.push((broker.id, feature));
         }
         // A broker that has just started may not know the newest level yet.
         let level = brokers.iter().map(|(_, feature)| feature.level).max().unwrap_or(0);
-        Ok(Self { level, brokers })
+        let transaction_level = transactions.iter().map(|(level, _)| *level).max().unwrap_or(0);
+        let highest_transaction_level = transactions.iter().map(|(_, highest)| *highest).min().unwrap_or(0);
+        Ok(Self { level, brokers, transaction_level, highest_transaction_level })
     }
 
     /// The highest level that all brokers support.
@@ -68,22 +75,29 @@ pub(super) async fn run(upgrade: Upgrade) -> Result<(), Failure> {
 async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     let levels = Levels::read(&arguments.connect.client().await?.admin()).await?;
     let (level, highest) = (levels.level, levels.highest());
+    let Levels { transaction_level, highest_transaction_level, .. } = levels;
     if arguments.json {
         let broker = |(id, feature): &(i32, Feature)| -> Value {
             json!({ "id": id, "lowest": feature.lowest, "highest": feature.highest })
         };
         let brokers: Vec<Value> = levels.brokers.iter().map(broker).collect();
-        return output::object(&json!({ "level": level, "highest": highest, "brokers": brokers }));
+        return output::object(&json!({
+            "level": level, "highest": highest, "brokers": brokers,
+            "transaction_version": { "level": transaction_level, "highest": highest_transaction_level },
+        }));
     }
     let newest = levels.brokers.iter().map(|(_, feature)| feature.highest).max().unwrap_or(0);
     let next = if highest > level {
         format!("all brokers support {highest}: run `highwater cluster upgrade finish`")
     } else if newest > level {
         format!("some brokers support {newest}: upgrade the others")
+    } else if highest_transaction_level > transaction_level {
+        format!("run `highwater cluster upgrade finish` to raise {TRANSACTION_VERSION} to {highest_transaction_level}")
     } else {
         "the upgrade is finished".to_owned()
     };
     output::line(&format!("{FORMATS} is at level {level}; {next}"))?;
+    output::line(&format!("{TRANSACTION_VERSION} is at level {transaction_level}"))?;
     let row = |(id, feature): &(i32, Feature)| vec![id.to_string(), format!("{}-{}", feature.lowest, feature.highest)];
     output::table(&["BROKER", "SUPPORTED"], &levels.brokers.iter().map(row).collect::<Vec<_>>())
 }
@@ -104,6 +118,18 @@ async fn finish(arguments: FinishArguments) -> Result<(), Failure> {
         confirm::destruction(&format!("raise {FORMATS} to {highest}"), arguments.yes)?;
         admin.set_feature(FORMATS, highest, false).await?;
     }
-    let object = json!({ "level": highest, "was": levels.level });
-    output::changed(arguments.json, &object, &format!("{FORMATS} is at level {highest}"))
+    // This needs no confirmation: it can be lowered again.
+    let transactions = levels.highest_transaction_level;
+    if transactions > levels.transaction_level {
+        admin.set_feature(TRANSACTION_VERSION, transactions, false).await?;
+    }
+    let object = json!({
+        "level": highest, "was": levels.level,
+        "transaction_version": { "level": transactions, "was": levels.transaction_level },
+    });
+    output::changed(
+        arguments.json,
+        &object,
+        &format!("{FORMATS} is at level {highest}, {TRANSACTION_VERSION} at {transactions}"),
+    )
 }

@@ -64,13 +64,10 @@ pub(super) async fn run(
             }
         }
     }
+    let admin = client.admin().isolation(arguments.isolation()?);
     let signals = StopSignals::new()?;
     let mut consumer = consumer(group, client, arguments).await?;
-    let backlog = arguments.exit.then(|| Backlog {
-        admin: client.admin(),
-        ends: BTreeMap::new(),
-        unassigned_since: Instant::now(),
-    });
+    let backlog = arguments.exit.then(|| Backlog { admin, ends: BTreeMap::new(), unassigned_since: Instant::now() });
     let mut reader = Reader { printer: Printer::new(arguments), limits, signals, backlog };
     match reader.read(&mut consumer).await {
         Ok(()) => consumer.close().await?,
@@ -110,7 +107,7 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
     if let Some(id) = &membership.instance_id {
         builder = builder.instance_id(id);
     }
-    Ok(arguments.connect.consumer(builder)?.build().await?)
+    Ok(arguments.connect.consumer(builder)?.isolation(arguments.isolation()?).build().await?)
 }
 
 /// Signals that end a member after it has committed and left its group.

@@ -7,6 +7,7 @@ mod ranges;
 
 use std::time::Duration;
 
+use highwater_client::Isolation;
 use tokio::time::Instant;
 
 use crate::connect::Connect;
@@ -48,6 +49,9 @@ pub struct ConsumeArguments {
     /// Read only these partitions, as in 0,2,4-6 (default: all, also those that are added later).
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse, conflicts_with = "group")]
     partitions: Option<Partitions>,
+    /// Skip records of aborted transactions, and wait for open ones; --exit stops before the oldest open one.
+    #[arg(long)]
+    committed: bool,
     /// Stop after this many records.
     #[arg(short, long, value_name = "N", value_parser = units::number::<u64>(0))]
     num: Option<u64>,
@@ -66,6 +70,15 @@ pub struct ConsumeArguments {
     /// Print records in this form.
     #[arg(long, value_enum, default_value_t, ignore_case = true)]
     output: Output,
+}
+
+impl ConsumeArguments {
+    fn isolation(&self) -> Result<Isolation, Failure> {
+        if self.committed {
+            return Ok(Isolation::ReadCommitted);
+        }
+        Ok(self.connect.value_of("isolation.level")?.map(|level| level.parse()).transpose()?.unwrap_or_default())
+    }
 }
 
 #[derive(clap::ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]

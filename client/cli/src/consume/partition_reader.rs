@@ -132,14 +132,15 @@ impl<'a> Reader<'a> {
             let builder = builder.assign(&topic, [partition]);
             builder.start_partition_from(topic, partition, StartFrom::Offset(offset))
         });
-        Ok(self.arguments.connect.consumer(builder)?.build().await?)
+        Ok(self.arguments.connect.consumer(builder)?.isolation(self.arguments.isolation()?).build().await?)
     }
 
     /// Gives each partition without an end the one that it has now.
     async fn set_ends(&mut self) -> Result<(), Failure> {
+        let admin = self.client.admin().isolation(self.arguments.isolation()?);
         for (topic, ends) in &mut self.ends {
             let open: Vec<i32> = ends.iter().filter(|(_, end)| **end == i64::MAX).map(|(index, _)| *index).collect();
-            for (partition, offsets) in open.iter().zip(resolve(self.client, topic, &open, [OffsetSpec::End]).await?) {
+            for (partition, offsets) in open.iter().zip(resolve(&admin, topic, &open, [OffsetSpec::End]).await?) {
                 let [end] = offsets?;
                 ends.insert(*partition, end);
             }

@@ -80,14 +80,15 @@ pub(super) struct Selection {
 
 /// Looks up the partitions to read, and where to begin and end in each.
 pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Result<Selection, Failure> {
+    let admin = client.admin().isolation(arguments.isolation()?);
     let mut selection = Selection::default();
     for topic in topics(client, arguments).await? {
-        let described = client.admin().describe_topic(&topic).await.map_err(|error| error.needing(Operation::Read))?;
+        let described = admin.describe_topic(&topic).await.map_err(|error| error.needing(Operation::Read))?;
         let all = || described.partitions.iter().map(|partition| partition.index).collect();
         let partitions = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());
         let OffsetRange { begin, end } = arguments.offset;
         let specs = [begin, last_offset(end), OffsetSpec::End];
-        for (partition, offsets) in partitions.iter().zip(resolve(client, &topic, &partitions, specs).await?) {
+        for (partition, offsets) in partitions.iter().zip(resolve(&admin, &topic, &partitions, specs).await?) {
             match offsets {
                 Ok([begin, until, latest]) => {
                     let until = end.filter(|end| !is_future(*end)).map(|_| until);

@@ -5,16 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use highwater_client::admin::{Admin, CommittedOffset};
-use highwater_client::{Error, StartFrom};
+use highwater_client::admin::CommittedOffset;
+use highwater_client::{Client, Error, StartFrom};
 use serde_json::json;
 
+use super::tails::Tails;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{output, units};
 
 /// Groups whose offsets are requested at the same time.
 const CONCURRENT_REQUESTS: usize = 16;
+/// A cluster without this topic has never had a transaction.
+const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// Arguments of `group lag`.
 #[derive(clap::Args, Clone, Debug)]
@@ -33,11 +36,11 @@ pub struct LagArguments {
 
 /// Runs `group lag`.
 pub(super) async fn run(arguments: LagArguments) -> Result<(), Failure> {
-    let admin = arguments.connect.client().await?.admin();
+    let client = arguments.connect.client().await?;
     loop {
         match &arguments.group {
-            Some(group) => show(&admin, group, arguments.json).await?,
-            None => show_all(&admin, arguments.json).await?,
+            Some(group) => show(&client, group, arguments.json).await?,
+            None => show_all(&client, arguments.json).await?,
         }
         let Some(every) = arguments.watch else { return Ok(()) };
         tokio::time::sleep(every).await;
@@ -47,7 +50,8 @@ pub(super) async fn run(arguments: LagArguments) -> Result<(), Failure> {
     }
 }
 
-async fn show(admin: &Admin, group: &str, is_json: bool) -> Result<(), Failure> {
+async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure> {
+    let admin = client.admin();
     // Fails if the group does not exist. Its offsets alone would look like a group without lag.
     let members = admin.describe_group(group).await?.members;
     let offsets = admin.group_offsets(group).await?;
@@ -56,7 +60,7 @@ async fn show(admin: &Admin, group: &str, is_json: bool) -> Result<(), Failure> 
         partitions.extend(numbers.into_iter().map(|number| ((topic.clone(), number), None)));
     }
     partitions.extend(offsets.iter().map(|one| ((one.topic.clone(), one.partition), Some(one.offset))));
-    let logs = LogOffsets::of(admin, partitions.keys()).await?;
+    let logs = LogOffsets::of(client, partitions.keys(), offsets.iter()).await?;
     let mut rows = Vec::new();
     for (partition, offset) in &partitions {
         let (end, lag) = (logs.end(partition), offset.and_then(|offset| logs.lag(partition, offset)));
@@ -83,12 +87,13 @@ async fn show(admin: &Admin, group: &str, is_json: bool) -> Result<(), Failure> 
     output::line(&format!("{} behind{}", output::count(records, "record"), details.collect::<String>()))
 }
 
-async fn show_all(admin: &Admin, is_json: bool) -> Result<(), Failure> {
-    let groups = super::list_live(admin).await?;
+async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
+    let admin = client.admin();
+    let groups = super::list_live(&admin).await?;
     let requests = stream::iter(&groups).map(|group| admin.group_offsets(&group.group)).buffered(CONCURRENT_REQUESTS);
     let offsets: Vec<Result<Vec<CommittedOffset>, Error>> = requests.collect().await;
     let partitions: BTreeSet<_> = offsets.iter().flatten().flatten().map(partition_of).collect();
-    let logs = LogOffsets::of(admin, partitions.iter()).await?;
+    let logs = LogOffsets::of(client, partitions.iter(), offsets.iter().flatten().flatten()).await?;
     let mut found = Vec::new();
     for (group, offsets) in groups.iter().zip(&offsets) {
         match offsets {
@@ -123,11 +128,19 @@ struct TotalLag {
 }
 
 /// The first and the last offset of partitions. Partitions that have no leader or were deleted are missing.
-struct LogOffsets(BTreeMap<(String, i32), (i64, i64)>);
+struct LogOffsets {
+    ranges: BTreeMap<(String, i32), (i64, i64)>,
+    tails: Tails,
+}
 
 impl LogOffsets {
     /// Looks up all partitions at once. Standard error names those without a leader.
-    async fn of(admin: &Admin, partitions: impl Iterator<Item = &(String, i32)>) -> Result<Self, Failure> {
+    async fn of(
+        client: &Client,
+        partitions: impl Iterator<Item = &(String, i32)>,
+        committed: impl Iterator<Item = &CommittedOffset>,
+    ) -> Result<Self, Failure> {
+        let admin = client.admin();
         let topics = admin.list_topics().await?;
         let counts: BTreeMap<&str, usize> =
             topics.iter().map(|topic| (topic.name.as_str(), topic.partitions.len())).collect();
@@ -151,17 +164,26 @@ impl LogOffsets {
                 _ => {}
             }
         }
-        Ok(Self(logs))
+        let mut tails = Tails::default();
+        if counts.contains_key(TRANSACTIONS_TOPIC) {
+            let unread = committed.filter_map(|one| {
+                let (start, end) = logs.get(&partition_of(one))?;
+                Some((partition_of(one), one.offset.max(*start)..*end))
+            });
+            tails = Tails::read(client, unread).await;
+        }
+        Ok(Self { ranges: logs, tails })
     }
 
     fn end(&self, partition: &(String, i32)) -> Option<i64> {
-        self.0.get(partition).map(|(_, end)| *end)
+        self.ranges.get(partition).map(|(_, end)| *end)
     }
 
     /// Counts the records that the group has yet to read, without those that retention has removed.
     fn lag(&self, partition: &(String, i32), committed: i64) -> Option<i64> {
-        let (start, end) = self.0.get(partition)?;
-        Some(end.saturating_sub(committed.max(*start)).max(0))
+        let (start, end) = self.ranges.get(partition)?;
+        let next = committed.max(*start);
+        Some(self.tails.records_from(partition, next).unwrap_or(end.saturating_sub(next).max(0)))
     }
 
     fn sum(&self, offsets: &[CommittedOffset]) -> TotalLag {
@@ -181,7 +203,7 @@ mod tests {
 
     #[test]
     fn lag_counts_only_existing_records() {
-        let logs = LogOffsets(BTreeMap::from([(("t".to_owned(), 0), (5, 10))]));
+        let logs = LogOffsets { ranges: BTreeMap::from([(("t".to_owned(), 0), (5, 10))]), tails: Tails::default() };
         let committed = |partition, offset| CommittedOffset { topic: "t".to_owned(), partition, offset };
         for (offset, lag) in [(0, 5), (5, 5), (8, 2), (10, 0), (20, 0)] {
             assert_eq!(logs.lag(&("t".to_owned(), 0), offset), Some(lag), "{offset}");

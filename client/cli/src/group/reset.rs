@@ -96,7 +96,7 @@ pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
         let topic = admin.describe_topic(&name).await?;
         let all = || topic.partitions.iter().map(|partition| partition.index).collect();
         let partitions: Vec<i32> = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());
-        let resolved = resolve(&client, &name, &partitions, [arguments.to, OffsetSpec::End]).await?;
+        let resolved = resolve(&client.admin(), &name, &partitions, [arguments.to, OffsetSpec::End]).await?;
         for (partition, offsets) in partitions.into_iter().zip(resolved) {
             let [offset, end] = offsets?;
             // After the end of the log, the group would be out of range and might read everything again.

@@ -1,6 +1,7 @@
 //! Looks up the offsets that a [`OffsetSpec`] stands for in each partition.
 
-use highwater_client::{Client, Error, StartFrom};
+use highwater_client::admin::Admin;
+use highwater_client::{Error, StartFrom};
 
 use super::OffsetSpec;
 use crate::failure::Failure;
@@ -8,7 +9,7 @@ use crate::failure::Failure;
 /// Returns the offsets of `specs` in each partition. A partition without a leader is an error of its own. Only [`OffsetSpec::At`] may lie
 /// after the end of the log: a range may wait for records there.
 pub(crate) async fn resolve<const N: usize>(
-    client: &Client,
+    admin: &Admin,
     topic: &str,
     partitions: &[i32],
     specs: [OffsetSpec; N],
@@ -23,7 +24,7 @@ pub(crate) async fn resolve<const N: usize>(
     let of_partition =
         |partition: &i32| starts.iter().map(|start| (topic.to_owned(), *partition, *start)).collect::<Vec<_>>();
     let wanted: Vec<_> = partitions.iter().flat_map(of_partition).collect();
-    let listed = client.admin().list_offsets_each(&wanted).await?;
+    let listed = admin.list_offsets_each(&wanted).await?;
     let resolved = listed.chunks(starts.len()).map(|listed| {
         let listed = listed.iter().cloned().collect::<Result<Vec<_>, Error>>()?;
         let mut offsets = listed.into_iter().map(|one| one.offset);

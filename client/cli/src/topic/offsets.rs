@@ -48,7 +48,7 @@ pub(super) async fn ends(
     partitions: &[i32],
     at: OffsetSpec,
 ) -> Result<Vec<PartitionOffsets>, Failure> {
-    let resolved = resolve(client, topic, partitions, [OffsetSpec::Start, OffsetSpec::End, at]).await?;
+    let resolved = resolve(&client.admin(), topic, partitions, [OffsetSpec::Start, OffsetSpec::End, at]).await?;
     let ends = resolved.into_iter().map(|offsets| match offsets {
         Ok([log_start, end, at]) => PartitionOffsets { log_start: Some(log_start), end: Some(end), at: Some(at) },
         Err(error) => {

@@ -41,7 +41,7 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
     let topic = client.admin().describe_topic(name).await?;
     let all = || topic.partitions.iter().map(|partition| partition.index).collect();
     let partitions = arguments.partitions.map_or_else(all, |chosen| chosen.0);
-    let resolved = resolve(&client, name, &partitions, [arguments.offset]).await?;
+    let resolved = resolve(&client.admin(), name, &partitions, [arguments.offset]).await?;
     let (mut rows, mut failed) = (Vec::new(), 0);
     for (partition, offsets) in partitions.into_iter().zip(resolved) {
         // One request per partition, so that a failure does not hide the result of others.

@@ -1,0 +1,36 @@
+//! `txn abort`: aborts a transaction through its coordinator.
+
+use clap::builder::NonEmptyStringValueParser;
+use serde_json::json;
+
+use crate::connect::Connect;
+use crate::failure::Failure;
+use crate::{confirm, output};
+
+/// Arguments of `txn abort`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct AbortArguments {
+    #[command(flatten)]
+    connect: Connect,
+    /// Transactional id.
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    id: String,
+    /// Skip the confirmation prompt.
+    #[arg(short, long)]
+    yes: bool,
+    /// Print a JSON object.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs `txn abort`.
+pub(super) async fn run(arguments: AbortArguments) -> Result<(), Failure> {
+    let id = &arguments.id;
+    confirm::destruction(&format!("abort the transaction of {id} and fence its producer"), arguments.yes)?;
+    let (result, sentence) = if arguments.connect.client().await?.admin().abort_transaction(id).await? {
+        ("aborted", format!("aborted the transaction of {id}; its producer must be restarted"))
+    } else {
+        ("unchanged", format!("{id} has no open transaction; nothing was changed"))
+    };
+    output::changed(arguments.json, &json!({ "id": id, "result": result }), &sentence)
+}

@@ -1,0 +1,98 @@
+//! `txn list`: lists transactional ids, or the transactions that are open in the partitions of a topic.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use highwater_client::Error;
+use highwater_client::admin::{Admin, TransactionListing};
+use serde_json::json;
+
+use super::{open_ms, seconds};
+use crate::connect::Connect;
+use crate::failure::Failure;
+use crate::output;
+
+/// Transactions that are described at the same time.
+const CONCURRENT_REQUESTS: usize = 16;
+const ONGOING: &str = "Ongoing";
+const STATES: [&str; 6] = ["Empty", ONGOING, "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"];
+
+/// Arguments of `txn list`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct ListArguments {
+    #[command(flatten)]
+    connect: Connect,
+    /// Show only ids in this state.
+    #[arg(long, value_parser = STATES, ignore_case = true, conflicts_with = "topic")]
+    state: Option<String>,
+    /// Show the open transactions in each partition of this topic; consumers of committed records wait for the first.
+    #[arg(short, long)]
+    topic: Option<String>,
+    /// Print JSON, one object per id; with --topic, one per transaction and partition.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs `txn list`.
+pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
+    let admin = arguments.connect.client().await?.admin();
+    match &arguments.topic {
+        Some(topic) => show_topic(&admin, topic, arguments.json).await,
+        None => show_ids(&admin, arguments.state.as_deref(), arguments.json).await,
+    }
+}
+
+async fn show_ids(admin: &Admin, state: Option<&str>, is_json: bool) -> Result<(), Failure> {
+    let mut rows = Vec::new();
+    for (one, age) in with_ages(admin, |one| state.is_none_or(|state| state.eq_ignore_ascii_case(&one.state))).await? {
+        if is_json {
+            output::object(&json!({
+                "id": one.id, "state": one.state, "producer_id": one.producer_id, "coordinator": one.coordinator,
+                "open_ms": age,
+            }))?;
+        }
+        let age = age.map_or_else(dash, seconds);
+        rows.push(vec![one.id, one.state, one.producer_id.to_string(), one.coordinator.to_string(), age]);
+    }
+    if is_json { Ok(()) } else { output::table(&["ID", "STATE", "PRODUCER", "COORDINATOR", "OPEN"], &rows) }
+}
+
+async fn show_topic(admin: &Admin, topic: &str, is_json: bool) -> Result<(), Failure> {
+    let producers = admin.describe_producers(topic).await?.into_iter();
+    let open: BTreeSet<_> =
+        producers.filter_map(|one| Some((one.partition, one.transaction_start?, one.producer_id))).collect();
+    let producer_ids: BTreeSet<i64> = open.iter().map(|(_, _, producer)| *producer).collect();
+    let known = with_ages(admin, |one| producer_ids.contains(&one.producer_id)).await?;
+    let known: BTreeMap<i64, _> = known.iter().map(|one| (one.0.producer_id, one)).collect();
+    let mut rows = Vec::new();
+    for (partition, first_offset, producer) in open {
+        let (id, state) = known.get(&producer).map(|(one, _)| (one.id.clone(), one.state.clone())).unzip();
+        let age = known.get(&producer).and_then(|(_, age)| *age);
+        if is_json {
+            output::object(&json!({
+                "topic": topic, "partition": partition, "first_offset": first_offset, "producer_id": producer,
+                "id": id, "state": state, "open_ms": age,
+            }))?;
+        }
+        let numbers = [partition.into(), first_offset, producer].map(|number| number.to_string());
+        rows.push([numbers, [id, state, age.map(seconds)].map(|text| text.unwrap_or_else(dash))].concat());
+    }
+    if is_json { Ok(()) } else { output::table(&["PARTITION", "OFFSET", "PRODUCER", "ID", "STATE", "OPEN"], &rows) }
+}
+
+/// Returns the wanted ids, each with the age of its open transaction in milliseconds.
+async fn with_ages(
+    admin: &Admin,
+    is_wanted: impl Fn(&TransactionListing) -> bool,
+) -> Result<Vec<(TransactionListing, Option<i64>)>, Error> {
+    let wanted = admin.list_transactions().await?.into_iter().filter(is_wanted);
+    let with_age = |one: TransactionListing| async move {
+        let age = if one.state == ONGOING { open_ms(&admin.describe_transaction(&one.id).await?) } else { None };
+        Ok((one, age))
+    };
+    stream::iter(wanted).map(with_age).buffered(CONCURRENT_REQUESTS).try_collect().await
+}
+
+fn dash() -> String {
+    "-".to_owned()
+}

@@ -1,0 +1,80 @@
+//! `highwater txn`, and what transactions mean for `consume`, `group lag` and `cluster upgrade`.
+
+use highwater_client::admin::TRANSACTION_VERSION;
+use highwater_client::{Client, Kind, Record, Transaction, TransactionalProducer};
+use serde_json::{Value, json};
+
+use crate::test_broker::{NOT_FOUND, TestBroker, USAGE};
+
+async fn connect(broker: &TestBroker) -> Client {
+    Client::builder(broker.process.kafka().to_string()).connect().await.expect("connects")
+}
+
+async fn written<'a>(producer: &'a mut TransactionalProducer, value: &'static str) -> Transaction<'a> {
+    let transaction = producer.begin().await.expect("begins");
+    transaction.send(Record::new("orders").partition(0).value(value)).await.expect("is written");
+    transaction
+}
+
+/// Returns these fields of each object that a command prints.
+fn fields(broker: &TestBroker, command: &[&str], names: &[&str]) -> Value {
+    let objects = broker.ok(&[command, &["--json"]].concat(), "").objects();
+    objects.iter().map(|one| names.iter().map(|name| one[name].clone()).collect::<Value>()).collect()
+}
+
+#[tokio::test]
+async fn a_transaction_that_holds_up_a_topic_is_found_and_aborted() {
+    let broker = TestBroker::with_settings(&[("group.initial.rebalance.delay.ms", "0")]);
+    broker.ok(&["topic", "create", "orders"], "");
+    assert_eq!(fields(&broker, &["txn", "list"], &["id"]), json!([]));
+    let client = connect(&broker).await;
+    let mut idle = client.producer().transactional("idle").build().await.expect("builds");
+    let mut producer = client.producer().transactional("shop 1").build().await.expect("builds");
+    written(&mut producer, "kept").await.commit().await.expect("commits");
+    let open = written(&mut producer, "stuck").await;
+
+    assert_eq!(fields(&broker, &["txn", "list"], &["id", "state"]), json!([["idle", "Empty"], ["shop 1", "Ongoing"]]));
+    assert_eq!(fields(&broker, &["txn", "list", "--state", "ongoing"], &["id"]), json!([["shop 1"]]));
+    let (of_topic, describe) = (["txn", "list", "-t", "orders"], ["txn", "describe", "shop 1"]);
+    assert_eq!(fields(&broker, &of_topic, &["partition", "first_offset", "id"]), json!([[0, 2, "shop 1"]]));
+    assert!(broker.ok(&of_topic, "").text().contains("shop 1  Ongoing"));
+    assert_eq!(fields(&broker, &describe, &["timeout_ms", "partitions"]), json!([[60_000, { "orders": [0] }]]));
+    assert!(broker.ok(&describe, "").text().starts_with("shop 1: Ongoing for "));
+
+    let read = |flags: &[&str]| broker.consumed(&[&["orders", "--output", "lines"], flags].concat());
+    let check_readers = |group| {
+        assert_eq!(read(&[]), "kept\nstuck\n");
+        assert_eq!(read(&["--committed"]), "kept\n");
+        assert_eq!(read(&["-X", "isolation.level=READ_COMMITTED"]), "kept\n");
+        assert_eq!(read(&["--committed", "--group", group]), "kept\n");
+    };
+    let lag = || fields(&broker, &["group", "lag", "early"], &["offset", "end_offset", "lag"]);
+    check_readers("early");
+    assert_eq!(lag(), json!([[2, 3, 1]]));
+
+    broker.fails(USAGE, &["txn", "abort", "shop 1"]);
+    assert_eq!(fields(&broker, &["txn", "abort", "shop 1", "-y"], &["result"]), json!([["aborted"]]));
+    assert_eq!(open.commit().await.expect_err("fails").kind(), Kind::Fenced);
+    assert_eq!(fields(&broker, &of_topic, &["id"]), json!([]));
+    check_readers("late");
+    assert_eq!(lag(), json!([[2, 4, 0]]), "an aborted record and a marker are no lag");
+    broker.ok(&["group", "reset", "late", "-t", "orders", "--to", "start", "--yes"], "");
+    assert_eq!(fields(&broker, &["group", "lag"], &["group", "lag"]), json!([["late", 1], ["early", 0]]));
+    assert_eq!(read(&["--committed", "--group", "early"]), "");
+
+    assert_eq!(fields(&broker, &["txn", "abort", "idle", "-y"], &["result"]), json!([["unchanged"]]));
+    written(&mut idle, "more").await.commit().await.expect("is not fenced");
+    for command in [&["txn", "abort", "nope", "-y"][..], &["txn", "describe", "nope"], &["txn", "list", "-t", "nope"]] {
+        assert!(broker.fails(NOT_FOUND, command).contains("nope"));
+    }
+}
+
+#[tokio::test]
+async fn finishing_an_upgrade_raises_the_transaction_version() {
+    let broker = TestBroker::new();
+    connect(&broker).await.admin().set_feature(TRANSACTION_VERSION, 0, true).await.expect("is lowered");
+    assert!(broker.ok(&["cluster", "upgrade", "status"], "").text().contains("to raise transaction.version to 2"));
+    let run = |verb| fields(&broker, &["cluster", "upgrade", verb], &["transaction_version"]);
+    assert_eq!(run("finish"), json!([[{ "level": 2, "was": 0 }]]));
+    assert_eq!(run("status"), json!([[{ "level": 2, "highest": 2 }]]));
+}
