@@ -29,6 +29,7 @@ class Build:
 class Broker:
     """Node ids start at 1. Addresses and process ids are in the order of the ids. Clients use TLS or not."""
 
+    name: str
     port: int
     pids: list[int]
 
