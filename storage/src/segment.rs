@@ -338,7 +338,11 @@ impl Segment {
             let needed = INTERNAL_HEADER.max(61);
             let inside = usize::try_from(at - window_at).unwrap_or(usize::MAX);
             if window.get(inside..inside.saturating_add(needed)).is_none() {
-                window.resize(step.min(usize::try_from(end - at).unwrap_or(step)), 0);
+                let length = step.min(usize::try_from(end - at).unwrap_or(step));
+                if window.len() < length {
+                    window = vec![0; length];
+                }
+                window.truncate(length);
                 let read = self.fill(file.as_ref(), &mut window, at)?;
                 window.truncate(read);
                 window_at = at;

@@ -27,5 +27,7 @@ highwater_protocol::plantable! {
     TopicsMatchedByName: "a transaction's list takes a new topic for the deleted one of the same name",
     TransactionAcknowledgedEarly: "a transactional batch with acks=1 is acknowledged before it is committed",
     TransactionsBeforeUpgrade: "transactions are allowed before every node supports them",
+    OldConnectionCounts: "a request of the older protocol counts on a connection that its client has left",
+    HangingNotCheckedAgain: "a transaction is aborted as hanging although it began after the coordinators were asked",
     OpenProducerExpires: "a partition forgets an idle producer with an open transaction",
 }

@@ -85,6 +85,12 @@ impl Transactions {
         if mark.decision <= self.decision(mark.ends.id) && !planted!(RepeatedMarkerCounts) {
             return None;
         }
+        if planted!(EmptyMarkerSkipped) && !self.has_open(mark.ends.id)
+            || planted!(CoordinatorEpochDecides)
+                && self.iter().any(|(_, known)| known.coordinator_epoch > mark.coordinator_epoch)
+        {
+            return None;
+        }
         Some(self.build_marker(mark, at, log_start, next_offset))
     }
 
@@ -117,17 +123,11 @@ impl Transactions {
             decision: known.decision,
             coordinator_epoch: known.coordinator_epoch,
         };
-        is_unchanged.then(|| self.build_marker(&mark, at, log_start, next_offset))
+        (is_unchanged || planted!(HangingNotCheckedAgain)).then(|| self.build_marker(&mark, at, log_start, next_offset))
     }
 
     fn build_marker(&self, mark: &Mark, at: &LeaderContext<'_>, log_start: Offset, next_offset: Offset) -> BytesMut {
         let open = self.get(mark.ends.id).filter(|known| known.first_offset.is_some());
-        if planted!(EmptyMarkerSkipped) && open.is_none()
-            || planted!(CoordinatorEpochDecides)
-                && self.iter().any(|(_, known)| known.coordinator_epoch > mark.coordinator_epoch)
-        {
-            return None;
-        }
         let first_offset = open.and_then(|known| known.first_offset);
         let timestamp = open.map(|known| known.timestamp).filter(|timestamp| *timestamp >= 0);
         let last_stable_offset = self.last_stable_offset_without(mark.ends.id, log_start, Offset(next_offset.0 + 1));

@@ -18,6 +18,8 @@ highwater_protocol::plantable! {
     OldImageBelieved: "a coordinator takes a topic that its image does not have yet for a deleted one",
     CommitCountsAsImage: "an image counts as up to date although the controller's replica failed before publishing it",
     DeletedTopicAwaited: "a coordinator sends markers to the last known leader of a deleted topic for ever",
+    HangingIgnored: "a transaction that no coordinator knows stays open",
+    SilentCoordinatorIgnored: "a transaction counts as hanging although a coordinator has not answered",
     StableBeforeCommit: "the last stable offset moves when a marker is appended, and not when it is committed",
     UnstableBytesWake: "records of an open transaction wake a consumer of committed records",
     UnstableCompacted: "compaction goes beyond the last stable offset",

@@ -230,6 +230,7 @@ impl TxnMachine {
     fn may_be_delayed(&self, id: &str, waiting: &WaitingRequest) -> bool {
         matches!(waiting.request, Request::Add { renews_epoch: false, .. } | Request::End { renews_epoch: false, .. })
             && waiting.connection.is_some_and(|connection| self.soft.connections.is_outdated(id, connection))
+            && !planted!(OldConnectionCounts)
     }
 
     /// Records the new state of an id, and starts what follows from it.

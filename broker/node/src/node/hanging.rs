@@ -91,7 +91,11 @@ impl Node {
                 known.extend(response.known);
             }
             candidates.retain(|candidate| !known.contains(&name(candidate)));
-            topic?.partitions.iter().all(|one| coordinators.contains(&one.index)).then_some(candidates)
+            topic?
+                .partitions
+                .iter()
+                .all(|one| coordinators.contains(&one.index) || planted!(SilentCoordinatorIgnored))
+                .then_some(candidates)
         }
     }
 
@@ -160,7 +164,7 @@ impl Node {
         let mut open = self.open_transactions();
         let before = std::mem::replace(open_before, open.iter().map(start).collect());
         open.retain(|candidate| before.contains(&start(candidate)));
-        *search = (!open.is_empty()).then(|| self.find_hanging(open, outbox).boxed());
+        *search = (!open.is_empty() && !planted!(HangingIgnored)).then(|| self.find_hanging(open, outbox).boxed());
     }
 
     /// Returns the transactions that block consumers of the partitions that are led here.
