@@ -1,7 +1,7 @@
 """Tests Kafka Connect: a distributed worker copies lines from one file through the broker to another file.
 
 In the end the second file must have every line in order. After a kill lines may be repeated, but none that both connectors had
-committed.
+committed. With --exactly-once the source writes in transactions and is killed inside them, and the topic must have each line once.
 """
 
 import argparse
@@ -17,7 +17,7 @@ import urllib.request
 
 sys.path.insert(0, __file__.rsplit("/", 2)[0])
 
-from confluent_kafka import TopicPartition  # noqa: E402
+from confluent_kafka import Consumer, IsolationLevel, KafkaError, TopicPartition  # noqa: E402
 from confluent_kafka.admin import AdminClient, ConfigResource, OffsetSpec, ResourceType  # noqa: E402
 
 from broker import Broker, free_port  # noqa: E402
@@ -30,6 +30,10 @@ CONNECTORS = {
     "sink": {"connector.class": "org.apache.kafka.connect.file.FileStreamSinkConnector", "topics": "lines",
              "consumer.override.session.timeout.ms": "6000", "consumer.override.heartbeat.interval.ms": "500"},
 }  # fmt: skip
+EXACTLY_ONCE = {
+    "source": {"exactly.once.support": "required", "transaction.boundary": "interval", "transaction.boundary.interval.ms": "2000"},
+    "sink": {"consumer.override.isolation.level": "read_committed"},
+}
 
 
 class Failed(Exception):
@@ -37,7 +41,7 @@ class Failed(Exception):
 
 
 class Worker:
-    def __init__(self, bootstrap, directory):
+    def __init__(self, bootstrap, directory, exactly_once: bool):
         self.url = f"http://127.0.0.1:{free_port()}"
         self.log = directory / "worker.log"
         self.refusal = None
@@ -48,7 +52,7 @@ class Worker:
             "value.converter": "org.apache.kafka.connect.storage.StringConverter",
             "offset.storage.partitions": 5, "status.storage.partitions": 2, "offset.flush.interval.ms": 1000,
             "session.timeout.ms": 6000, "heartbeat.interval.ms": 500, "scheduled.rebalance.max.delay.ms": 0,
-            "connector.client.config.override.policy": "All",
+            "connector.client.config.override.policy": "All", "exactly.once.source.support": "enabled" if exactly_once else "disabled",
         }  # fmt: skip
         for kind, topic in INTERNAL.items():
             settings |= {f"{kind}.storage.topic": topic, f"{kind}.storage.replication.factor": 1}
@@ -109,8 +113,9 @@ class Lines:
 
 
 class Test:
-    def __init__(self, broker, directory):
-        self.broker, self.worker = broker, Worker(broker.address, directory)
+    def __init__(self, broker, directory, exactly_once: bool):
+        self.broker, self.worker = broker, Worker(broker.address, directory, exactly_once)
+        self.exactly_once = exactly_once
         self.source, self.sink = directory / "source.txt", directory / "sink.txt"
         self.sink.touch()
         self.lines = Lines(self.source)
@@ -121,17 +126,21 @@ class Test:
         self.until("start", lambda: self.worker.ask("/connectors") is not None)
         for name, config in CONNECTORS.items():
             config = config | {"name": name, "tasks.max": "1", "file": str(getattr(self, name))}
+            config |= EXACTLY_ONCE[name] if self.exactly_once else {}
             self.until(f"create the {name}", lambda: self.worker.ask(f"/connectors/{name}/config", config))
         self.passes_on("first lines")
         self.internal_topics_are_compacted()
         self.keep("first commit")
+        self.wait_for_transaction()
         self.worker.kill()
         self.worker.start()
         self.passes_on("worker killed")
+        self.wait_for_transaction()
         self.broker.kill()
         self.broker.start()
         self.passes_on("broker killed")
         self.keep("next commit")
+        self.wait_for_transaction()
         self.worker.kill()
         self.broker.kill()
         self.broker.start()
@@ -162,14 +171,46 @@ class Test:
         # A new one each time: librdkafka's would ask with the leader epoch from before a restart, and be fenced.
         return AdminClient({"bootstrap.servers": self.broker.address, "log_level": 0})
 
+    def latest_offset(self, isolation: IsolationLevel) -> int:
+        admin = self.admin()
+        latest = admin.list_offsets({TopicPartition("lines", 0): OffsetSpec.latest()}, isolation_level=isolation)
+        return next(iter(latest.values())).result().offset
+
+    def wait_for_transaction(self) -> None:
+        """Waits until an exactly-once source has just written to a new transaction."""
+        if self.exactly_once:
+            stable = self.latest_offset(IsolationLevel.READ_COMMITTED)
+            self.until("new transaction", lambda: self.latest_offset(IsolationLevel.READ_UNCOMMITTED)
+                       > self.latest_offset(IsolationLevel.READ_COMMITTED) > stable)  # fmt: skip
+
+    def topic_lines(self, isolation: str) -> list[str]:
+        settings = {"group.id": "unused", "enable.auto.commit": False, "enable.partition.eof": True, "isolation.level": isolation}
+        consumer = Consumer(settings | {"bootstrap.servers": self.broker.address})
+        consumer.assign([TopicPartition("lines", 0, 0)])
+        lines = []
+        while (message := consumer.poll(DEADLINE)) is not None and not message.error():
+            lines.append(message.value().decode())
+        consumer.close()
+        if message is None or message.error().code() != KafkaError._PARTITION_EOF:
+            raise Failed(f"failed to read the topic after {len(lines)} lines: {'timeout' if message is None else message.error()}")
+        return lines
+
+    def check_topic(self) -> int:
+        """Checks that the committed records equal the source file. Returns the number of aborted records."""
+        lines, expected = self.topic_lines("read_committed"), self.source.read_text().splitlines()
+        if lines != expected:
+            raise Failed(f"the topic differs from the {len(expected)} lines of the file: it has {len(lines)}, {len(set(lines))} distinct")
+        aborted = len(self.topic_lines("read_uncommitted")) - len(lines)
+        if not aborted:
+            raise Failed("no record was aborted: the kills missed the transactions")
+        return aborted
+
     def keep(self, what):
         """Waits until both connectors have committed the lines there are: none of them may come again from now on."""
         lines = self.source.read_text().rpartition("\n")[0].count("\n") + 1
         size = len("".join(f"line {number}\n" for number in range(lines)))
         self.until(f"{what} of the source", lambda: self.committed("source", "position") >= size)
-        admin = self.admin()
-        latest = admin.list_offsets({TopicPartition("lines", 0): OffsetSpec.latest()})
-        end = next(iter(latest.values())).result().offset
+        end = self.latest_offset(IsolationLevel.READ_UNCOMMITTED)
         self.until(f"{what} of the sink", lambda: self.committed("sink", "kafka_offset") >= end)
         self.kept.append((len(self.sink_lines()), lines))
 
@@ -217,15 +258,17 @@ class Test:
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", required=True)
+    parser.add_argument("--exactly-once", action="store_true", help="run the worker with exactly.once.source.support=enabled")
     given = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory:
         broker = Broker(given.binary, directory, "group.initial.rebalance.delay.ms=200")
         broker.start()
-        test = Test(broker, pathlib.Path(directory))
+        test = Test(broker, pathlib.Path(directory), given.exactly_once)
         try:
             lines, twice = test.run()
             steps = ", ".join(f"{step} {seconds:.1f} s" for step, seconds in test.took.items())
-            print(f"connect: {lines} lines, each in its place, {twice} twice; {steps}")
+            topic = f"each once in the topic, beside {test.check_topic()} aborted; in the sink " if given.exactly_once else ""
+            print(f"connect: {lines} lines, {topic}each in its place, {twice} twice; {steps}")
             return 0
         except Failed as failed:
             said = [line for line in test.worker.log.read_text().splitlines() if line[:1].strip()]
