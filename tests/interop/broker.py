@@ -7,6 +7,7 @@ import random
 import socket
 import subprocess
 import threading
+from typing import Any
 
 # Below the range for outgoing connections, which could take the port of a stopped broker.
 PORTS = itertools.count(random.randrange(20000, 30000))
@@ -26,10 +27,10 @@ class Broker:
 
     def __init__(self, binary, directory, *settings, arguments=(), kafka="127.0.0.1"):
         self.log = pathlib.Path(directory) / "log"
-        self.address = f"{kafka}:{free_port()}" if kafka else None
+        self.address: Any = f"{kafka}:{free_port()}" if kafka else None
         self.listeners = {}
-        self.process = None
-        self.command = [
+        self.process: Any = None
+        self.command: list[Any] = [
             binary, "serve", "--json", "--dir", pathlib.Path(directory) / "data", *(["--kafka", self.address] if kafka else []),
             "--http", "127.0.0.1:0", *arguments, *(word for setting in settings for word in ("-D", setting)),
         ]  # fmt: skip
@@ -57,16 +58,19 @@ class Broker:
 
 
 class Cluster:
-    """Brokers by node id, from 1 on. A single broker is a cluster, too."""
+    """Brokers by node id, from 1 on. A single broker is a cluster, too. In a `network.Network` each has a host of its own."""
 
-    def __init__(self, binary, directory, count, *settings):
+    def __init__(self, binary, directory, count, *settings, network=None):
         nodes = range(1, count + 1)
-        peers = ",".join(f"{node}=127.0.0.1:{free_port()}" for node in nodes)
+        hosts = {node: network.address(node) if network else "127.0.0.1" for node in nodes}
+        peers = ",".join(f"{node}={hosts[node]}:{free_port()}" for node in nodes)
         self.brokers = {}
         for node in nodes:
             home = pathlib.Path(directory) / str(node)
             home.mkdir()
-            self.brokers[node] = Broker(binary, home, *settings, arguments=["--id", str(node), "--nodes", peers])
+            self.brokers[node] = Broker(binary, home, *settings, arguments=["--id", str(node), "--nodes", peers], kafka=hosts[node])
+            if network:
+                self.brokers[node].command[:0] = network.enter(node)
         self.address = ",".join(broker.address for broker in self.brokers.values())
 
     def start(self):

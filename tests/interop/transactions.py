@@ -1,184 +1,258 @@
-"""Producers of several projects write transactions to the same topic, at the same time, and every consumer must read exactly what
-was committed: transactions.py BINARY [COUNT]
+"""Tests transactions with the clients of several projects, on the same topics of three nodes, first without faults and then with them.
 
-Three brokers run them, of which one is killed every few seconds.
+In a round, each client runs a writer and a copier at the same time. A writer's transaction has one record for each partition, with the
+value "ID TRANSACTION PARTITION". A copier copies the records of all writers to another topic, and commits its offsets in the same
+transactions; in the next round it continues from there. Both abort every third transaction. One more producer abandons a transaction.
+In the end the last stable offsets must reach the high watermarks, and both topics must hold exactly what was committed.
 
-A transaction writes one record to each partition, whose value is "ID TRANSACTION PARTITION". Every third one is aborted. Then each
-client copies all of that to another topic, and commits its offsets in the same transactions. Each client is a program with three forms:
+Each client is a program with three forms, and none is restarted: an error that is fatal to a client fails the test:
 
   write BOOTSTRAP TOPIC PARTITIONS ID COUNT
   copy  BOOTSTRAP TOPIC PARTITIONS ID COUNT TO
   read  BOOTSTRAP TOPIC PARTITIONS COUNT       prints the committed values as a JSON list
+
+Each fault happens once, and more often with TEST_SIZE=long.
 """
 
-import concurrent.futures
-import itertools
+import argparse
+import collections
 import json
+import os
 import pathlib
+import random
+import shutil
 import subprocess
 import sys
 import tempfile
-import threading
+import time
+from collections.abc import Iterable
 
-from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka import Consumer, IsolationLevel, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
+from faults import KINDS, Faults
+from network import Network
 
 from broker import Cluster
 
-INSTALLED = pathlib.Path(__file__).resolve().parent.parent.parent / "target" / "interop"
-PARTITIONS = 3
+HERE = pathlib.Path(__file__).resolve().parent
+INSTALLED = HERE.parent.parent / "target" / "interop"
+NODES = PARTITIONS = 3
+TOPICS = WRITTEN, COPIED = "written", "copied"
+# With few internal partitions, each fault hits the coordinator of several clients.
+SETTINGS = "transaction.state.log.num.partitions=3", "offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0"
 DEADLINE_S = 120
-# Between two kills.
-PAUSE_S = 5
+# The timeout of the abandoned transactions, and how long after the last fault they may hold up readers.
+TIMEOUT_S = 3
+STABLE_WITHIN_S = TIMEOUT_S + 20
 
 
-def java(version):
+def java(version: str) -> list[str]:
     libs = INSTALLED / f"java-{version}"
     return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", f"{libs}/*:{libs}", "Transactions"]
 
 
-CLIENTS = {
-    "franz-go": [str(INSTALLED / "go-clients"), "transactions"],
-    "java-4.4": java("4.4"),
-    "java-3.9": java("3.9"),
-    "confluent-kafka": [sys.executable, "-B", __file__],
-}
+def all_clients(binary: str) -> dict[str, list[str]]:
+    return {
+        "java-4.4": java("4.4"),
+        "java-3.9": java("3.9"),
+        "confluent-kafka": [sys.executable, "-B", str(HERE / "python" / "confluent_transactions.py")],
+        "franz-go": [str(INSTALLED / "go-clients"), "transactions"],
+        "sarama": [str(INSTALLED / "go-clients"), "sarama-transactions"],
+        "highwater": [str(pathlib.Path(binary).absolute().with_name("transactions"))],
+    }
 
 
-def run(client, *arguments):
-    command = [*CLIENTS[client], *map(str, arguments)]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S)
-    if done.returncode:
-        raise SystemExit(f"{client} {arguments[0]} failed: {done.stderr[-3000:]}")
-    return json.loads(done.stdout)
+def compare(what: str, values: Iterable[str], committed: Iterable[str]) -> None:
+    found, wanted = collections.Counter(values), collections.Counter(committed)
+    if found != wanted:
+        missing, extra = list(wanted - found), list(found - wanted)
+        raise SystemExit(f"{what}: {len(missing)} values are missing {missing[:5]}, {len(extra)} are aborted or repeated {extra[:5]}")
 
 
-def committed(count):
-    kept = [transaction for transaction in range(count) if transaction % 3 != 2]
-    return {f"{client} {one} {partition}" for client in CLIENTS for one in kept for partition in range(PARTITIONS)}
+def partitions_of(*topics: str) -> list[TopicPartition]:
+    return [TopicPartition(topic, partition, 0) for topic in topics for partition in range(PARTITIONS)]
 
 
-def check(bootstrap, topic, wanted, pool):
-    reads = pool.map(lambda client: run(client, "read", bootstrap, topic, PARTITIONS, len(wanted)), CLIENTS)
-    for client, values in zip(CLIENTS, reads):
-        wrong = sorted(set(values) ^ wanted)[:5]
-        if len(values) != len(wanted) or wrong:
-            raise SystemExit(f"{client} read {len(values)} values of {topic} instead of {len(wanted)}; wrong: {wrong}")
+class Test:
+    def __init__(self, clients: dict[str, list[str]], bootstrap: str, directory: pathlib.Path) -> None:
+        self.clients, self.bootstrap, self.directory = clients, bootstrap, directory
+        self.settings: dict[str, str | int | float | bool] = {"bootstrap.servers": bootstrap, "log_level": 0, "reconnect.backoff.max.ms": 200}
+        self.programs: dict[str, subprocess.Popen[bytes]] = {}
+        self.written: list[str] = []
+        self.rounds = 0
+        admin = AdminClient(self.settings)
+        for created in admin.create_topics([NewTopic(topic, PARTITIONS) for topic in TOPICS]).values():
+            created.result()
+        self.watcher = self.consumer("read_uncommitted", *TOPICS)
 
+    def consumer(self, isolation: str, *topics: str) -> Consumer:
+        settings = {"group.id": "unused", "enable.auto.commit": False, "enable.partition.eof": True, "fetch.wait.max.ms": 100}
+        consumer = Consumer(self.settings | settings | {"isolation.level": isolation})
+        consumer.assign(partitions_of(*topics))
+        return consumer
 
-class Kills:
-    """Kills one broker after the other while a block runs."""
+    def start(self, name: str, client: str, form: str, topic: str, *arguments: object) -> None:
+        command = [*self.clients[client], form, self.bootstrap, topic, str(PARTITIONS), *map(str, arguments)]
+        with open(self.directory / f"{name}.json", "w") as output, open(self.directory / f"{name}.log", "w") as log:
+            self.programs[name] = subprocess.Popen(command, stdout=output, stderr=log)
 
-    def __init__(self, cluster):
-        self.cluster, self.count, self.done = cluster, 0, threading.Event()
-        self.thread = threading.Thread(target=self.run)
+    def running(self) -> set[str]:
+        for name, program in self.programs.items():
+            if program.poll():
+                raise SystemExit(f"{name} failed: {(self.directory / f'{name}.log').read_text()[-3000:]}")
+        return {name for name, program in self.programs.items() if program.returncode is None}
 
-    def run(self):
-        for node in itertools.cycle(self.cluster.brokers):
-            if self.done.wait(PAUSE_S):
-                return
-            self.cluster.restart(node)
-            self.count += 1
+    def start_round(self, count: int) -> None:
+        self.rounds += 1
+        self.abandon_transaction()
+        writers = {client: f"{client}-writer-{self.rounds}" for client in self.clients}
+        kept = [transaction for transaction in range(count) if transaction % 3 != 2]
+        values = [f"{writer} {one} {partition}" for writer in writers.values() for one in kept for partition in range(PARTITIONS)]
+        self.written += values
+        for client, writer in writers.items():
+            self.start(writer, client, "write", WRITTEN, writer, count)
+            self.start(client, client, "copy", WRITTEN, client, len(values), COPIED)
 
-    def __enter__(self):
-        self.thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.done.set()
-        self.thread.join()
-
-
-def main(binary, count=60):
-    with tempfile.TemporaryDirectory() as directory:
-        cluster = Cluster(binary, directory, 3)
-        try:
-            cluster.start()
-            with Kills(cluster) as kills:
-                transact(cluster.address, count)
-            print(f"{kills.count} brokers were killed meanwhile")
-        finally:
-            cluster.end()
-
-
-def transact(bootstrap, count):
-    name, copies = "written", "copied"
-    admin = AdminClient({"bootstrap.servers": bootstrap})
-    for created in admin.create_topics([NewTopic(topic, PARTITIONS) for topic in (name, copies)]).values():
-        created.result()
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        list(pool.map(lambda client: run(client, "write", bootstrap, name, PARTITIONS, client, count), CLIENTS))
-        written = committed(count)
-        check(bootstrap, name, written, pool)
-        print(f"{len(CLIENTS)} clients wrote {count} transactions each; each read the {len(written)} committed records, and no other")
-        total = len(written)
-        list(pool.map(lambda client: run(client, "copy", bootstrap, name, PARTITIONS, client, total, copies), CLIENTS))
-        wanted = {f"{client} copied {value}" for client in CLIENTS for value in written}
-        check(bootstrap, copies, wanted, pool)
-        print(f"each copied them once: {len(wanted)} records, with their offsets in the same transactions")
-
-
-def write(bootstrap, topic, partitions, name, count):
-    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": name})
-    producer.init_transactions(DEADLINE_S)
-    for transaction in range(int(count)):
+    def abandon_transaction(self) -> None:
+        """Leaves a transaction open in front of the copies. Only its timeout can end it."""
+        name = f"abandoned-{self.rounds}"
+        producer = Producer(self.settings | {"transactional.id": name, "transaction.timeout.ms": TIMEOUT_S * 1000})
+        producer.init_transactions(DEADLINE_S)
+        producer.list_topics(COPIED, DEADLINE_S)
         producer.begin_transaction()
-        for partition in range(int(partitions)):
-            producer.produce(topic, f"{name} {transaction} {partition}", partition=partition)
+        for partition in range(PARTITIONS):
+            producer.produce(COPIED, name, partition=partition)
         producer.flush()
-        if transaction % 3 == 2:
-            producer.abort_transaction(DEADLINE_S)
-        else:
-            producer.commit_transaction(DEADLINE_S)
-    return int(count)
+
+    def wait_for_progress(self) -> str:
+        """Waits until each program has written a new record or has finished. Returns the slowest ones."""
+        begun, silent, slowest = time.time(), self.running(), "none"
+        while silent := silent & self.running():
+            slowest = ", ".join(sorted(silent))
+            if time.time() > begun + DEADLINE_S:
+                raise SystemExit(f"no progress within {DEADLINE_S} s: {slowest}")
+            for message in self.watcher.consume(10000, 0.05):
+                if not message.error() and message.timestamp()[1] >= begun * 1000:
+                    silent.discard((message.value() or b"").decode().split()[0])
+        return slowest
+
+    def wait_for_programs(self) -> None:
+        while self.running():
+            self.wait_for_progress()
+
+    def latest_offsets(self, isolation: IsolationLevel) -> dict[str, int]:
+        deadline = time.monotonic() + DEADLINE_S
+        while True:
+            # librdkafka neither retries this request nor refreshes its leaders for it.
+            admin = AdminClient(self.settings)
+            answers = admin.list_offsets({one: OffsetSpec.latest() for one in partitions_of(*TOPICS)}, isolation_level=isolation)
+            try:
+                return {f"{one.topic}-{one.partition}": answer.result().offset for one, answer in answers.items()}
+            except KafkaException:
+                if time.monotonic() > deadline:
+                    raise
+
+    def wait_until_stable(self, begun: float) -> float:
+        """Waits until all last stable offsets have reached the present high watermarks. Returns the seconds since `begun`."""
+        ends = self.latest_offsets(IsolationLevel.READ_UNCOMMITTED)
+        while stuck := {name: at for name, at in self.latest_offsets(IsolationLevel.READ_COMMITTED).items() if at < ends[name]}:
+            self.running()
+            if time.monotonic() > begun + STABLE_WITHIN_S:
+                raise SystemExit(f"after {STABLE_WITHIN_S} s the last stable offsets {stuck} are still below {ends}")
+            time.sleep(0.2)
+        return time.monotonic() - begun
+
+    def read_to_end(self, topic: str, isolation: str) -> list[str]:
+        consumer, values, unfinished = self.consumer(isolation, topic), [], set(range(PARTITIONS))
+        while unfinished:
+            message = consumer.poll(DEADLINE_S)
+            if message is None:
+                raise SystemExit(f"the partitions {unfinished} of {topic} were not read within {DEADLINE_S} s")
+            if not (error := message.error()):
+                values.append((message.value() or b"").decode())
+            elif error.code() == KafkaError._PARTITION_EOF:
+                unfinished.discard(message.partition())
+        consumer.close()
+        return values
+
+    def copies(self) -> list[str]:
+        return [f"{client} copied {value}" for client in self.clients for value in self.written]
+
+    def check_topics(self) -> str:
+        """Compares both topics, up to their ends, with what was committed. Returns the counts."""
+        self.wait_for_programs()
+        self.wait_until_stable(time.monotonic())
+        aborted = 0
+        for topic, committed in ((WRITTEN, self.written), (COPIED, self.copies())):
+            compare(f"topic {topic}", self.read_to_end(topic, "read_committed"), committed)
+            aborted += len(self.read_to_end(topic, "read_uncommitted")) - len(committed)
+        return f"{len(self.written)} records and {len(self.copies())} copies read once, {aborted} aborted records never"
+
+    def check_readers(self) -> None:
+        copies = self.copies()
+        for client in self.clients:
+            self.start(f"{client}-reader", client, "read", COPIED, len(copies))
+        self.wait_for_programs()
+        for client in self.clients:
+            compare(f"{client}-reader", json.loads((self.directory / f"{client}-reader.json").read_text()), copies)
+
+    def run(self, faults: Faults, plan: list[str], count: int) -> None:
+        self.start_round(max(count // 6, 3))
+        print(f"without faults: {self.check_topics()}", flush=True)
+        for kind in plan:
+            while not self.running():
+                self.start_round(count)
+                self.wait_for_progress()
+            begun = time.monotonic()
+            faults.inject(kind)
+            ended, running = time.monotonic(), len(self.running())
+            last = self.wait_for_progress()
+            print(f"round {self.rounds}: {kind} for {ended - begun:.1f} s; {running} programs continued within "
+                  f"{time.monotonic() - ended:.1f} s, last {last}", flush=True)  # fmt: skip
+        stable = self.wait_until_stable(ended)
+        counts = self.check_topics()
+        self.check_readers()
+        injected = ", ".join(f"{faults.counts[kind]} {kind}" for kind in KINDS)
+        print(f"{len(self.clients)} clients, {injected}: {counts}; stable after {stable:.1f} s")
+
+    def end(self) -> None:
+        for program in self.programs.values():
+            program.kill()
+            program.wait()
+        self.watcher.close()
 
 
-def copy(bootstrap, topic, _partitions, name, count, to):
-    settings = {"bootstrap.servers": bootstrap, "group.id": name, "isolation.level": "read_committed"}
-    consumer = Consumer(settings | {"enable.auto.commit": False, "auto.offset.reset": "earliest"})
-    consumer.subscribe([topic])
-    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": name})
-    producer.init_transactions(DEADLINE_S)
-    copied = transaction = 0
-    while copied < int(count):
-        messages = consumer.consume(40, 1)
-        if not messages:
-            continue
-        producer.begin_transaction()
-        for message in messages:
-            if message.error():
-                raise SystemExit(message.error())
-            producer.produce(to, f"{name} copied {message.value().decode()}")
-        producer.send_offsets_to_transaction(
-            consumer.position(consumer.assignment()), consumer.consumer_group_metadata(), DEADLINE_S
-        )
-        if transaction % 3 == 1:
-            producer.abort_transaction(DEADLINE_S)
-            for partition in consumer.committed(consumer.assignment(), DEADLINE_S):
-                consumer.seek(TopicPartition(partition.topic, partition.partition, max(partition.offset, 0)))
-        else:
-            producer.commit_transaction(DEADLINE_S)
-            copied += len(messages)
-        transaction += 1
-    consumer.close()
-    return copied
-
-
-def read(bootstrap, topic, partitions, count):
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "unused", "isolation.level": "read_committed"})
-    consumer.assign([TopicPartition(topic, partition, 0) for partition in range(int(partitions))])
-    values = []
-    while len(values) < int(count):
-        message = consumer.poll(DEADLINE_S)
-        if message is None or message.error():
-            raise SystemExit(f"{len(values)} of {count} records, then {message and message.error()}")
-        values.append(message.value().decode())
-    consumer.close()
-    return values
+def main() -> None:
+    is_long = os.environ.get("TEST_SIZE") == "long"
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("binary", help="the broker; the program `transactions` of our own client is beside it")
+    parser.add_argument("count", nargs="?", type=int, default=180 if is_long else 36, help="transactions of a writer in a round")
+    parser.add_argument("--only", nargs="+", choices=list(all_clients("highwater")), help="run only these clients")
+    parser.add_argument("--faults", nargs="+", choices=KINDS, default=KINDS, help="inject only these faults")
+    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="choose faults and nodes by this seed")
+    given = parser.parse_args()
+    clients = {name: command for name, command in all_clients(given.binary).items() if not given.only or name in given.only}
+    for program in (given.binary, *(command[0] for command in clients.values())):
+        if not shutil.which(program):
+            parser.error(f"{program} is missing: run `cargo build --workspace` and tests/interop/install")
+    network = Network(NODES)
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="transactions-"))
+    print(f"seed {given.seed}; a failure leaves logs and data in {directory}", flush=True)
+    cluster = Cluster(given.binary, directory, NODES, *SETTINGS, network=network)
+    faults = Faults(given.binary, cluster, network, given.seed, long_share=0.2 if is_long else 0)
+    plan = list(given.faults) * (8 if is_long else 1)
+    faults.random.shuffle(plan)
+    try:
+        cluster.start()
+        test = Test(clients, cluster.address, directory)
+        try:
+            test.run(faults, plan, given.count)
+        finally:
+            test.end()
+    finally:
+        cluster.end()
+    shutil.rmtree(directory)
 
 
 if __name__ == "__main__":
-    if sys.argv[1] in ("write", "copy", "read"):
-        print(json.dumps({"write": write, "copy": copy, "read": read}[sys.argv[1]](*sys.argv[2:])))
-    else:
-        main(sys.argv[1], *map(int, sys.argv[2:]))
+    main()

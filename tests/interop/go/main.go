@@ -100,6 +100,10 @@ func main() {
 		runTransactions(os.Args[2:])
 		return
 	}
+	if os.Args[1] == "sarama-transactions" {
+		runSaramaTransactions(os.Args[2:])
+		return
+	}
 	bootstrap := strings.Split(os.Args[2], ",")
 	var served client
 	switch os.Args[1] {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -15,8 +16,7 @@ import (
 // Writes transactions with franz-go, or reads what was committed. transactions.py says which values.
 func runTransactions(arguments []string) {
 	bootstrap, topic, partitions := kgo.SeedBrokers(strings.Split(arguments[1], ",")...), arguments[2], number(arguments[3])
-	ctx, cancel := context.WithTimeout(context.Background(), 3*deadline)
-	defer cancel()
+	ctx := context.Background()
 	var values any
 	switch arguments[0] {
 	case "write":
@@ -57,7 +57,9 @@ func copyRecords(ctx context.Context, bootstrap kgo.Opt, topic string, id string
 	for transaction := 0; copied < count; transaction++ {
 		fetches := session.PollFetches(ctx)
 		for _, failed := range fetches.Errors() {
-			must(fmt.Errorf("after %d of %d records: %w", copied, count, failed.Err))
+			if !isNetworkError(failed.Err) {
+				must(fmt.Errorf("after %d of %d records: %w", copied, count, failed.Err))
+			}
 		}
 		must(session.Begin())
 		fetches.EachRecord(func(r *kgo.Record) {
@@ -69,6 +71,10 @@ func copyRecords(ctx context.Context, bootstrap kgo.Opt, topic string, id string
 			})
 		})
 		committed, err := session.End(ctx, kgo.TransactionEndTry(transaction%3 != 1))
+		// With this error, the session has aborted the transaction and gone back to the committed offsets.
+		if err != nil && strings.HasPrefix(err.Error(), "unable to commit transaction offsets") && isNetworkError(err) {
+			continue
+		}
 		must(err)
 		if committed {
 			copied += fetches.NumRecords()
@@ -94,6 +100,11 @@ func readCommitted(ctx context.Context, bootstrap kgo.Opt, topic string, partiti
 		fetches.EachRecord(func(r *kgo.Record) { values = append(values, string(r.Value)) })
 	}
 	return values
+}
+
+func isNetworkError(err error) bool {
+	var network net.Error
+	return errors.As(err, &network)
 }
 
 func number(text string) int {

@@ -16,8 +16,6 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /** Writes transactions with Apache Kafka's client, or reads what was committed. transactions.py says which values. */
 public final class Transactions {
-    private static final Duration DEADLINE = Duration.ofSeconds(60);
-
     public static void main(String[] arguments) throws Exception {
         Properties settings = new Properties();
         settings.put("bootstrap.servers", arguments[1]);
@@ -27,7 +25,8 @@ public final class Transactions {
             case "copy" -> copy(settings, arguments[2], arguments[4], Integer.parseInt(arguments[5]), arguments[6]);
             default -> read(settings, arguments[2], partitions, Integer.parseInt(arguments[4]));
         };
-        System.out.println(new ObjectMapper().writeValueAsString(result));
+        // Loading Jackson takes long, and a number is JSON as it is.
+        System.out.println(result instanceof Integer ? result : new ObjectMapper().writeValueAsString(result));
     }
 
     private static int write(Properties settings, String topic, int partitions, String id, int count) {
@@ -62,15 +61,11 @@ public final class Transactions {
         reading.put("max.poll.records", "40");
         settings.put("transactional.id", id);
         int copied = 0;
-        long end = System.nanoTime() + DEADLINE.toNanos();
         try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
              var consumer = new KafkaConsumer<>(reading, new StringDeserializer(), new StringDeserializer())) {
             producer.initTransactions();
             consumer.subscribe(List.of(topic));
             for (int transaction = 0; copied < count;) {
-                if (System.nanoTime() > end) {
-                    throw new IllegalStateException(copied + " of " + count + " records within " + DEADLINE);
-                }
                 var records = consumer.poll(Duration.ofSeconds(1));
                 if (records.isEmpty()) {
                     continue;
@@ -105,14 +100,10 @@ public final class Transactions {
             places.add(new TopicPartition(topic, partition));
         }
         List<String> values = new ArrayList<>();
-        long end = System.nanoTime() + DEADLINE.toNanos();
         try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             consumer.assign(places);
             consumer.seekToBeginning(places);
             while (values.size() < count) {
-                if (System.nanoTime() > end) {
-                    throw new IllegalStateException(values.size() + " of " + count + " records within " + DEADLINE);
-                }
                 for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofSeconds(1))) {
                     values.add(record.value());
                 }
