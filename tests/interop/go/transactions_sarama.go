@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log"
 	"os"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 
 // Writes transactions with sarama, or reads what was committed. transactions.py says which values.
 func runSaramaTransactions(arguments []string) {
+	sarama.Logger = log.New(os.Stderr, "", log.Lmicroseconds)
 	client, topic, partitions := saramaClient{strings.Split(arguments[1], ",")}, arguments[2], int32(number(arguments[3]))
 	var values any
 	switch arguments[0] {
@@ -35,6 +37,7 @@ func (s saramaClient) transactionalProducer(id string) sarama.SyncProducer {
 	config.Producer.Partitioner = sarama.NewManualPartitioner
 	config.Producer.Transaction.ID = id
 	// Retry for a minute, as the other clients do by default.
+	config.Metadata.Retry.Max = 240
 	config.Producer.Retry.Max = 600
 	config.Producer.Transaction.Retry.Max = 600
 	producer, err := sarama.NewSyncProducer(s.bootstrap, config)
