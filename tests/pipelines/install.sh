@@ -39,6 +39,12 @@ copy_jars() {
     mvn -q -B -f "$1" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$2"
 }
 
+# Prints the output of a command only if it fails.
+quietly() {
+  local output
+  output=$("$@" 2>&1) || { echo "$output" >&2; exit 1; }
+}
+
 # Unpacks Debian packages, and those of their dependencies that the host lacks. Installing them would start system services, and
 # rsyslog and syslog-ng would remove each other.
 install_debian() { install_once "$1" "${*:2}" unpack_debian "${*:2}"; } # name, PACKAGE=VERSION...
@@ -52,11 +58,11 @@ unpack_debian() {
     # The host's list of packages is missing or old. A private one needs no root.
     mkdir -p lists/partial
     options=(-o "Dir::State::Lists=$2/lists" -o "Dir::Cache=$2/lists")
-    apt-get -qq "${options[@]}" update
+    quietly apt-get -qq "${options[@]}" update --error-on=any
   fi
   plan=$(LC_ALL=C apt-get "${options[@]}" "${simulate[@]}")
   mapfile -t packages < <(sed -nE 's/^Inst ([^ ]+) [^(]*\(([^ ]+) .*/\1=\2/p' <<< "$plan")
-  plan=$(apt-get -qq "${options[@]}" download "${packages[@]}" 2>&1) || { echo "$plan" >&2; exit 1; }
+  quietly apt-get -qq "${options[@]}" download "${packages[@]}"
   for file in *.deb; do dpkg-deb --extract "$file" .; done
   rm -rf lists ./*.deb
 }

@@ -69,24 +69,43 @@ def save_position(path: Path, job: str, since: datetime) -> None:
     os.replace(file.name, path)
 
 
-def check_delivery(error: KafkaError | None, message: Message) -> None:
-    if error:
-        sys.exit(f"cannot write the row {(message.key() or b'').decode()} to topic {message.topic()}: {error.str()}")
+class Sender:
+    """Writes rows to the topic, and ends the program if one is rejected."""
 
+    def __init__(self, arguments: argparse.Namespace) -> None:
+        settings = {"enable.idempotence": True, "message.timeout.ms": 0, "partitioner": "murmur2_random", "queue.buffering.max.kbytes": 65536}
+        self.producer = Producer(settings | topics.client_settings(arguments))
+        self.topic: str = arguments.topic
+        self.rejected: tuple[str, KafkaError] | None = None
 
-def send(producer: Producer, topic: str, row: Row) -> None:
-    while True:
-        try:
-            return producer.produce(topic, row.value, row.key, on_delivery=check_delivery)
-        except BufferError:
-            producer.poll(1)
-        except KafkaException as error:
-            sys.exit(f"cannot write the row {row.key} of {len(row.value.encode())} bytes to topic {topic}: {error.args[0].str()}")
+    def send(self, row: Row) -> None:
+        while True:
+            try:
+                return self.producer.produce(self.topic, row.value, row.key, on_delivery=self.delivered)
+            except BufferError:
+                self.flush()
+            except KafkaException as error:
+                self.fail(row.key, error.args[0])
+
+    def flush(self) -> None:
+        while waiting := self.producer.flush(2):
+            print(f"waiting for the broker to acknowledge {waiting} rows", flush=True)
+        if self.rejected:
+            self.fail(*self.rejected)
+
+    def delivered(self, error: KafkaError | None, message: Message) -> None:
+        # The client cannot pass on SystemExit from a callback.
+        if error and not self.rejected:
+            self.rejected = (message.key() or b"").decode(), error
+
+    def fail(self, key: str, error: KafkaError) -> None:
+        advice = "; raise -X message.max.bytes and the topic's max.message.bytes" if error.code() == KafkaError.MSG_SIZE_TOO_LARGE else ""
+        sys.exit(f"cannot write the row {key} to topic {self.topic}: {error.str()}{advice}")
 
 
 def follow(source: Source, arguments: argparse.Namespace) -> None:
-    settings = {"enable.idempotence": True, "message.timeout.ms": 0, "partitioner": "murmur2_random", "queue.buffering.max.kbytes": 65536}
-    producer = Producer(settings | topics.client_settings(arguments))
+    sender = Sender(arguments)
+    arguments.state.parent.mkdir(parents=True, exist_ok=True)
     job = f"{source.name} by {arguments.by} into {arguments.topic}"
     since = load_position(arguments.state, job)
     print(f"continuing {job} from {since}" if since else f"dumping {job}", flush=True)
@@ -102,12 +121,11 @@ def follow(source: Source, arguments: argparse.Namespace) -> None:
         for row in source.rows(since):
             digest = hashlib.sha256(row.value.encode()).digest()
             if previous.pop(row.key, None) != digest:
-                send(producer, arguments.topic, row)
+                sender.send(row)
             if not next_since or (row.changed and row.changed >= next_since):
                 sent[row.key] = digest
         # The position moves only when the broker has acknowledged all rows in front of it.
-        while waiting := producer.flush(2):
-            print(f"waiting for the broker to acknowledge {waiting} rows", flush=True)
+        sender.flush()
         if next_since and next_since != since:
             save_position(arguments.state, job, next_since)
         since = next_since

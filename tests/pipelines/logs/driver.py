@@ -92,6 +92,7 @@ def check_searches(run: Pipeline, files: list[LogFile]) -> None:
         found = {tuple(match.split("\t", 1)[1].partition(":")[2].split("\t", 1)) for match in run.call(*search, "logs.db", phrase).splitlines()}
         check(found == {(str(file.path), line) for file in files}, f"the search for {phrase} found {found!r:.500}")
     run.check_rejected("has no letter or digit", *search, "logs.db", '"')
+    run.check_rejected("is not valid text", *search, "logs.db", "caf\udce9")
     run.check_rejected("missing.db does not exist", *search, "missing.db", "error")
 
 

@@ -27,6 +27,8 @@ def open_index(path: str) -> sqlite3.Connection:
 def query_for(phrases: list[str]) -> str:
     """Quotes the phrases, so that nothing in them is an operator of FTS5."""
     for phrase in phrases:
+        if phrase.encode(errors="replace").decode() != phrase:
+            sys.exit(f"the phrase {phrase!r} is not valid text: set the terminal or the script to UTF-8")
         if not any(character.isalnum() for character in phrase):
             sys.exit(f"the phrase {phrase!r} has no letter or digit: the index holds only words")
     return " ".join('"' + phrase.replace('"', '""') + '"' for phrase in phrases)
