@@ -108,6 +108,11 @@ const fn stays(
 }
 
 const ALL: RangeInclusive<i16> = i16::MIN..=i16::MAX;
+const EMPTY_COMMIT: &str = "A commit of a transaction without any partition succeeds, as an abort does.";
+const LATE_COMMIT: &str =
+    "A commit that comes after an abort by the server gets the error that Kafka Streams survives.";
+const NO_RETRY: &str =
+    "A fenced producer stays fenced. Kafka takes its request for a retry, and may give it the epoch of its successor.";
 const ONCE: &str = "A response lists each group and offset once, even if the request names it several times. Otherwise, \
     a short request could take any amount of memory.";
 const STRICT: &str = "The protocol requires tags in ascending order.";
@@ -127,6 +132,7 @@ pub const ACCEPTED: &[Accepted] = &[
     dropped(ApiKey::DeleteTopics, 1),
     dropped(ApiKey::OffsetForLeaderEpoch, 2),
     dropped(ApiKey::OffsetCommit, 2),
+    dropped(ApiKey::WriteTxnMarkers, 1),
     dropped(ApiKey::DescribeAcls, 1),
     dropped(ApiKey::CreateAcls, 1),
     dropped(ApiKey::DeleteAcls, 1),
@@ -446,21 +452,96 @@ pub const ACCEPTED: &[Accepted] = &[
         Reason::Design,
         "Clients must not write transaction markers. Kafka's error makes them try again.",
     ),
-    stays(
-        Some(ApiKey::EndTxn),
-        "ends/nothing-committed",
-        "*",
-        ("*", "*"),
-        Reason::Design,
-        "A commit of a transaction without any partition succeeds, as an abort does.",
-    ),
+    stays(Some(ApiKey::EndTxn), "ends/nothing-committed", "*", ("*", "*"), Reason::Design, EMPTY_COMMIT),
     stays(
         Some(ApiKey::EndTxn),
         "ends/abort-otherwise",
         "error_code",
         ("InvalidTxnState", "ProducerFenced"),
         Reason::Design,
-        "A commit that comes after an abort by the server gets the error that Kafka Streams survives.",
+        LATE_COMMIT,
+    ),
+    stays(
+        Some(ApiKey::InitProducerId),
+        "in-state/open-by-current",
+        "*",
+        ("*", "*"),
+        Reason::Design,
+        "The request waits until the open transaction is aborted. Kafka lets the client ask again, which sarama does not.",
+    ),
+    stays(
+        Some(ApiKey::InitProducerId),
+        "in-state/open-by-*",
+        "error_code",
+        ("ConcurrentTransactions", "*Producer*"),
+        Reason::Design,
+        "A fenced producer cannot abort the transaction of its successor.",
+    ),
+    stays(
+        Some(ApiKey::InitProducerId),
+        "in-state/*-new-epoch-by-previous",
+        "producer_epoch",
+        ("2", "3"),
+        Reason::Design,
+        "A producer that was restored from a checkpoint gets an epoch that its predecessor does not have.",
+    ),
+    stays(
+        Some(ApiKey::EndTxn),
+        "*-in-state/*-new-epoch-by-previous",
+        "error_code",
+        ("*Producer*", "0"),
+        Reason::Design,
+        "Flink repeats the end of a transaction with the older protocol after a restart. It gets the answer of the first time.",
+    ),
+    stays(Some(ApiKey::EndTxn), "*-in-state/committed-by-previous", "*", ("*", "*"), Reason::Design, NO_RETRY),
+    stays(Some(ApiKey::EndTxn), "*-in-state/aborted-by-previous", "*", ("*", "*"), Reason::Design, NO_RETRY),
+    stays(
+        Some(ApiKey::EndTxn),
+        "commit-in-state/*-by-current",
+        "error_code",
+        ("InvalidTxnState", "0"),
+        Reason::Design,
+        EMPTY_COMMIT,
+    ),
+    stays(
+        Some(ApiKey::EndTxn),
+        "commit-in-state/*-by-current",
+        "producer_*",
+        ("-1", "*"),
+        Reason::Design,
+        EMPTY_COMMIT,
+    ),
+    stays(
+        Some(ApiKey::EndTxn),
+        "commit-in-state/aborted-new-epoch-by-previous",
+        "error_code",
+        ("InvalidTxnState", "ProducerFenced"),
+        Reason::Design,
+        LATE_COMMIT,
+    ),
+    stays(
+        Some(ApiKey::Produce),
+        "in-*",
+        "*.log_start_offset",
+        ("-1", "0"),
+        Reason::Design,
+        "A batch that is rejected because of its transaction gets the log start, as other rejected batches do.",
+    ),
+    stays(
+        Some(ApiKey::WriteTxnMarkers),
+        "markers/live-*",
+        "*.error_code",
+        ("0", "TransactionCoordinatorFenced"),
+        Reason::Design,
+        "Only its coordinator ends a transaction that it knows, so that all partitions get the same result.",
+    ),
+    stays(
+        Some(ApiKey::DescribeProducers),
+        "transactions/*-new-epoch",
+        "*.last_timestamp",
+        ("now", "-1"),
+        Reason::Design,
+        "The time is that of the last batch of the current epoch, like the sequence number. Markers do not count.",
     ),
     stays(Some(ApiKey::AlterConfigs), "others/broker-*", "responses[*]*", ("InvalidConfig", "0"), Reason::Absent, ELR),
     stays(

@@ -156,6 +156,7 @@ impl Normal {
             }
             ("session_id", Some(id)) if id != "0" => Value::Word(self.label("session", id, "session")),
             ("producer_id", Some(id)) if !id.starts_with('-') => Value::Word(self.label("producer_id", id, "producer")),
+            ("coordinator_epoch", Some(epoch)) if epoch != "-1" => Value::word("*"),
             ("leader_epoch" | "epoch", Some(epoch)) if !epoch.starts_with('-') => {
                 Value::Word(self.label("epoch", epoch, "epoch"))
             }

@@ -98,6 +98,7 @@ fn all() -> Vec<Scenario> {
     // Late, because with a transactional id Kafka makes a topic of its own.
     all.extend(init_producer_id::SCENARIOS);
     all.extend(transactions::SCENARIOS);
+    all.extend(transactions::matrix::SCENARIOS);
     all.extend(rights::all());
     all.extend(view::SCENARIOS);
     all

@@ -1,5 +1,7 @@
 //! Transactions: what a client may do in each state of its transactional id.
 
+pub(super) mod matrix;
+
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
@@ -91,6 +93,39 @@ fn end(producer: &Producer, committed: bool) -> EndTxnRequest {
     }
 }
 
+/// Returns a group that has a coordinator.
+fn find_group(side: &mut Side) -> String {
+    let group = side.name("g");
+    let coordinator = FindCoordinatorRequest { coordinator_keys: vec![group.clone()], ..Default::default() };
+    side.until("the group has a coordinator", |wire| {
+        wire.call(&coordinator, 4).expect("answers").coordinators[0].error_code == 0
+    });
+    group
+}
+
+fn add_offsets(producer: &Producer, group: &str) -> AddOffsetsToTxnRequest {
+    AddOffsetsToTxnRequest {
+        transactional_id: producer.id.clone(),
+        producer_id: producer.number,
+        producer_epoch: producer.epoch,
+        group_id: group.to_owned(),
+    }
+}
+
+fn commit(producer: &Producer, group: &str, topic: &Made, offset: i64, version: i16) -> TxnOffsetCommitRequest {
+    let (name, topic_id) =
+        if version >= 6 { (String::new(), topic.id) } else { (topic.name.clone(), uuid::Uuid::nil()) };
+    let partitions = vec![TxnOffsetCommitRequestPartition { committed_offset: offset, ..Default::default() }];
+    TxnOffsetCommitRequest {
+        transactional_id: producer.id.clone(),
+        group_id: group.to_owned(),
+        producer_id: producer.number,
+        producer_epoch: producer.epoch,
+        topics: vec![TxnOffsetCommitRequestTopic { name, topic_id, partitions }],
+        ..Default::default()
+    }
+}
+
 /// Waits until the last transaction has all its markers.
 fn settle(side: &mut Side, producer: &Producer) {
     let request = DescribeTransactionsRequest { transactional_ids: vec![producer.id.clone()] };
@@ -160,22 +195,12 @@ fn partitions(side: &mut Side) {
 
 fn offsets(side: &mut Side) {
     let producer = start(side, "tx");
-    let group = side.name("g");
-    let request = |producer: &Producer, group: &str| AddOffsetsToTxnRequest {
-        transactional_id: producer.id.clone(),
-        producer_id: producer.number,
-        producer_epoch: producer.epoch,
-        group_id: group.to_owned(),
-    };
-    let coordinator = FindCoordinatorRequest { coordinator_keys: vec![group.clone()], ..Default::default() };
-    side.until("the group has a coordinator", |wire| {
-        wire.call(&coordinator, 4).expect("answers").coordinators[0].error_code == 0
-    });
+    let group = find_group(side);
     for (case, stranger) in strangers(&producer) {
-        side.case(case, &request(&stranger, &group));
+        side.case(case, &add_offsets(&stranger, &group));
     }
-    side.case("added", &request(&producer, &group));
-    side.case("again", &request(&producer, &group));
+    side.case("added", &add_offsets(&producer, &group));
+    side.case("again", &add_offsets(&producer, &group));
     side.setup(&end(&producer, false), 3);
     settle(side, &producer);
 }
@@ -183,34 +208,10 @@ fn offsets(side: &mut Side) {
 fn commits(side: &mut Side) {
     let topic = side.make("t", 1, &[]);
     let producer = start(side, "tx");
-    let group = side.name("g");
-    let coordinator = FindCoordinatorRequest { coordinator_keys: vec![group.clone()], ..Default::default() };
-    side.until("the group has a coordinator", |wire| {
-        wire.call(&coordinator, 4).expect("answers").coordinators[0].error_code == 0
-    });
-    let by_id = side.version >= 6;
-    let request = |producer: &Producer, offset| {
-        let partition = TxnOffsetCommitRequestPartition { committed_offset: offset, ..Default::default() };
-        let topic = TxnOffsetCommitRequestTopic {
-            name: if by_id { String::new() } else { topic.name.clone() },
-            topic_id: if by_id { topic.id } else { uuid::Uuid::nil() },
-            partitions: vec![partition],
-        };
-        TxnOffsetCommitRequest {
-            transactional_id: producer.id.clone(),
-            group_id: group.clone(),
-            producer_id: producer.number,
-            producer_epoch: producer.epoch,
-            topics: vec![topic],
-            ..Default::default()
-        }
-    };
-    let added = AddOffsetsToTxnRequest {
-        transactional_id: producer.id.clone(),
-        producer_id: producer.number,
-        producer_epoch: producer.epoch,
-        group_id: group.clone(),
-    };
+    let group = find_group(side);
+    let version = side.version;
+    let request = |producer: &Producer, offset| commit(producer, &group, &topic, offset, version);
+    let added = add_offsets(&producer, &group);
     side.until("the offsets are part of the transaction", |wire| {
         wire.call(&added, 3).expect("answers").error_code == 0
     });
@@ -221,6 +222,11 @@ fn commits(side: &mut Side) {
         ..request(&producer, 6)
     };
     side.case("unknown-member", &member);
+    let unknown = Made { name: UNKNOWN.to_owned(), id: super::unknown_id(), epoch: 0 };
+    side.case("unknown-topic", &commit(&producer, &group, &unknown, 6, version));
+    let mut long = request(&producer, 6);
+    long.topics[0].partitions[0].committed_metadata = Some(super::long_name(5_000));
+    side.case("long-metadata", &long);
     side.case("none", &TxnOffsetCommitRequest { topics: Vec::new(), ..request(&producer, 6) });
     side.setup(&end(&producer, true), 3);
     settle(side, &producer);
