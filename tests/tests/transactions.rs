@@ -29,6 +29,8 @@ use crate::released::{archive, unpacked};
 const TOPIC: &str = "t";
 const GROUP: &str = "g";
 const DEADLINE: Duration = Duration::from_secs(60);
+const ONE_COORDINATOR: &[(&str, &str)] =
+    &[("transaction.state.log.num.partitions", "1"), ("offsets.topic.num.partitions", "1")];
 const READ_COMMITTED: i8 = 1;
 
 fn start(dir: &Path) -> (Process, Wire) {
@@ -275,8 +277,8 @@ fn a_delayed_commit_does_not_end_the_next_transaction() {
 /// The only replica of the coordinator is restored from a copy that is older than two open transactions.
 #[test]
 fn transactions_that_no_coordinator_knows_are_aborted() {
-    let settings = &[("transaction.state.log.num.partitions", "1"), ("offsets.topic.num.partitions", "1")];
-    let mut cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings });
+    let mut cluster =
+        Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: ONE_COORDINATOR });
     let connect = |cluster: &Cluster| Wire::connect(cluster.process(0).kafka()).expect("connects");
     let lead_on_first_node = |cluster: &Cluster| {
         cluster.wait_until_healthy(DEADLINE);
@@ -309,4 +311,21 @@ fn transactions_that_no_coordinator_knows_are_aborted() {
     let read = fetch(&mut wire, READ_COMMITTED);
     assert_eq!((read.last_stable_offset, read.aborted_transactions.map(|aborted| aborted.len())), (4, Some(2)));
     assert_eq!(offset(&mut wire, true), Ok(-1));
+}
+
+/// librdkafka never committed its offsets after a node that was cut off had answered that there is no coordinator.
+#[test]
+fn a_node_without_its_peers_names_one_of_them_as_the_coordinator() {
+    let mut cluster =
+        Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: ONE_COORDINATOR });
+    cluster.wait_until_healthy(DEADLINE);
+    let mut wire = Wire::connect(cluster.process(0).kafka()).expect("connects");
+    find_coordinators(&mut wire, "any");
+    cluster.kill(&[1, 2]);
+    until(|| {
+        let topics = calls::metadata(&mut wire, Some(&["__consumer_offsets"])).expect("answers");
+        (topics[0].partitions[0].leader_id < 0).then_some(())
+    });
+    let found = wire.call(&FindCoordinatorRequest { key: GROUP.to_owned(), ..Default::default() }, 2).expect("answers");
+    assert!(found.error_code == 0 && found.node_id > 1, "{found:?}");
 }

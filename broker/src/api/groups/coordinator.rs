@@ -16,6 +16,7 @@ use highwater_protocol::message::{FindCoordinatorRequest, FindCoordinatorRespons
 use uuid::Uuid;
 
 use super::super::authorization::{Resource, Rights};
+use super::super::leaderless::has_majority;
 use super::super::leadership::leadership_transfers;
 use super::super::metadata::PartitionLeader;
 use super::super::{Answer, RequestContext};
@@ -176,12 +177,19 @@ fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<C
         image.topic(name).ok_or_else(|| not_available(format!("the topic {name} does not exist yet")))?;
     let partition = coordinator_partition(topic, key);
     let leader = PartitionLeader::of(&context.shell, topic, partition);
-    let listener = image.brokers.get(&leader.node_id).and_then(|broker| context.listener(broker));
+    let substitute = (leader.node_id < 0).then(|| substitute(&context.shell, image, topic.id, partition)).flatten();
+    let node_id = substitute.unwrap_or(leader.node_id);
+    let listener = image.brokers.get(&node_id).and_then(|broker| context.listener(broker));
     let listener = listener.ok_or_else(|| not_available(format!("{name}-{partition} has no leader")))?;
-    Ok(Coordinator {
-        node_id: leader.node_id,
-        host: listener.host.clone(),
-        port: i32::from(listener.port),
-        ..Coordinator::default()
-    })
+    Ok(Coordinator { node_id, host: listener.host.clone(), port: i32::from(listener.port), ..Coordinator::default() })
+}
+
+/// Returns another replica's node to try during an election, or while this node is cut off. If it does not lead, it says so, and
+/// clients ask again. An error here would be worse: after three, librdkafka waits forever to commit a transaction's offsets.
+fn substitute(shell: &Shell, image: &Image, topic: Uuid, partition: i32) -> Option<i32> {
+    let is_offline = has_majority(shell, image, Uuid::nil(), 0) && !has_majority(shell, image, topic, partition);
+    let nodes = image.partition(topic, partition).filter(|_| !is_offline)?.replicas.iter().map(|one| one.node_id);
+    nodes
+        .filter(|node_id| *node_id != shell.node.identity().node_id)
+        .max_by_key(|node_id| shell.node.is_alive(*node_id))
 }
