@@ -3,13 +3,13 @@
 use std::process::{Command, Output};
 use std::time::Duration;
 
+use highwater_client::{Client, Record};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::binary;
 use highwater_tests::released;
 use highwater_tests::workload::Workload;
+use tokio::runtime::Runtime;
 
-/// The last release with level 1 of `highwater.version`.
-const PREVIOUS: &str = "7cc6982";
 const NODES: usize = 3;
 /// The load around each upgrade, in acknowledged records of our own client.
 const LOAD: usize = 500;
@@ -17,7 +17,7 @@ const LOAD_WITHIN: Duration = Duration::from_secs(30);
 /// What new nodes get. ACLs decide once all of them know ACLs.
 const WITH_ACLS: [&str; 4] =
     ["-D", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "-D", "super.users=User:ANONYMOUS"];
-/// What the nodes of the previous release would ignore.
+/// What nodes of level 1 would ignore.
 const CHANGES: [&[&str]; 3] = [
     &["quota", "set", "user:orders", "produce=1GiB"],
     &["acl", "deny", "orders", "write", "topic:secret"],
@@ -30,9 +30,30 @@ fn run(cluster: &Cluster, arguments: &[&str]) -> (bool, String) {
     (status.success(), String::from_utf8_lossy(&[stdout, stderr].concat()).into_owned())
 }
 
+fn commit_a_transaction(cluster: &Cluster) -> highwater_client::Result<()> {
+    Runtime::new().expect("a runtime").block_on(async {
+        let client = Client::builder(cluster.bootstrap()).connect().await?;
+        let mut producer = client.producer().transactional("upgrade").build().await?;
+        let transaction = producer.begin().await?;
+        transaction.enqueue(Record::new("transactions").value("v")).await?;
+        transaction.commit().await
+    })
+}
+
 #[test]
-fn no_acl_is_stored_before_an_upgrade_is_finished_and_no_old_node_joins_after() {
-    let Some(previous) = released::program(PREVIOUS) else { return };
+fn a_cluster_without_acls_is_upgraded() {
+    upgrade("7cc6982", 1);
+}
+
+#[test]
+fn a_cluster_without_transactions_is_upgraded() {
+    upgrade("a6ab0a3", 2);
+}
+
+/// Upgrades the last release with a level of `highwater.version`. Nothing new is stored before the upgrade is finished, and no old node
+/// joins after that.
+fn upgrade(commit: &str, level: i16) {
+    let Some(previous) = released::program(commit) else { return };
     let setup = Setup { nodes: NODES, has_network: false, disk_bytes: None, settings: &[] };
     let mut cluster = Cluster::start_program(setup, &previous);
     let workload = Workload::start(&cluster.bootstrap());
@@ -46,18 +67,21 @@ fn no_acl_is_stored_before_an_upgrade_is_finished_and_no_old_node_joins_after() 
         cluster.start_missing();
         cluster.wait_until_healthy(LOAD_WITHIN);
         workload.recorder().writes(LOAD, LOAD_WITHIN);
-        for change in CHANGES {
+        let error = commit_a_transaction(&cluster).expect_err("old nodes would not know that it is open");
+        assert!(node < NODES - 1 || error.to_string().contains("cluster upgrade finish"), "{error}");
+        for change in CHANGES.into_iter().filter(|_| level == 1) {
             let (is_made, text) = run(&cluster, change);
             assert!(!is_made, "no node may store what others ignore: {text}");
         }
     }
     let (_, text) = run(&cluster, &["cluster", "upgrade", "status", "--json"]);
-    assert!(text.contains(r#""highest":2,"level":1"#), "{text}");
+    assert!(text.contains(&format!(r#""highest":3,"level":{level}"#)), "{text}");
     cluster.operate(&["cluster", "upgrade", "finish", "--yes"]);
     for change in CHANGES {
         let (is_made, text) = run(&cluster, change);
         assert!(is_made, "{text}");
     }
+    commit_a_transaction(&cluster).expect("commits");
     workload.recorder().writes(LOAD, LOAD_WITHIN);
 
     // The way back is closed.
