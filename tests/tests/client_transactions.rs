@@ -222,6 +222,23 @@ async fn one_failed_record_fails_the_commit_and_the_producer_continues() {
 }
 
 #[tokio::test]
+async fn batches_that_are_in_flight_together_are_written_once() {
+    in_both_protocols(async |stand| {
+        let mut producer = stand.client.producer().batch_bytes(1).transactional("one").build().await.expect("builds");
+        for round in 0..4 {
+            stand.proxy.lose(ApiKey::Produce, 1);
+            let transaction = producer.begin().await.expect("begins");
+            for number in round * 20..(round + 1) * 20 {
+                transaction.enqueue(record(OUTPUT, number)).await.expect("is accepted");
+            }
+            transaction.commit().await.expect("commits");
+        }
+        stand.assert_committed(0..80).await;
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_new_instance_fences_the_old_one() {
     in_both_protocols(async |stand| {
         let mut idle = stand.producer("one").await;

@@ -89,7 +89,8 @@ async fn a_partition_without_a_leader_does_not_delay_others() {
     let unplaced = |partition| PartitionState::new(TOPIC, partition, Some(StartFrom::Earliest), -1);
     let shared = Arc::new(Shared::new(vec![unplaced(0), unplaced(1)]));
     let (sender, _found) = mpsc::unbounded_channel();
-    let fetcher = tokio::spawn(fetcher::Fetcher::new(client, shared, Fetch::default(), sender).run());
+    let fetcher =
+        tokio::spawn(fetcher::Fetcher::new(client, shared, Fetch::default(), Isolation::default(), sender).run());
     assert_eq!(within("a fetch", fetches.recv()).await, Some((0, 10)));
     fetcher.abort();
 }
@@ -123,7 +124,7 @@ async fn the_buffer_counts_decompressed_bytes() {
     let shared = Arc::new(Shared::new(vec![PartitionState::new(TOPIC, 0, None, 0)]));
     let fetch = Fetch { max_buffered_bytes: 10 * BYTES, ..Fetch::default() };
     let (sender, mut found) = mpsc::unbounded_channel();
-    let fetcher = tokio::spawn(fetcher::Fetcher::new(client, shared, fetch, sender).run());
+    let fetcher = tokio::spawn(fetcher::Fetcher::new(client, shared, fetch, Isolation::default(), sender).run());
     let Some(ConsumerEvent::Records(first)) = within("records", found.recv()).await else { panic!("no records") };
     assert!(first.bytes >= 10 * BYTES, "{} bytes", first.bytes);
     fetcher.abort();

@@ -27,8 +27,7 @@ impl Group {
         let partitions = self.shared.partitions.lock();
         let group = &self.settings.group;
         if let Some(partition) = self.interrupted.lock().keys().next() {
-            let message =
-                format!("group {group} revoked {partition} before its records were committed: rewind the consumer");
+            let message = format!("group {group} revoked {partition} before its records were committed");
             return Err(Error::new(Kind::Lost, message));
         }
         let mut offsets = Offsets::new();
@@ -40,7 +39,7 @@ impl Group {
         }
         // The coordinator does not check a commit without a generation.
         if identity.epoch <= 0 && !offsets.is_empty() {
-            return Err(Error::new(Kind::Lost, format!("group {group} has removed the consumer: rewind it")));
+            return Err(Error::new(Kind::Lost, format!("group {group} has removed the consumer")));
         }
         Ok((identity, offsets))
     }

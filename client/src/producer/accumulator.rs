@@ -81,7 +81,7 @@ struct Queue {
     recovering: bool,
     /// A batch was given up after it got a sequence number, so the broker may reject the next one.
     has_gap: bool,
-    /// The broker has acknowledged a batch with the current producer id and epoch.
+    /// The broker has acknowledged a batch with the current producer id and, outside of transactions, the current epoch.
     is_producer_known: bool,
     retry_at: Option<Instant>,
     /// Why the last attempt to send failed before a request was written.
@@ -240,8 +240,12 @@ impl Accumulator {
     /// Accepts the records of a new transaction. All batches of the last one must be finished.
     pub(crate) fn begin_transaction(&mut self, identity: ProducerIdentity) {
         self.transaction_failure = None;
-        if self.identity.replace(identity) != Some(identity) {
-            self.queues.values_mut().for_each(|queue| *queue = Queue::default());
+        let Some(last) = self.identity.replace(identity).filter(|last| *last != identity) else { return };
+        for queue in self.queues.values_mut() {
+            // A broker that knows the producer id expects sequence number 0 in a new epoch, so batches need not wait for
+            // the first one.
+            let is_producer_known = queue.is_producer_known && last.id == identity.id;
+            *queue = Queue { is_producer_known, ..Queue::default() };
         }
     }
 
