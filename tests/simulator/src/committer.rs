@@ -1,6 +1,6 @@
 //! A consumer that commits ever higher offsets and checks that the committed offset never goes back.
 
-use highwater_core::group::{Reply as Answer, Request};
+use highwater_core::group::{OffsetsTransaction, Reply as Answer, Request};
 use highwater_protocol::message::OffsetCommitRequest;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use highwater_protocol::message::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
@@ -42,22 +42,11 @@ impl Committer {
     pub fn request(&mut self) -> Request {
         if let Question::Commit(_) = self.question {
             self.question = Question::Fetch(self.acknowledged);
-            let topic =
-                OffsetFetchRequestTopics { name: self.topic.clone(), partition_indexes: vec![0], ..Default::default() };
-            let request = OffsetFetchRequestGroup {
-                group_id: self.group.clone(),
-                topics: Some(vec![topic]),
-                ..OffsetFetchRequestGroup::default()
-            };
-            return Request::FetchOffsets { request, requires_stable: false };
+            return fetch_request(&self.group, &self.topic, false);
         }
         self.tried += 1;
         self.question = Question::Commit(self.tried);
-        let partition = OffsetCommitRequestPartition { committed_offset: self.tried, ..Default::default() };
-        let topic =
-            OffsetCommitRequestTopic { name: self.topic.clone(), partitions: vec![partition], ..Default::default() };
-        let request = OffsetCommitRequest { group_id: self.group.clone(), topics: vec![topic], ..Default::default() };
-        Request::CommitOffsets { request, version: VERSION, transaction: None }
+        commit_request(&self.group, &self.topic, self.tried, None)
     }
 
     /// Handles a response.
@@ -95,4 +84,25 @@ impl Committer {
         }
         Ok(())
     }
+}
+
+/// Returns the request that commits an offset of a topic's first partition.
+pub(crate) fn commit_request(
+    group: &str,
+    topic: &str,
+    offset: i64,
+    transaction: Option<OffsetsTransaction>,
+) -> Request {
+    let partition = OffsetCommitRequestPartition { committed_offset: offset, ..Default::default() };
+    let topic = OffsetCommitRequestTopic { name: topic.to_owned(), partitions: vec![partition], ..Default::default() };
+    let request = OffsetCommitRequest { group_id: group.to_owned(), topics: vec![topic], ..Default::default() };
+    Request::CommitOffsets { request, version: VERSION, transaction }
+}
+
+/// Returns the request that fetches it.
+pub(crate) fn fetch_request(group: &str, topic: &str, requires_stable: bool) -> Request {
+    let topic = OffsetFetchRequestTopics { name: topic.to_owned(), partition_indexes: vec![0], ..Default::default() };
+    let request =
+        OffsetFetchRequestGroup { group_id: group.to_owned(), topics: Some(vec![topic]), ..Default::default() };
+    Request::FetchOffsets { request, requires_stable }
 }

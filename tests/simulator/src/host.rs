@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_core::config::Settings;
+use highwater_core::controller::features::Supported;
 use highwater_core::controller::image::Listener;
 use highwater_core::controller::registration::Registration;
 use highwater_node::{Clock, DeferredAction, FetchWaiter, Formation, Node, NodeError, NodeOptions, Outbox, Urgency};
@@ -129,6 +130,8 @@ pub struct Host {
     drift: i64,
     /// Error of the wall clock in ms.
     pub skew_ms: i64,
+    /// The feature levels that its software supports.
+    pub release: Supported,
     /// Size of the disk.
     capacity: u64,
 }
@@ -149,6 +152,7 @@ impl Host {
             shown: (Monotonic(0), 0),
             drift: 0,
             skew_ms: 0,
+            release: Supported::default(),
             capacity: u64::MAX,
         }
     }
@@ -171,6 +175,12 @@ impl Host {
     pub(crate) fn drift_by(&mut self, drift: i64, now_us: u64) {
         self.shown = (self.clock(now_us).now, now_us);
         self.drift = drift;
+    }
+
+    /// Sets both clocks forward.
+    pub(crate) fn skip(&mut self, ms: u64) {
+        self.shown.0 = self.shown.0.after_ms(ms);
+        self.skew_ms += ms.cast_signed();
     }
 
     /// The node, if one is running.
@@ -231,7 +241,11 @@ impl Host {
             boot: Some(Boot { id: self.disk.boot_count().to_be_bytes(), device: 1 }),
             scrub_bytes_per_second: 5_000,
             static_config: Arc::new(coordinator_topics()),
-            registration: Registration { listeners: vec![listener], ..Registration::default() },
+            registration: Registration {
+                listeners: vec![listener],
+                supported: self.release.clone(),
+                ..Registration::default()
+            },
         }
     }
 

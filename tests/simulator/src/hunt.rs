@@ -9,13 +9,13 @@ use crate::run::Run;
 /// Distance between the first seeds of two hunts for the same mistake.
 const APART: u64 = 1_000_000;
 
-/// Number of mistakes that have to be noticed when all are hunted. Scripted stories notice the others.
+/// Number of mistakes that have to be noticed, of those about transactions and of the rest. Scripts notice the others.
 const ENOUGH: usize = 20;
 
 /// Which mistakes to hunt, and for how long.
 #[derive(Clone, Debug)]
 pub struct Hunt {
-    /// The mistake's name, or `all`.
+    /// The names of mistakes with commas between them, `transactions`, or `all`.
     pub name: String,
     /// The first seed.
     pub seed: u64,
@@ -34,22 +34,38 @@ impl Hunt {
     /// Prints how each mistake was noticed and the median number of seeds. Returns whether enough mistakes were
     /// noticed.
     pub fn succeeds(&self) -> bool {
-        let bugs: Vec<Bug> = Bug::all().filter(|bug| self.name == "all" || bug.name() == self.name).collect();
-        let enough = bugs.len().clamp(1, ENOUGH);
+        let is_named = |name: &str, bug: Bug| {
+            name == "all" || name == "transactions" && bug.schedule().is_some() || name == bug.name()
+        };
+        if let Some(unknown) = self.name.split(',').find(|name| !Bug::all().any(|bug| is_named(name, bug))) {
+            let names: Vec<String> = Bug::all().map(Bug::name).collect();
+            println!("there is no mistake {unknown:?}: use all, transactions, or some of {}", names.join(","));
+            return false;
+        }
+        let bugs = Bug::all().filter(|bug| self.name.split(',').any(|name| is_named(name, *bug)));
+        let (transactions, others): (Vec<Bug>, Vec<Bug>) = bugs.partition(|bug| bug.schedule().is_some());
+        [others, transactions].map(|bugs| bugs.is_empty() || self.notices_enough(&bugs)) == [true; 2]
+    }
+
+    fn notices_enough(&self, bugs: &[Bug]) -> bool {
+        let enough = bugs.len().min(ENOUGH);
         let mut caught = Caught::new();
         let mut seeds = 0;
         while seeds < self.most && (self.times > 1 || caught.len() < enough) {
-            self.try_another(&bugs, seeds, &mut caught);
+            self.try_another(bugs, seeds, &mut caught);
             seeds += 1;
         }
         println!("| mistake | what is done wrong | seeds | noticed because |\n|---|---|---|---|");
-        for bug in &bugs {
+        for bug in bugs {
             let (name, what) = (bug.name(), bug.what());
             let mut noticed: Vec<_> = (0..self.times).filter_map(|time| caught.get(&(name.clone(), time))).collect();
             noticed.sort();
             match noticed.get(usize::try_from(self.times / 2).unwrap_or(usize::MAX)) {
                 Some((seeds, how)) => println!("| {name} | {what} | {seeds} | {how} |"),
-                None => println!("| {name} | {what} | > {seeds} | |"),
+                None => {
+                    let test = bug.schedule().map(|test| format!("the test `{test}` fails")).unwrap_or_default();
+                    println!("| {name} | {what} | > {seeds} | {test} |");
+                }
             }
         }
         let count = bugs.iter().filter(|bug| caught.keys().any(|(name, _)| *name == bug.name())).count();

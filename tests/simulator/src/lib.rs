@@ -7,6 +7,7 @@ pub mod administrator;
 mod chance;
 pub mod client;
 pub mod committer;
+pub mod history;
 pub mod host;
 #[cfg(feature = "planted")]
 pub mod hunt;
@@ -19,6 +20,7 @@ pub mod pending_request;
 #[cfg(feature = "planted")]
 pub mod planted;
 pub mod run;
+pub mod session;
 pub mod totals;
 pub mod transactor;
 pub mod virtual_time;

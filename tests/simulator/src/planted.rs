@@ -1,4 +1,4 @@
-//! Planted mistakes by name: those of the node, and those of storage that can harm a cluster.
+//! Planted mistakes by name: those of the machines and the node, and those of storage that can harm a cluster.
 
 use highwater_core::planted as core;
 use highwater_node::planted as node;
@@ -47,12 +47,62 @@ const OF_STORAGE: [storage::Bug; 10] = [
     storage::Bug::DamageCut,
 ];
 
+/// Mistakes about transactions, each with the beginning of the name of a test that notices it.
+const OF_TRANSACTIONS: &[(Bug, &str)] = &[
+    (Bug::Node(node::Bug::EffectsBeforeCommit), "s08"),
+    (Bug::Core(core::Bug::RepeatedMarkerCounts), "s07"),
+    (Bug::Core(core::Bug::ConsentNotAsked), "s01_a_late"),
+    (Bug::Core(core::Bug::MarkerLeavesQueue), "s04"),
+    (Bug::Node(node::Bug::StableBeforeCommit), "s25"),
+    (Bug::Core(core::Bug::OpenTransactionsIgnored), "s25"),
+    (Bug::Storage(storage::Bug::AbortedListReadLater), "s26"),
+    (Bug::Storage(storage::Bug::AbortedRecordsStay), "s28"),
+    (Bug::Storage(storage::Bug::AbortedKeysCount), "s29"),
+    (Bug::Node(node::Bug::UnstableCompacted), "s30"),
+    (Bug::Core(core::Bug::SnapshotWithoutTransactions), "s24"),
+    (Bug::Core(core::Bug::MarkersNotSentAgain), "s09"),
+    (Bug::Node(node::Bug::LeaderlessCountsAsDeleted), "s19"),
+    (Bug::Core(core::Bug::TopicsMatchedByName), "s21"),
+    (Bug::Core(core::Bug::LastNotWritten), "s13"),
+    (Bug::Core(core::Bug::NextNotWritten), "s14"),
+    (Bug::Core(core::Bug::AbortedOffsetsCount), "an_abort_drops"),
+    (Bug::Core(core::Bug::PendingOffsetsWin), "s32"),
+    (Bug::Core(core::Bug::PendingOffsetsUnseen), "s33"),
+    (Bug::Core(core::Bug::TimeoutKeepsEpoch), "s01_a_batch"),
+    (Bug::Core(core::Bug::FenceBumpsOnce), "s18_a_zombie"),
+    (Bug::Core(core::Bug::InitRepeatsEnd), "s18_a_restored"),
+    (Bug::Core(core::Bug::LateConsentCounts), "s02"),
+    (Bug::Core(core::Bug::EmptyMarkerSkipped), "s02"),
+    (Bug::Core(core::Bug::EndKeepsEpoch), "s05_a_delayed"),
+    (Bug::Core(core::Bug::RepeatedMarkerRejected), "s10"),
+    (Bug::Core(core::Bug::CoordinatorEpochDecides), "s12"),
+    (Bug::Core(core::Bug::LastEpochGivenOut), "s15"),
+    (Bug::Core(core::Bug::TimeoutFollowsClock), "a_wrong_clock"),
+    (Bug::Node(node::Bug::OldImageBelieved), "s20_an_old"),
+    (Bug::Node(node::Bug::CommitCountsAsImage), "s20_an_image"),
+    (Bug::Node(node::Bug::DeletedTopicAwaited), "a_deleted_topic"),
+    (Bug::Core(core::Bug::TransactionAcknowledgedEarly), "s22"),
+    (Bug::Core(core::Bug::TransactionsBeforeUpgrade), "s23"),
+    (Bug::Storage(storage::Bug::AbortedEntryStays), "s27"),
+    (Bug::Node(node::Bug::UnstableBytesWake), "s31"),
+    (Bug::Core(core::Bug::OpenProducerExpires), "s34"),
+    (Bug::Core(core::Bug::OldConnectionCounts), "s06"),
+    (Bug::Node(node::Bug::HangingIgnored), "a_hanging"),
+    (Bug::Node(node::Bug::SilentCoordinatorIgnored), "a_silent_coordinator"),
+    (Bug::Core(core::Bug::HangingNotCheckedAgain), "a_transaction_that_began"),
+];
+
 impl Bug {
     /// All mistakes that a run can make.
     pub fn all() -> impl Iterator<Item = Self> {
         let nodes = node::Bug::ALL.iter().copied().map(Self::Node);
-        let machines = core::Bug::ALL.iter().copied().map(Self::Core);
-        nodes.chain(machines).chain(OF_STORAGE.into_iter().map(Self::Storage))
+        let others = nodes.chain(OF_STORAGE.into_iter().map(Self::Storage)).filter(|bug| bug.schedule().is_none());
+        others.chain(OF_TRANSACTIONS.iter().map(|(bug, _)| *bug))
+    }
+
+    /// The test that notices it, if it is a mistake about transactions.
+    pub fn schedule(self) -> Option<&'static str> {
+        OF_TRANSACTIONS.iter().find(|(bug, _)| *bug == self).map(|(_, schedule)| *schedule)
     }
 
     /// Describes the mistake.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::history::Counts;
 use crate::nemesis::{Fault, MENU};
 use crate::world::Report;
 
@@ -10,6 +11,8 @@ use crate::world::Report;
 const ALL_HAPPENS_IN_HOURS: u64 = 10;
 /// Smallest number of acknowledged records per hour.
 const ACKNOWLEDGED_AN_HOUR: u64 = 10_000;
+/// Smallest number of committed transactions per hour.
+const COMMITTED_AN_HOUR: u64 = 200;
 
 /// The sums.
 #[derive(Default)]
@@ -19,6 +22,7 @@ pub struct Totals {
     acknowledged: u64,
     seen: u64,
     transfers: u64,
+    transactions: Counts,
     faults: BTreeMap<Fault, u64>,
     /// Violations of single runs, and what is missing in all runs together.
     complaints: Vec<String>,
@@ -32,6 +36,10 @@ impl Totals {
         self.acknowledged += report.acknowledged;
         self.seen += report.seen;
         self.transfers += report.transfers;
+        self.transactions.committed += report.transactions.committed;
+        self.transactions.aborted += report.transactions.aborted;
+        self.transactions.unknown += report.transactions.unknown;
+        self.transactions.interleaved += report.transactions.interleaved;
         report.faults.iter().for_each(|(fault, count)| *self.faults.entry(*fault).or_default() += count);
         if let Some(violation) = &report.violation {
             self.complain(format!("seed {seed}: {}", violation.0));
@@ -49,6 +57,9 @@ impl Totals {
         if self.acknowledged < hours * ACKNOWLEDGED_AN_HOUR {
             self.complain(format!("only {} records were acknowledged in {hours} hours", self.acknowledged));
         }
+        if self.transactions.committed < hours * COMMITTED_AN_HOUR {
+            self.complain(format!("only {} transactions were committed in {hours} hours", self.transactions.committed));
+        }
         if hours >= ALL_HAPPENS_IN_HOURS {
             let missing: Vec<_> = MENU.iter().filter(|fault| !self.faults.contains_key(fault)).collect();
             if !missing.is_empty() {
@@ -65,11 +76,12 @@ impl Totals {
 impl fmt::Display for Totals {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { seeds, acknowledged, seen, transfers, faults, .. } = self;
+        let Counts { committed, aborted, unknown, interleaved } = self.transactions;
         let hours = self.seconds as f64 / 3600.0;
         let count: u64 = faults.values().sum();
         write!(
             formatter,
-            "{seeds} seeds, {hours:.1} hours, {acknowledged} records acknowledged, {seen} read, {transfers} segment transfers, {count} faults: {faults:?}"
+            "{seeds} seeds, {hours:.1} hours, {acknowledged} records acknowledged, {seen} read, {committed} transactions committed ({interleaved} interleaved), {aborted} aborted, {unknown} without a response, {transfers} segment transfers, {count} faults: {faults:?}"
         )
     }
 }

@@ -53,17 +53,24 @@ impl World {
         if self.topics.is_empty() {
             return self.make_topics();
         }
-        let lives: Vec<u64> = self.hosts.iter().map(|host| host.lives).collect();
+        if self.is_scheduled {
+            return Ok(());
+        }
+        let lives = self.lives();
         self.write(&lives)?;
         self.commit(&lives)?;
         self.list(&lives)?;
         self.administer(&lives)?;
-        self.transact(&lives)?;
         for place in self.places().into_iter().filter(|place| !self.is_forgotten(*place)).collect::<Vec<_>>() {
             self.consume(place)?;
             self.consume_committed(place)?;
         }
         Ok(())
+    }
+
+    /// The number of the process on each host.
+    pub(super) fn lives(&self) -> Vec<u64> {
+        self.hosts.iter().map(|host| host.lives).collect()
     }
 
     /// All partitions of user topics.
@@ -193,7 +200,10 @@ impl World {
         if !known.is_empty() && !wants_groups && image.topic(TRANSACTIONS_TOPIC).is_some() {
             self.topics = known;
             self.note_page_cache();
-            self.begin_clients();
+            self.first_image = image;
+            if !self.is_scheduled {
+                self.begin_clients();
+            }
             return Ok(());
         }
         let copies = i16::try_from(self.copies()).unwrap_or(1);
@@ -254,7 +264,7 @@ fn topics(copies: i16, in_sync: usize, has_page_cache: bool) -> CreateTopicsRequ
     let setting =
         |name: &str, value: &str| CreatableTopicConfig { name: name.to_owned(), value: Some(value.to_owned()) };
     let flush_mode = |number| if number == 0 && has_page_cache { "os" } else { "fsync" };
-    // All keys are different, so compaction rewrites the log but removes nothing.
+    // All committed records have different keys, so compaction rewrites the log but removes none of them.
     let policy = |number| if number + 1 == TOPICS { "compact" } else { "delete" };
     let in_sync = |number| if number + 1 == TOPICS { in_sync.to_string() } else { "1".to_owned() };
     let topic = |number| CreatableTopic {

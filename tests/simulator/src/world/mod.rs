@@ -2,11 +2,14 @@
 
 mod clients;
 mod faults;
+mod held;
 mod lost_disk;
 mod operator;
 mod page_cache;
+mod polls;
 mod recovery;
 mod rot;
+mod schedule;
 mod script;
 mod security;
 mod settle;
@@ -18,15 +21,19 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_core::controller;
+use highwater_core::controller::image::Image;
 use highwater_core::controller::security::credentials::{Credential, ScramMechanism};
 use highwater_node::{Clock, Node, Reply};
 use highwater_protocol::ids::Offset;
 use uuid::Uuid;
 
+pub use self::held::{Held, MOMENT_MS, Traffic};
+pub use self::polls::Meanwhile;
 use crate::administrator::Administrator;
 use crate::chance::Chance;
 use crate::client::Producer;
 use crate::committer::Committer;
+use crate::history::{Counts, History};
 use crate::host::{Effects, Host};
 use crate::ledger::{Ledger, PartitionId, Violation};
 use crate::lister::Lister;
@@ -68,6 +75,8 @@ enum Event {
     },
     /// Clients handle responses and send new requests.
     Clients,
+    /// The producer of transactions with this number takes a step.
+    Transact(usize),
     /// The nodes' committed records are compared.
     Look,
     /// The operator looks after the cluster.
@@ -116,6 +125,12 @@ pub struct World {
     is_operated: bool,
     /// Clients send no new requests.
     is_quiet: bool,
+    /// A schedule sends all requests.
+    is_scheduled: bool,
+    /// The messages that it holds back.
+    held: Vec<(Traffic, Vec<Event>)>,
+    /// The image with which the clients began.
+    first_image: Arc<Image>,
     topics: Vec<Uuid>,
     /// `min.insync.replicas` of the last topic.
     in_sync: usize,
@@ -129,10 +144,11 @@ pub struct World {
     transactors: Vec<Transactor>,
     /// Number of requests about transactions, for unique producer ids.
     last_transactional_id: i64,
+    /// Number of the last connection to a coordinator.
+    connections: u64,
     /// Where consumers of committed records are.
     committed_readers: BTreeMap<PartitionId, Offset>,
-    /// What they have read.
-    committed_values: BTreeSet<(PartitionId, String)>,
+    history: History,
     readers: BTreeMap<PartitionId, Offset>,
     ledger: Ledger,
     watch: Watch,
@@ -168,6 +184,8 @@ pub struct Report {
     pub seen: u64,
     /// Number of segment transfers.
     pub transfers: u64,
+    /// Numbers of transactions.
+    pub transactions: Counts,
     /// Faults by kind.
     pub faults: BTreeMap<Fault, u64>,
     /// A hash of all events. The same seed gives the same hash.
@@ -199,6 +217,9 @@ impl World {
             is_disturbed: true,
             is_operated: true,
             is_quiet: false,
+            is_scheduled: false,
+            held: Vec::new(),
+            first_image: Arc::default(),
             topics: Vec::new(),
             in_sync: 1,
             creating: None,
@@ -209,8 +230,9 @@ impl World {
             first_password: None,
             transactors: Vec::new(),
             last_transactional_id: 0,
+            connections: 0,
             committed_readers: BTreeMap::new(),
-            committed_values: BTreeSet::new(),
+            history: History::default(),
             readers: BTreeMap::new(),
             ledger: Ledger::default(),
             watch: Watch::default(),
@@ -244,6 +266,7 @@ impl World {
             acknowledged: self.ledger.acknowledged,
             seen: self.ledger.seen,
             transfers: self.transfers,
+            transactions: self.history.counts(),
             faults: self.nemesis.counts,
             trace: self.trace,
             violation,
@@ -270,7 +293,9 @@ impl World {
             self.now_us = at;
             pass_to(at);
             self.trace(at ^ order.rotate_left(32));
-            self.happen(event)?;
+            if let Some(event) = self.unless_held(event) {
+                self.happen(event)?;
+            }
         }
         self.now_us = until_us;
         Ok(())
@@ -306,6 +331,7 @@ impl World {
                 Ok(())
             }
             Event::Clients => self.clients(),
+            Event::Transact(number) => self.transact(number),
             Event::Look => {
                 self.at(LOOK_US, Event::Look);
                 self.remember_anew();
@@ -338,6 +364,7 @@ impl World {
                 self.inside(TICK_US, host, ProcessEvent::Tick);
                 self.introduce(host);
                 self.with(host, |node, clock, effects| node.tick(clock, effects));
+                self.find_healed(host)?;
             }
             ProcessEvent::Upkeep => {
                 self.inside(UPKEEP_US, host, ProcessEvent::Upkeep);
@@ -354,7 +381,10 @@ impl World {
                 self.inside(RETENTION_US, host, ProcessEvent::Retain);
                 // If the disk fails, the partition goes offline.
                 self.with(host, |node, clock, effects| drop(node.apply_retention(clock, effects)));
-                self.with(host, |node, clock, effects| node.compact(clock.wall, &mut |_| Ok(()), effects));
+                if !self.is_scheduled {
+                    self.consume_again(host)?;
+                    self.compact(host);
+                }
             }
             ProcessEvent::Flush => {
                 self.hosts[host].is_flushing = false;

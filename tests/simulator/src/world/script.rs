@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use highwater_core::controller::Request;
 use highwater_core::controller::image::ResourceType;
-use highwater_core::txn::TRANSACTIONS_TOPIC;
 use highwater_node::Node;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
 use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -28,17 +27,22 @@ impl World {
     /// replica to be in sync.
     pub fn calm(seed: u64, nodes: i32) -> Result<Self, Violation> {
         let mut world = Self::new(seed, nodes);
-        world.is_disturbed = false;
-        world.is_operated = false;
-        world.has_page_cache = false;
         world.in_sync = COPIES;
-        while world.topics.is_empty() || !world.places().into_iter().all(|place| world.serving(place).is_some()) {
-            world.live(100)?;
-            if world.now_us > BEGINNING_US {
+        world.begin_calmly()
+    }
+
+    /// Runs without faults until all partitions serve.
+    pub(super) fn begin_calmly(mut self) -> Result<Self, Violation> {
+        self.is_disturbed = false;
+        self.is_operated = false;
+        self.has_page_cache = false;
+        while self.topics.is_empty() || !self.places().into_iter().all(|place| self.serving(place).is_some()) {
+            self.live(100)?;
+            if self.now_us > BEGINNING_US {
                 return Err(Violation("a cluster without faults does not begin to serve".to_owned()));
             }
         }
-        Ok(world)
+        Ok(self)
     }
 
     /// Lets this many ms pass.
@@ -65,12 +69,6 @@ impl World {
     /// The last partition of the last topic.
     pub fn last_place(&self) -> PartitionId {
         self.places().last().copied().unwrap_or_default()
-    }
-
-    /// The first partition whose leader coordinates transactions.
-    pub fn coordinator_place(&self) -> PartitionId {
-        let image = self.newest_image().unwrap_or_default();
-        (image.topic(TRANSACTIONS_TOPIC).map(|topic| topic.id).unwrap_or_default(), 0)
     }
 
     /// The highest acknowledged offset.

@@ -12,8 +12,8 @@ use highwater_node::Node;
 use highwater_protocol::ids::Offset;
 
 use super::faults::{is_of_the_disk, stands_back};
-use super::transactions::{CommittedLog, UNSTABLE_US};
-use super::{Event, SECOND, World};
+use super::transactions::TIMEOUT_US;
+use super::{Event, Meanwhile, SECOND, World};
 use crate::client::batches;
 use crate::host::Host;
 use crate::ledger::{PartitionId, Violation};
@@ -128,6 +128,7 @@ impl World {
             self.at(after, Event::Start(host));
         }
         let written: Vec<u64> = self.places().into_iter().map(|place| self.ledger.count(place)).collect();
+        self.transactors.iter_mut().for_each(|one| one.has_ended_one = false);
         let until = self.now_us + RECOVERY_US;
         while let Err(violation) = self.find_unwell(&written) {
             if self.now_us >= until {
@@ -136,20 +137,21 @@ impl World {
             self.pass(self.now_us + SECOND)?;
         }
         self.is_quiet = true;
+        self.close_transactors();
         self.pass(self.now_us + REST_US)?;
-        let until = self.now_us + UNSTABLE_US;
+        let until = self.now_us + TIMEOUT_US;
         while let Err(violation) = self.find_unstable() {
             if self.now_us >= until {
                 return Err(violation);
             }
             self.pass(self.now_us + SECOND)?;
         }
-        let mut logs = BTreeMap::new();
+        let mut log_starts = BTreeMap::new();
         for place in self.all_places() {
-            logs.extend(self.settle_one(place)?.map(|log| (place, log)));
+            log_starts.extend(self.settle_one(place)?.map(|start| (place, start)));
         }
         self.settle_security()?;
-        self.settle_transactions(&logs)?;
+        self.settle_transactions(&log_starts)?;
         // A very late message may have woken a partition.
         let until = self.now_us + REST_US;
         while let Err(violation) = self.find_restless() {
@@ -174,6 +176,13 @@ impl World {
             if self.ledger.count(place) <= *written {
                 return Err(Violation(format!("{place:?} accepts no writes {after}")));
             }
+        }
+        if let Some(stuck) = self.transactors.iter().find(|one| !one.has_ended_one) {
+            return Err(Violation(format!(
+                "the producer {} is stuck at {:?} {after}",
+                stuck.session.id,
+                stuck.steps.front()
+            )));
         }
         let image = self.newest_image().unwrap_or_default();
         if let Some(fenced) = image.brokers.values().find(|broker| broker.is_fenced) {
@@ -203,9 +212,9 @@ impl World {
         }
     }
 
-    /// Checks that the log has every acknowledged record and is the same on all nodes. Returns what was committed, unless
+    /// Checks that the log has every acknowledged record and is the same on all nodes. Returns the log start, unless
     /// the log is damaged.
-    fn settle_one(&mut self, place: PartitionId) -> Result<Option<CommittedLog>, Violation> {
+    fn settle_one(&mut self, place: PartitionId) -> Result<Option<i64>, Violation> {
         let after = "after the cluster has recovered";
         let leader = self.leader(place).ok_or_else(|| Violation(format!("{place:?} has no leader {after}")))?;
         let partition = self.hosts[leader].node().and_then(|node| node.partition(place.0, place.1));
@@ -217,7 +226,7 @@ impl World {
             // The host may not have noticed the damage.
             return Ok(None);
         }
-        let log = self.records(leader, place, view)?;
+        let log = self.records(leader, place, Meanwhile::Idle)?;
         self.ledger.settle(place, view.log_start.0, &log)?;
         let image = self.newest_image().unwrap_or_default();
         for host in 0..self.hosts.len() {
@@ -228,28 +237,11 @@ impl World {
                     "{place:?}: host {host} shows {other:?}, but the leader {view:?} {after}"
                 )));
             }
-            if is_here && host != leader && self.records(host, place, view)? != log {
+            if is_here && host != leader && self.records(host, place, Meanwhile::Idle)? != log {
                 return Err(Violation(format!("{place:?}: host {host} has other records than the leader {after}")));
             }
         }
-        Ok(Some(CommittedLog { start: view.log_start.0, values: log.into_values().collect() }))
-    }
-
-    /// Returns a partition's committed records by offset.
-    fn records(&mut self, host: usize, place: PartitionId, view: View) -> Result<BTreeMap<i64, String>, Violation> {
-        let mut log = BTreeMap::new();
-        let mut at = view.log_start;
-        while at < view.last_stable_offset {
-            match self.committed_records(host, place, view, at, READ_BYTES, &mut log)? {
-                Some(next) if next > at => at = next,
-                _ => {
-                    return Err(Violation(format!(
-                        "{place:?} on host {host} has no records at {at:?}, but its view is {view:?}"
-                    )));
-                }
-            }
-        }
-        Ok(log)
+        Ok(Some(view.log_start.0))
     }
 
     /// Checks that idle partitions hibernate.

@@ -1,184 +1,205 @@
-//! Transactions of the clients, and what consumers of committed records see of them.
+//! Runs the random producers of transactions, and checks at the end that no transaction is left open.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use highwater_core::txn::TRANSACTIONS_TOPIC;
-use highwater_core::view::View;
+use highwater_core::data::Acks;
+use highwater_core::group::OFFSETS_TOPIC;
+use highwater_core::txn::{Connection, TRANSACTIONS_TOPIC};
 use highwater_node::coordinator_partition;
-use highwater_protocol::ids::Offset;
-use highwater_protocol::records::marker::{Marker, TransactionMarker};
+use highwater_protocol::records::marker::Marker;
 
 use super::clients::Late;
-use super::faults::is_of_the_disk;
-use super::{SECOND, World};
-use crate::client::{batches, values};
+use super::{Event, ProcessEvent, SECOND, World};
 use crate::ledger::{PartitionId, Violation};
-use crate::transactor::{Ending, Next, Pending, Plan, Transactor};
+use crate::pending_request::{Outcome, PendingRequest};
+use crate::session::{Answer, Call, Protocol, Session};
+use crate::transactor::{Step, TIMEOUT_MS, Transactor};
 
-/// Number of transactional ids.
-const TRANSACTORS: usize = 3;
-/// Bytes that a reader takes at once.
-const READ_BYTES: usize = 10_000;
+/// The timeout of transactions.
+pub(super) const TIMEOUT_US: u64 = TIMEOUT_MS as u64 * 1000;
+/// The producers.
+const TRANSACTORS: [(Protocol, Acks); 4] = [
+    (Protocol::Newer, Acks::All),
+    (Protocol::Older, Acks::All),
+    (Protocol::Older, Acks::Leader),
+    (Protocol::Newer, Acks::Leader),
+];
 /// The first producer id for transactions. Other producers have lower ones.
 const FIRST_ID: i64 = 1_000_000;
-
-/// The committed records of a partition, after the cluster has recovered.
-pub(super) struct CommittedLog {
-    /// The log start.
-    pub(super) start: i64,
-    /// All values.
-    pub(super) values: BTreeSet<String>,
-}
+/// One in this many requests arrives once more, seconds later.
+const DELAYED_COPY_EVERY: u64 = 10;
 
 impl World {
-    pub(super) fn begin_transactors(&mut self) {
-        self.transactors = (0..TRANSACTORS).map(|number| Transactor::new(format!("txn{number}"))).collect();
+    /// Removes the producers of transactions, before a story that loses committed entries on purpose.
+    pub fn stop_transactions(&mut self) -> Result<(), Violation> {
+        self.close_transactors();
+        self.transactors.clear();
+        self.pass(self.now_us + TIMEOUT_US + SECOND)
     }
 
-    /// Continues all transactions, and begins new ones.
-    pub(super) fn transact(&mut self, lives: &[u64]) -> Result<(), Violation> {
-        for number in 0..self.transactors.len() {
-            self.transactors[number].look(lives, self.now_us)?;
-            if self.transactors[number].pending.is_some() {
-                continue;
-            }
-            if self.transactors[number].is_idle() {
-                if self.is_quiet {
-                    continue;
-                }
-                let mut places: Vec<PartitionId> =
-                    self.places().into_iter().filter(|place| !self.is_in_page_cache(*place)).collect();
-                let first = self.chance.below(places.len() as u64);
-                places.rotate_left(usize::try_from(first).unwrap_or(0));
-                places.truncate(1 + usize::try_from(self.chance.below(3)).unwrap_or(0));
-                let plans = [Plan::Commit, Plan::Commit, Plan::Commit, Plan::Abort, Plan::Vanish];
-                let plan = self.chance.pick(&plans).copied().unwrap_or(Plan::Commit);
-                self.transactors[number].begin(places, plan);
-            }
-            self.continue_transaction(number);
+    /// The partition whose leader coordinates a producer's transactions.
+    pub fn coordinator_of(&self, session: &Session) -> PartitionId {
+        self.partition_for(TRANSACTIONS_TOPIC, session)
+    }
+
+    /// The partition whose leader coordinates a producer's group.
+    pub fn group_of(&self, session: &Session) -> PartitionId {
+        self.partition_for(OFFSETS_TOPIC, session)
+    }
+
+    fn partition_for(&self, name: &str, session: &Session) -> PartitionId {
+        let topic = self.first_image.topic(name).expect("clients begin when the topic exists");
+        (topic.id, coordinator_partition(topic, &session.id))
+    }
+
+    /// The partition whose leader gets a request.
+    pub(super) fn destination(&self, session: &Session, call: &Call) -> PartitionId {
+        match call {
+            Call::Init | Call::Resume | Call::Add(_) | Call::End(_) => self.coordinator_of(session),
+            Call::SendOffset(_) | Call::CommitOffset(_) | Call::FetchOffset => self.group_of(session),
+            Call::Write(place, ..) => *place,
         }
-        Ok(())
     }
 
-    fn continue_transaction(&mut self, number: usize) {
+    /// Connects a producer to a host, if its request is for the coordinator there.
+    pub(super) fn connect(&mut self, session: &mut Session, place: PartitionId, host: usize) {
+        if place == self.coordinator_of(session) {
+            self.connections += 1;
+            let new = Connection { opened: self.hosts[host].clock(self.now_us).now, number: self.connections };
+            session.connect((host, self.hosts[host].lives), new);
+        }
+    }
+
+    pub(super) fn unused_producer_id(&mut self) -> i64 {
         self.last_transactional_id += 1;
-        let unused_id = FIRST_ID + self.last_transactional_id;
-        let Some(host) = self.any() else { return };
-        let wall = self.hosts[host].clock(self.now_us).wall.0;
-        let pending = match self.transactors[number].request(unused_id, wall) {
-            Next::Txn(request) => {
-                let image = self.hosts[host].node().map(|node| node.image()).unwrap_or_default();
-                let Some(topic) = image.topic(TRANSACTIONS_TOPIC) else { return };
-                let (topic, partition) = (topic.id, coordinator_partition(topic, &self.transactors[number].id));
-                let Some(host) = self.leader((topic, partition)) else { return };
-                Pending::Txn(self.ask(host, Late::Unread, move |node, clock, effects| {
-                    Some(Box::pin(node.txn(topic, partition)?.submit(request, clock, effects)))
-                }))
-            }
-            Next::Data((topic, partition), request) => {
-                let Some(host) = self.leader((topic, partition)) else { return };
-                Pending::Data(self.ask(host, Late::Read, move |node, clock, effects| {
-                    node.check_space().ok()?;
-                    Some(Box::pin(node.data(topic, partition)?.submit(request, clock, effects)))
-                }))
-            }
-        };
-        self.transactors[number].pending = Some(pending);
+        FIRST_ID + self.last_transactional_id
     }
 
-    /// Reads what was committed since the last time, and checks that no aborted value is there.
-    pub(super) fn consume_committed(&mut self, place: PartitionId) -> Result<(), Violation> {
-        let Some(host) = self.leader(place) else { return Ok(()) };
-        if self.hosts[host].paused_until_us > self.now_us {
-            return Ok(());
+    /// Whether random transactions write to a partition. They avoid those that may lose acknowledged records.
+    pub(super) fn is_transactional(&self, place: PartitionId) -> bool {
+        !self.transactors.is_empty() && self.topics.contains(&place.0) && self.in_page_cache != Some(place.0)
+    }
+
+    pub(super) fn begin_transactors(&mut self) {
+        for (number, (protocol, acks)) in TRANSACTORS.into_iter().enumerate() {
+            let mut session = Session::new(&format!("txn{number}"), protocol, TIMEOUT_MS);
+            session.acks = acks;
+            self.transactors.push(Transactor::new(session));
+            self.at(0, Event::Transact(number));
         }
-        let partition = self.hosts[host].node().and_then(|node| node.partition(place.0, place.1));
-        let Some(view) = partition.and_then(|one| one.serving()).map(|serving| serving.view) else { return Ok(()) };
-        let from = self.committed_readers.get(&place).copied().unwrap_or_default().max(view.log_start);
-        if from >= view.last_stable_offset {
-            return Ok(());
+    }
+
+    /// Ends the processes of all producers. Their open transactions have to time out.
+    pub(super) fn close_transactors(&mut self) {
+        self.transactors.iter_mut().for_each(|one| one.close(&mut self.history));
+    }
+
+    /// Lets a producer handle its response and take its next step.
+    pub(super) fn transact(&mut self, number: usize) -> Result<(), Violation> {
+        let lives = self.lives();
+        let Some(transactor) = self.transactors.get_mut(number) else { return Ok(()) };
+        let mut pause =
+            if self.chance.below(2) == 0 { self.chance.between(1_000, 20_000) } else { self.chance.below(2 * SECOND) };
+        if let Some(mut pending) = transactor.pending.take() {
+            match pending.look(&lives, self.now_us) {
+                Outcome::Waits => transactor.pending = Some(pending),
+                Outcome::Answered(Ok(answer)) if !answer.is_retriable() => {
+                    transactor.answered(answer, &mut self.history)?
+                }
+                Outcome::Answered(_) | Outcome::Lost => transactor.session.disconnect(),
+            }
         }
-        let mut found = BTreeMap::new();
-        let Some(at) = self.committed_records(host, place, view, from, READ_BYTES, &mut found)? else { return Ok(()) };
-        self.committed_readers.insert(place, at);
-        for (offset, value) in found {
-            self.ledger.see(place, offset, &value)?;
-            self.committed_values.insert((place, value));
+        if transactor.steps.pop_front_if(|step| *step == Step::Sleep).is_some() {
+            pause += TIMEOUT_US;
+        } else if transactor.pending.is_none() && (transactor.open.is_some() || !self.is_quiet) {
+            self.take_step(number)?;
         }
+        self.at(pause, Event::Transact(number));
         Ok(())
     }
 
-    /// Reads committed records from an offset on, as a consumer does. Returns the next offset, or `None` after a simulated
-    /// disk fault.
-    pub(super) fn committed_records(
-        &mut self,
-        host: usize,
-        place: PartitionId,
-        view: View,
-        from: Offset,
-        most: usize,
-        found: &mut BTreeMap<i64, String>,
-    ) -> Result<Option<Offset>, Violation> {
-        let partition = self.hosts[host].node().and_then(|node| node.partition(place.0, place.1));
-        let Some(partition) = partition else { return Ok(None) };
-        let read = partition.reader().read_committed(from, view.last_stable_offset, most, true);
-        let read = read.and_then(|read| read.map(|(slice, aborted)| Ok((slice.read_verified()?, aborted))).transpose());
-        let (bytes, aborted) = match read {
-            Ok(Some(read)) => read,
-            // Compaction has removed everything up to the end.
-            Ok(None) => return Ok(Some(view.last_stable_offset)),
-            Err(error) if self.is_rotten(host, place) || is_of_the_disk(&error.to_string()) => {
-                self.with(host, |_, _, effects| partition.read_failed(error, effects));
-                return Ok(None);
+    fn take_step(&mut self, number: usize) -> Result<(), Violation> {
+        let mut session = self.transactors[number].session.clone();
+        match self.transactors[number].steps.front().cloned() {
+            None => {
+                let places: Vec<_> = self.places().into_iter().filter(|place| self.is_transactional(*place)).collect();
+                let group = self.group_of(&session);
+                self.transactors[number].plan(&places, group, &mut self.chance);
+                return self.take_step(number);
             }
-            Err(error) => return Err(Violation(format!("{place:?} on host {host} from {from:?}: {error}"))),
-        };
-        let mut waiting = aborted.into_iter().rev().collect::<Vec<_>>();
-        let mut dropped = BTreeSet::new();
-        let at = batches(place, view, from, bytes, &mut |batch| {
-            let next = batch.header.next_offset();
-            while waiting.last().is_some_and(|one| one.first_offset < next) {
-                dropped.extend(waiting.pop().map(|one| one.producer_id));
-            }
-            let producer = batch.header.producer_id;
-            if batch.header.is_control() {
-                let marker = TransactionMarker::read(&batch.bytes);
-                if marker.is_some_and(|marker| marker.result == Marker::Abort) {
-                    dropped.remove(&producer);
+            Some(Step::Call(call)) => {
+                self.transactors[number].sends(&call);
+                if call.may_be_delayed() && self.chance.below(DELAYED_COPY_EVERY) == 0 {
+                    self.abandon(&mut session, call.clone(), TIMEOUT_US);
                 }
-                return Ok(());
+                self.transactors[number].pending = self.ask_leader(&mut session, call);
             }
-            if batch.header.is_transactional() && dropped.contains(&producer) {
-                return Ok(());
+            Some(Step::Abandon(call)) => {
+                self.transactors[number].sends(&call);
+                self.transactors[number].steps.pop_front();
+                self.abandon(&mut session, call, SECOND / 50);
             }
-            values(batch, &mut |offset, value| {
-                found.insert(offset, value.to_owned());
-                Ok(())
-            })
-        })?;
-        Ok(Some(at))
+            Some(Step::Zombie) => {
+                let mut zombie = self.transactors[number].zombie.clone();
+                self.transactors[number].pending = self.ask_leader(&mut zombie, Call::End(Marker::Abort));
+            }
+            Some(Step::Poll(place)) => {
+                let found = self.consume_committed(place)?;
+                let transactor = &mut self.transactors[number];
+                transactor.steps.pop_front();
+                transactor.open.as_mut().expect("the poll was planned").reads.extend(found.into_values());
+                return self.take_step(number);
+            }
+            Some(Step::Sleep) => {}
+        }
+        self.transactors[number].session = session;
+        Ok(())
     }
 
-    /// Checks that each transaction is there as a whole, or not at all.
-    pub(super) fn settle_transactions(&self, logs: &BTreeMap<PartitionId, CommittedLog>) -> Result<(), Violation> {
-        for finished in self.transactors.iter().flat_map(|one| &one.finished) {
-            // Records below the log start may be gone.
-            let is_kept =
-                |(place, offset): &&(PartitionId, i64)| logs.get(place).is_some_and(|log| *offset >= log.start);
-            let places: Vec<_> = finished.places.iter().filter(is_kept).collect();
-            let has = |place: &PartitionId| logs.get(place).is_some_and(|log| log.values.contains(&finished.value));
-            let count = places.iter().filter(|(place, _)| has(place)).count();
-            let is_right = match finished.ending {
-                Ending::Committed => count == places.len(),
-                Ending::Aborted => count == 0,
-            };
-            let was_shown = self.committed_values.iter().any(|(_, value)| *value == finished.value);
-            if !is_right || finished.ending == Ending::Aborted && was_shown {
-                return Err(Violation(format!(
-                    "{finished:?} is readable in {count} of {} partitions; shown earlier: {was_shown}",
-                    places.len()
-                )));
+    fn ask_leader(&mut self, session: &mut Session, call: Call) -> Option<PendingRequest<Answer>> {
+        let (place, unused_id) = (self.destination(session, &call), self.unused_producer_id());
+        let host = self.leader(place)?;
+        self.connect(session, place, host);
+        let session = session.clone();
+        let late = if call.may_be_delayed() { Late::Read } else { Late::Unread };
+        Some(
+            self.ask(host, late, move |node, clock, effects| {
+                session.submit(&call, place, unused_id, node, clock, effects)
+            }),
+        )
+    }
+
+    /// Sends a request that arrives within some time, and whose response nobody reads.
+    fn abandon(&mut self, session: &mut Session, call: Call, within_us: u64) {
+        let (place, unused_id) = (self.destination(session, &call), self.unused_producer_id());
+        let Some(host) = self.leader(place) else { return };
+        self.connect(session, place, host);
+        let sender = session.clone();
+        session.disconnect();
+        let after = self.chance.below(within_us);
+        let arrives = ProcessEvent::Client(Box::new(move |node, clock, effects| {
+            drop(sender.submit(&call, place, unused_id, node, clock, effects));
+        }));
+        self.inside(after, host, arrives);
+    }
+
+    /// Fetches the last offsets of the groups, and judges the history.
+    pub(super) fn settle_transactions(&mut self, log_starts: &BTreeMap<PartitionId, i64>) -> Result<(), Violation> {
+        if self.transactors.is_empty() {
+            return Ok(());
+        }
+        for mut session in self.transactors.iter().map(|one| one.session.clone()).collect::<Vec<_>>() {
+            if let Answer::Offset(offset) = self.succeed(&mut session, Call::FetchOffset)? {
+                self.history.fetched(&session.id, offset);
             }
+        }
+        self.history.judge(log_starts)
+    }
+
+    /// Checks that a node had no hanging transaction to abort. Only schedules create one.
+    pub(super) fn find_healed(&self, host: usize) -> Result<(), Violation> {
+        if !self.is_scheduled && self.hosts[host].node().is_some_and(|node| node.hanging_transactions_aborted() > 0) {
+            return Err(Violation(format!("host {host} has aborted a transaction that no coordinator knew")));
         }
         Ok(())
     }
@@ -187,26 +208,14 @@ impl World {
     pub(super) fn find_unstable(&self) -> Result<(), Violation> {
         for (host, node) in self.hosts.iter().enumerate().filter_map(|(host, one)| Some((host, one.node()?))) {
             for partition in node.partitions() {
-                let Some(view) = partition.committed() else { continue };
-                if view.last_stable_offset < view.high_watermark && partition.serving().is_some() {
+                if let Some(view) = partition.committed().filter(|view| view.last_stable_offset < view.high_watermark) {
                     let place = partition.key();
-                    return Err(Violation(format!("{place} on host {host} has an open transaction: {view:?}")));
+                    return Err(Violation(format!(
+                        "the last stable offset is stuck: {place} on host {host} has {view:?}"
+                    )));
                 }
             }
         }
         Ok(())
     }
-
-    /// Whether power failures may take acknowledged records of a partition.
-    fn is_in_page_cache(&self, place: PartitionId) -> bool {
-        self.in_page_cache == Some(place.0)
-    }
-
-    /// The number of transactions that are over.
-    pub fn transactions(&self) -> usize {
-        self.transactors.iter().map(|one| one.finished.len()).sum()
-    }
 }
-
-/// Time after the last fault within which all transactions must have ended.
-pub(super) const UNSTABLE_US: u64 = 40 * SECOND;

@@ -68,17 +68,25 @@ impl World {
 
     /// Requests use a connection, so the sender knows if they do not arrive.
     pub(super) fn request(&mut self, from: usize, node_id: i32, id: u64, request: Bytes) {
-        if let Ok(RequestEnvelope { request: Some(PeerRequest::Piece(wanted)) }) =
-            RequestEnvelope::decode(request.clone())
-        {
+        let decoded = RequestEnvelope::decode(request.clone()).unwrap_or_default().request;
+        if let Some(PeerRequest::Piece(wanted)) = &decoded {
             self.transfers += u64::from(wanted.shipment == 0);
         }
         let own = self.nodes[from];
         let is_open = self.network.is_open(own, node_id) && self.network.is_open(node_id, own);
-        match self.place_of(node_id).filter(|to| is_open && self.hosts[*to].is_up()) {
+        // Requests about transactions are repeated while earlier copies may still be under way.
+        let arrivals = match decoded {
+            Some(PeerRequest::Enrol(_) | PeerRequest::Mark(_) | PeerRequest::Known(_)) => {
+                self.network.arrivals(own, node_id, &mut self.chance)
+            }
+            _ => vec![CALL_US],
+        };
+        match self.place_of(node_id).filter(|to| is_open && !arrivals.is_empty() && self.hosts[*to].is_up()) {
             Some(to) => {
                 let from_life = self.hosts[from].lives;
-                self.at(CALL_US, Event::Request { to, from, from_life, id, request });
+                for after in arrivals {
+                    self.at(after, Event::Request { to, from, from_life, id, request: request.clone() });
+                }
             }
             None => self.inside(SECOND, from, ProcessEvent::Response { id, response: None }),
         }

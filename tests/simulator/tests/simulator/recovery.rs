@@ -32,6 +32,7 @@ fn a_partition_that_lost_most_of_its_disks_goes_on_with_the_replica_that_is_left
 fn whoever_comes_back_after_a_recovery_takes_over_the_history_that_was_chosen() {
     let story = |world: &mut World| {
         let place = world.first_place();
+        world.stop_transactions()?;
         let hosts = world.hosts_of(place);
         world.cut_off(&hosts[..1]);
         world.live(3000)?;
@@ -50,6 +51,7 @@ fn whoever_comes_back_after_a_recovery_takes_over_the_history_that_was_chosen() 
 fn a_recovery_that_nobody_needed_ends_well() {
     let story = |world: &mut World| {
         let place = world.first_place();
+        world.stop_transactions()?;
         let leader = world.led(place)?;
         world.recover_from(place, (leader + 1) % 3)?;
         world.live(15_000)?;

@@ -1,0 +1,169 @@
+//! Actions for exact schedules. No client acts by itself: the schedule sends each request, and starts each compaction.
+
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use highwater_core::controller::features::Supported;
+use highwater_core::controller::{Reply, Request};
+use highwater_node::Node;
+
+use super::{MOMENT_MS, Meanwhile, World};
+use crate::ledger::{PartitionId, Violation};
+use crate::pending_request::{Outcome, PendingRequest};
+use crate::session::{Answer, Call, Session};
+
+/// How long a schedule waits for something that has to happen.
+const PATIENCE_MS: u64 = 15_000;
+
+impl World {
+    /// Starts the cluster for a schedule.
+    pub fn scheduled(mut self) -> Result<Self, Violation> {
+        self.is_scheduled = true;
+        self.begin_calmly()
+    }
+
+    /// The node of a running host.
+    pub fn node(&self, host: usize) -> &Arc<Node> {
+        self.hosts[host].node().expect("the node is running")
+    }
+
+    /// Lets the next process on a host support these feature levels.
+    pub fn install(&mut self, host: usize, release: Supported) {
+        self.hosts[host].release = release;
+    }
+
+    /// Sets the wall clock of a host forward.
+    pub fn skew(&mut self, host: usize, ms: i64) {
+        self.hosts[host].skew_ms += ms;
+    }
+
+    /// Lets time pass on all hosts, without any event in between.
+    pub fn skip(&mut self, ms: u64) {
+        self.hosts.iter_mut().for_each(|host| host.skip(ms));
+    }
+
+    /// Leaves no free space on a host's disk.
+    pub fn fill_disk(&mut self, host: usize) {
+        self.hosts[host].limit(0);
+    }
+
+    /// Waits for the end of a host's pause.
+    pub fn wait_until_awake(&mut self, host: usize) -> Result<(), Violation> {
+        assert!(self.hosts[host].paused_until_us > self.now_us, "the pause was too short for the schedule");
+        self.pass(self.hosts[host].paused_until_us)
+    }
+
+    /// Makes a host the leader of a partition, and the preferred one, so that leadership stays there.
+    pub fn lead(&mut self, place: PartitionId, host: usize) -> Result<(), Violation> {
+        let mut hosts = self.hosts_of(place);
+        hosts.sort_by_key(|other| *other != host);
+        self.move_to(place, &hosts);
+        self.live(MOMENT_MS)?;
+        for _ in 0..PATIENCE_MS / MOMENT_MS {
+            if self.serving(place) == Some(host) {
+                return Ok(());
+            }
+            self.hand_to(place, host);
+            self.live(MOMENT_MS)?;
+        }
+        Err(Violation(format!("host {host} does not become the leader of {place:?}")))
+    }
+
+    /// Asks the controller, and waits for its reply.
+    pub fn control(&mut self, request: Request) -> Result<Reply, Violation> {
+        let host = self.controller()?;
+        let reply = self.with(host, |node, clock, effects| node.ask_controller(request, clock, effects));
+        self.live(MOMENT_MS)?;
+        reply
+            .and_then(|reply| reply.now_or_never()?.ok())
+            .ok_or_else(|| Violation("the controller does not reply".to_owned()))
+    }
+
+    /// Lets a request arrive at the leader now.
+    pub fn submit(&mut self, session: &mut Session, call: &Call) -> Result<PendingRequest<Answer>, Violation> {
+        let (place, unused_id) = (self.destination(session, call), self.unused_producer_id());
+        let host = self.led(place)?;
+        self.connect(session, place, host);
+        let pending = PendingRequest::new((host, self.hosts[host].lives), self.now_us);
+        let reply =
+            self.with(host, |node, clock, effects| session.submit(call, place, unused_id, node, clock, effects));
+        pending.slot().replace(reply);
+        Ok(pending)
+    }
+
+    /// Waits for a response. Returns `None` if the client gets none from a leader.
+    pub fn response(&mut self, mut pending: PendingRequest<Answer>) -> Result<Option<Answer>, Violation> {
+        loop {
+            match pending.look(&self.lives(), self.now_us) {
+                Outcome::Waits => self.live(1)?,
+                Outcome::Answered(answer) => return Ok(answer.ok()),
+                Outcome::Lost => return Ok(None),
+            }
+        }
+    }
+
+    /// Repeats a request until it has a final response.
+    pub fn call(&mut self, session: &mut Session, call: Call) -> Result<Answer, Violation> {
+        let until = self.now_us + PATIENCE_MS * 1000;
+        loop {
+            let pending = self.submit(session, &call)?;
+            match self.response(pending)? {
+                Some(answer) if !answer.is_retriable() => {
+                    session.note(&call, answer);
+                    return Ok(answer);
+                }
+                last if self.now_us > until => {
+                    return Err(Violation(format!("the producer is stuck: {call:?} gets {last:?}")));
+                }
+                _ => {
+                    session.disconnect();
+                    self.live(MOMENT_MS)?;
+                }
+            }
+        }
+    }
+
+    /// The same for a request that must succeed.
+    pub fn succeed(&mut self, session: &mut Session, call: Call) -> Result<Answer, Violation> {
+        match self.call(session, call.clone())? {
+            Answer::Rejected(code) => Err(Violation(format!("{call:?} is rejected with {code:?}"))),
+            answer => Ok(answer),
+        }
+    }
+
+    /// Runs a pass of compaction on a host. Returns whether a log was due.
+    pub fn compact(&mut self, host: usize) -> bool {
+        self.with(host, |node, clock, effects| node.compact(clock.wall, &mut |_| Ok(()), effects)).flatten().is_some()
+    }
+
+    /// Checks what a consumer of committed records gets from a host now.
+    pub fn reads(
+        &mut self,
+        host: usize,
+        place: PartitionId,
+        meanwhile: Meanwhile,
+        expected: &[&str],
+    ) -> Result<(), Violation> {
+        let found: Vec<String> = self.records(host, place, meanwhile)?.into_values().collect();
+        if found == expected {
+            return Ok(());
+        }
+        Err(Violation(format!(
+            "a consumer reads [{}] from host {host}, and not [{}]",
+            found.join(" "),
+            expected.join(" ")
+        )))
+    }
+
+    /// Waits until all transactions have ended, and checks what a consumer gets from each replica of a partition.
+    pub fn ends_with(&mut self, place: PartitionId, expected: &[&str]) -> Result<(), Violation> {
+        let hosts = self.hosts_of(place);
+        self.live(MOMENT_MS)?;
+        self.wait(PATIENCE_MS, |world| {
+            let agrees = |leader| hosts.iter().all(|host| world.agree(place, leader, *host));
+            world.find_unstable().is_ok() && world.serving(place).is_some_and(agrees)
+        })?;
+        self.find_unstable()?;
+        hosts.into_iter().try_for_each(|host| self.reads(host, place, Meanwhile::Idle, expected))
+    }
+}
