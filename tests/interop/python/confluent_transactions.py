@@ -47,6 +47,8 @@ def copy(bootstrap: str, topic: str, _partitions: str, name: str, count: str, to
             positions[message.partition()] = TopicPartition(topic, message.partition(), message.offset() + 1)
         producer.send_offsets_to_transaction(list(positions.values()), consumer.consumer_group_metadata(), DEADLINE_S)
         if transaction % 3 == 1:
+            # librdkafka's abort stalls if a batch in flight gets a retriable error: it waits for that batch, but does not send it again.
+            producer.flush()
             producer.abort_transaction(DEADLINE_S)
             for position in first.values():
                 consumer.seek(position)
