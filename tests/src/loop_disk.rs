@@ -7,6 +7,9 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use crate::process::pause;
 
 /// Prefix of the folders for disks. The id of the process that created the disk follows.
 const PREFIX: &str = "highwater-disk-";
@@ -71,6 +74,19 @@ impl LoopDisk {
     /// Mounts the disk again after a power cut. No process may have a file of it open.
     pub fn mount_again(&self) {
         run(as_root("umount").arg(self.path()));
+        // Another process may still hold the file system, for example in its mount namespace. A mount would then get the dead one.
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while !as_root("losetup")
+            .arg("--associated")
+            .arg(self.image())
+            .output()
+            .expect("losetup runs")
+            .stdout
+            .is_empty()
+        {
+            assert!(Instant::now() < deadline, "{} is still in use", self.image().display());
+            pause();
+        }
         self.mount();
     }
 
