@@ -500,7 +500,8 @@ impl Client {
             let metadata = self.shared.metadata.lock();
             metadata.brokers.iter().find(|known| known.id == broker).map(Broker::address)
         };
-        let unknown = || Error::new(Kind::Connect, format!("unknown broker {broker}"));
+        let unknown =
+            || Error::new(Kind::Connect, format!("unknown broker {broker}: it is down, or not in the cluster"));
         self.open_connection_to(&address.ok_or_else(unknown)?).await
     }
 

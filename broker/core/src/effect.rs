@@ -36,6 +36,8 @@ pub enum Effect {
     Enrol(Enrol),
     /// Ends a transaction in its partitions.
     SendMarks(SendMarks),
+    /// Logs that the coordinator has aborted the transaction of an id, and why. Its producer learns only that it is fenced.
+    LogAbort(Arc<str>, &'static str),
 }
 
 /// Identifies a question of one leader.

@@ -92,8 +92,11 @@ impl Coordinator {
                 matches!(until, Until::Committed(Wait::NewEntry | Wait::LastFolded)),
                 "no marker before the commit"
             );
-            let Effect::SendMarks(marks) = effect else { panic!("a coordinator asks nobody") };
-            self.sent.push(marks);
+            match effect {
+                Effect::SendMarks(marks) => self.sent.push(marks),
+                Effect::LogAbort(..) => {}
+                Effect::Enrol(_) => panic!("a coordinator asks nobody"),
+            }
         }
         appended
     }

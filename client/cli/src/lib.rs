@@ -56,7 +56,7 @@ pub enum Verb {
     #[command(subcommand)]
     Group(group::Group),
     /// List, show and abort transactions.
-    #[command(subcommand)]
+    #[command(subcommand, aliases = ["transaction", "transactions"])]
     Txn(txn::Txn),
     /// List, create and delete users, and change their passwords.
     #[command(subcommand)]

@@ -87,9 +87,15 @@ pub(crate) fn or_dash(number: Option<i64>) -> String {
     number.map_or_else(|| "-".to_owned(), |number| number.to_string())
 }
 
+/// Escapes control characters. Clients choose the names of groups and transactions, which must not control a terminal.
+fn escaped(text: &str) -> String {
+    text.chars().map(|one| if one.is_control() { one.escape_default().to_string() } else { one.to_string() }).collect()
+}
+
 fn columns(names: &[&str], rows: &[Vec<String>]) -> String {
+    let rows: Vec<Vec<String>> = rows.iter().map(|row| row.iter().map(|cell| escaped(cell)).collect()).collect();
     let head: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
-    let lines: Vec<&Vec<String>> = std::iter::once(&head).chain(rows).collect();
+    let lines: Vec<&Vec<String>> = std::iter::once(&head).chain(&rows).collect();
     let width = |at: usize| lines.iter().filter_map(|line| line.get(at)).map(|cell| cell.chars().count()).max();
     let widths: Vec<usize> = (0..names.len()).map(|at| width(at).unwrap_or(0)).collect();
     let padded = |line: &&Vec<String>| {
@@ -115,5 +121,6 @@ mod tests {
         let rows = vec![vec!["orders".to_owned(), "3".to_owned()], vec!["é".to_owned(), "12".to_owned()]];
         assert_eq!(columns(&["TOPIC", "PARTITIONS"], &rows), "TOPIC   PARTITIONS\norders  3\né       12");
         assert_eq!(columns(&["TOPIC"], &[]), "TOPIC");
+        assert_eq!(columns(&["ID"], &[vec!["a\nb\x1b".to_owned()]]), "ID\na\\nb\\u{1b}");
     }
 }

@@ -115,7 +115,9 @@ impl Admin {
             self.call_coordinator_versioned(i16::MAX, (KeyType::TransactionalId, id), request, code).await?;
         let found = response.transaction_states.pop().ok_or_else(missing_result)?;
         let what = || format!("describing transactional id {id}");
-        check_code(found.error_code, what, None).needs(&self.client, Operation::Describe, id)?;
+        let is_unknown = found.error_code == ErrorCode::TransactionalIdNotFound.number();
+        let advice = is_unknown.then_some("`highwater txn list` shows all ids");
+        check_code(found.error_code, what, advice).needs(&self.client, Operation::Describe, id)?;
         let mut partitions: Vec<_> = found.topics.into_iter().map(|one| (one.topic, one.partitions)).collect();
         partitions.sort();
         partitions.iter_mut().for_each(|(_, numbers)| numbers.sort_unstable());

@@ -209,6 +209,10 @@ impl ProducerBuilder {
                 "all" | "-1" => self.acks(Acks::All),
                 _ => return Err(wrong("0, 1 or all")),
             },
+            "transactional.id" | "transaction.timeout.ms" => {
+                let message = format!("{key} is not a property: call `transactional` and `transaction_timeout`");
+                return Err(Error::new(Kind::Config, message));
+            }
             "allow.auto.create.topics" => self.create_topics(property::boolean(key, value)?),
             "batch.size" => self.batch_bytes(property::number(key, value)?),
             "buffer.memory" => self.max_buffered_bytes(property::number(key, value)?),

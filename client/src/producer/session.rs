@@ -417,7 +417,10 @@ impl Session {
     }
 
     fn aborted(&self, cause: Option<&Error>) -> Error {
-        Error::with_cause(Kind::Aborted, &format!("the transaction of {} was aborted", self.id), cause)
+        let has_new_epoch =
+            matches!(cause.and_then(Error::code), Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch));
+        let hint = if has_new_epoch { ", probably because of its timeout" } else { "" };
+        Error::with_cause(Kind::Aborted, &format!("the transaction of {} was aborted{hint}", self.id), cause)
     }
 }
 

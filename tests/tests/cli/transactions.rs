@@ -34,7 +34,7 @@ async fn a_transaction_that_holds_up_a_topic_is_found_and_aborted() {
     let open = written(&mut producer, "stuck").await;
 
     assert_eq!(fields(&broker, &["txn", "list"], &["id", "state"]), json!([["idle", "Empty"], ["shop 1", "Ongoing"]]));
-    assert_eq!(fields(&broker, &["txn", "list", "--state", "ongoing"], &["id"]), json!([["shop 1"]]));
+    assert_eq!(fields(&broker, &["txn", "list", "--state", "Open,completeabort"], &["id"]), json!([["shop 1"]]));
     let (of_topic, describe) = (["txn", "list", "-t", "orders"], ["txn", "describe", "shop 1"]);
     assert_eq!(fields(&broker, &of_topic, &["partition", "first_offset", "id"]), json!([[0, 2, "shop 1"]]));
     assert!(broker.ok(&of_topic, "").text().contains("shop 1  Ongoing"));
@@ -58,6 +58,9 @@ async fn a_transaction_that_holds_up_a_topic_is_found_and_aborted() {
     assert_eq!(fields(&broker, &of_topic, &["id"]), json!([]));
     check_readers("late");
     assert_eq!(lag(), json!([[2, 4, 0]]), "an aborted record and a marker are no lag");
+    let (_, metrics) = highwater_tests::http::get(broker.process.http(), "/metrics").expect("answers");
+    assert!(metrics.contains("kafka_consumergroup_lag_sum{consumergroup=\"early\",topic=\"orders\"} 0"), "{metrics}");
+    assert!(broker.process.wait_for_log("aborted a transaction", std::time::Duration::from_secs(20)).is_some());
     broker.ok(&["group", "reset", "late", "-t", "orders", "--to", "start", "--yes"], "");
     assert_eq!(fields(&broker, &["group", "lag"], &["group", "lag"]), json!([["late", 1], ["early", 0]]));
     assert_eq!(read(&["--committed", "--group", "early"]), "");

@@ -220,6 +220,9 @@ impl TxnMachine {
             }
             Verdict::ChangeAndWait(id, new) => {
                 self.change(at, &id, &new, out);
+                let log =
+                    Effect::LogAbort(Arc::clone(&id), "a restarted producer or an operator has taken over the id");
+                out.effects.push((Until::Committed(Wait::NewEntry), log));
                 self.soft.wait(&id, waiting, at.now);
             }
             Verdict::Wait(id) => self.soft.wait(&id, waiting, at.now),
@@ -315,6 +318,8 @@ impl TxnMachine {
         {
             let aborted = known.abort_by_server(at.wall);
             self.change(at, id, &aborted, out);
+            let log = Effect::LogAbort(id.into(), "it was open for longer than its transaction.timeout.ms");
+            out.effects.push((Until::Committed(Wait::NewEntry), log));
         }
     }
 

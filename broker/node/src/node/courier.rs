@@ -61,6 +61,9 @@ impl Node {
         match errand {
             Errand::Effect(from, Effect::Enrol(enrol)) => self.ask_coordinator(from, &enrol, outbox),
             Errand::Effect(from, Effect::SendMarks(marks)) => self.send_marks(from, marks, outbox),
+            Errand::Effect(_, Effect::LogAbort(id, reason)) => {
+                tracing::info!(transactional_id = &*id, reason, "aborted a transaction")
+            }
             // If these replicas no longer lead, their successors ask again.
             Errand::Enrolled(to, producer, question, answer) => {
                 if let Some(replica) = self.data(to.0, to.1) {

@@ -11,6 +11,9 @@ use crate::node::Node;
 use crate::peer::messages::{Lags, PartitionLag, PartitionOffset, PartitionOffsets, PeerRequest, PeerResponse};
 use crate::replica::replies::Reply;
 
+/// Most markers and aborted batches after a committed offset that do not count as lag. Many clients never commit past them.
+const SKIPPED_BATCHES: usize = 100;
+
 /// The lag of an offset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Lag {
@@ -27,6 +30,7 @@ impl Node {
         let view = partition.committed()?;
         let from = Offset(offset).max(view.log_start);
         // The reader of the records reports read errors.
+        let from = partition.reader().skip_invisible(from, view.last_stable_offset, SKIPPED_BATCHES).unwrap_or(from);
         let time = partition.reader().timestamp_at(from, view.high_watermark).ok().flatten();
         Some(Lag {
             records: view.high_watermark.0.saturating_sub(from.0).max(0),

@@ -20,7 +20,7 @@ pub enum AclVerb {
     List(list::ListArguments),
     /// Allow a user to do something.
     ///
-    /// Operations are `produce` (topics), `consume` (topics and groups), or Kafka's: read, write, create, delete, alter,
+    /// Operations are `produce` (topics and transactional ids), `consume` (topics and groups), or Kafka's: read, write, create, delete, alter,
     /// describe, describe-configs, alter-configs, idempotent-write, cluster-action, all. Several are separated by commas.
     ///
     /// Resources are topic:NAME, group:NAME, transactional-id:NAME and cluster. NAME may end in `*`.

@@ -162,7 +162,8 @@ impl Backlog {
             if is_over {
                 eprintln!(
                     "no partition was assigned within {ASSIGNMENT_TIMEOUT:?}: other members of the group have them all, \
-                     or one has stopped and its session has not expired yet"
+                     one has stopped and its session has not expired yet, or an open transaction has offsets of the group \
+                     (see `highwater txn list --state open`)"
                 );
             }
             return Ok(is_over);

@@ -74,10 +74,13 @@ pub struct ConsumeArguments {
 
 impl ConsumeArguments {
     fn isolation(&self) -> Result<Isolation, Failure> {
-        if self.committed {
-            return Ok(Isolation::ReadCommitted);
+        match self.connect.value_of("isolation.level")?.map(|level| level.parse()).transpose()? {
+            Some(Isolation::ReadUncommitted) if self.committed => {
+                Err(Failure::Usage("--committed contradicts isolation.level=read_uncommitted: remove one".to_owned()))
+            }
+            None if self.committed => Ok(Isolation::ReadCommitted),
+            level => Ok(level.unwrap_or_default()),
         }
-        Ok(self.connect.value_of("isolation.level")?.map(|level| level.parse()).transpose()?.unwrap_or_default())
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use highwater_client::admin::Operation;
-use highwater_client::{Client, ConsumerRecord};
+use highwater_client::{Client, ConsumerRecord, Isolation};
 use regex::Regex;
 
 use super::ConsumeArguments;
@@ -88,12 +88,21 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
         let partitions = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());
         let OffsetRange { begin, end } = arguments.offset;
         let specs = [begin, last_offset(end), OffsetSpec::End];
+        let mut ends = Vec::new().into_iter();
+        if arguments.isolation()? == Isolation::ReadCommitted {
+            ends = resolve(&client.admin(), &topic, &partitions, [OffsetSpec::End]).await?.into_iter();
+        }
         for (partition, offsets) in partitions.iter().zip(resolve(&admin, &topic, &partitions, specs).await?) {
+            let high_watermark = ends.next().and_then(Result::ok);
             match offsets {
                 Ok([begin, until, latest]) => {
                     let until = end.filter(|end| !is_future(*end)).map(|_| until);
                     let end = until.into_iter().chain(arguments.exit.then_some(latest)).min();
-                    if begin > latest && end.is_some_and(|end| end <= begin) {
+                    if end == Some(latest) && high_watermark.is_some_and(|[high]| high > latest) {
+                        eprintln!(
+                            "highwater: {topic}-{partition} has an open transaction at offset {latest}; stopping there"
+                        );
+                    } else if begin > latest && end.is_some_and(|end| end <= begin) {
                         eprintln!("highwater: {topic}-{partition} ends at offset {latest}, before {begin}");
                     }
                     selection.ranges.push(PartitionRange { topic: topic.clone(), partition: *partition, begin, end });

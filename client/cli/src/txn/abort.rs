@@ -27,8 +27,12 @@ pub struct AbortArguments {
 pub(super) async fn run(arguments: AbortArguments) -> Result<(), Failure> {
     let id = &arguments.id;
     confirm::destruction(&format!("abort the transaction of {id} and fence its producer"), arguments.yes)?;
-    let (result, sentence) = if arguments.connect.client().await?.admin().abort_transaction(id).await? {
+    let admin = arguments.connect.client().await?.admin();
+    let (result, sentence) = if admin.abort_transaction(id).await? {
         ("aborted", format!("aborted the transaction of {id}; its producer must be restarted"))
+    } else if admin.describe_transaction(id).await?.state.starts_with("Prepare") {
+        let advice = "`highwater txn describe` shows the partitions that it waits for";
+        ("unchanged", format!("the result of {id} is decided, and cannot be changed; {advice}"))
     } else {
         ("unchanged", format!("{id} has no open transaction; nothing was changed"))
     };

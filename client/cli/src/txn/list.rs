@@ -7,24 +7,26 @@ use highwater_client::Error;
 use highwater_client::admin::{Admin, TransactionListing};
 use serde_json::json;
 
-use super::{open_ms, seconds};
+use super::{is_unfinished, open_ms, seconds};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
 
 /// Transactions that are described at the same time.
 const CONCURRENT_REQUESTS: usize = 16;
-const ONGOING: &str = "Ongoing";
-const STATES: [&str; 6] = ["Empty", ONGOING, "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"];
+/// Stands for all states in which a transaction holds up consumers.
+const OPEN: &str = "open";
+const STATES: [&str; 7] =
+    [OPEN, "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"];
 
 /// Arguments of `txn list`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct ListArguments {
     #[command(flatten)]
     connect: Connect,
-    /// Show only ids in this state.
-    #[arg(long, value_parser = STATES, ignore_case = true, conflicts_with = "topic")]
-    state: Option<String>,
+    /// Show only ids in these states; `open` is Ongoing, PrepareCommit or PrepareAbort.
+    #[arg(long, value_parser = STATES, value_delimiter = ',', ignore_case = true, conflicts_with = "topic")]
+    state: Vec<String>,
     /// Show the open transactions in each partition of this topic; consumers of committed records wait for the first.
     #[arg(short, long)]
     topic: Option<String>,
@@ -38,13 +40,15 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
     match &arguments.topic {
         Some(topic) => show_topic(&admin, topic, arguments.json).await,
-        None => show_ids(&admin, arguments.state.as_deref(), arguments.json).await,
+        None => show_ids(&admin, &arguments.state, arguments.json).await,
     }
 }
 
-async fn show_ids(admin: &Admin, state: Option<&str>, is_json: bool) -> Result<(), Failure> {
+async fn show_ids(admin: &Admin, states: &[String], is_json: bool) -> Result<(), Failure> {
+    let is_named = |name: &str| states.iter().any(|state| state.eq_ignore_ascii_case(name));
+    let is_wanted = |state: &str| states.is_empty() || is_named(state) || is_named(OPEN) && is_unfinished(state);
     let mut rows = Vec::new();
-    for (one, age) in with_ages(admin, |one| state.is_none_or(|state| state.eq_ignore_ascii_case(&one.state))).await? {
+    for (one, age) in with_ages(admin, |one| is_wanted(&one.state)).await? {
         if is_json {
             output::object(&json!({
                 "id": one.id, "state": one.state, "producer_id": one.producer_id, "coordinator": one.coordinator,
@@ -87,7 +91,7 @@ async fn with_ages(
 ) -> Result<Vec<(TransactionListing, Option<i64>)>, Error> {
     let wanted = admin.list_transactions().await?.into_iter().filter(is_wanted);
     let with_age = |one: TransactionListing| async move {
-        let age = if one.state == ONGOING { open_ms(&admin.describe_transaction(&one.id).await?) } else { None };
+        let age = if is_unfinished(&one.state) { open_ms(&admin.describe_transaction(&one.id).await?) } else { None };
         Ok((one, age))
     };
     stream::iter(wanted).map(with_age).buffered(CONCURRENT_REQUESTS).try_collect().await

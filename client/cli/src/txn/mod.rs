@@ -31,9 +31,17 @@ pub(crate) async fn run(txn: Txn) -> Result<(), Failure> {
     }
 }
 
-/// Returns the age of a transaction that is open.
+/// Returns the age of a transaction that is unfinished.
 fn open_ms(transaction: &TransactionDescription) -> Option<i64> {
-    transaction.started_at.filter(|_| transaction.is_open()).map(|start| now_ms().saturating_sub(start).max(0))
+    transaction
+        .started_at
+        .filter(|_| is_unfinished(&transaction.state))
+        .map(|start| now_ms().saturating_sub(start).max(0))
+}
+
+/// Whether a transaction in this state holds up consumers: it is open, or some of its partitions lack their markers.
+fn is_unfinished(state: &str) -> bool {
+    state == "Ongoing" || state.starts_with("Prepare")
 }
 
 fn seconds(milliseconds: i64) -> String {
