@@ -71,6 +71,7 @@ class Test:
         for too_late in False, True:
             self.orders.close_window(too_late)
             self.wait_for_totals()
+        check("'4.50 tea': an order needs" in self.job.output(), "the job did not report a record that is not an order")
 
     def wait_for_totals(self) -> None:
         for reader in self.committed, self.written:

@@ -10,6 +10,12 @@ from confluent_kafka import Producer
 PARTITIONS = 3
 SHOPS = ("berlin", "cairo", "lima", "oslo", "pune", "zürich")
 ITEMS = ("green tea", "black tea", "black coffee", "iced coffee", "iced green tea", "crème brûlée")
+FORMATS = ("{} {}", "\ufeff{} {}\r\n", " {}\t{} ")
+# Keys and values that a job must skip.
+NOT_ORDERS: list[tuple[bytes | None, bytes | None]] = [
+    *((b"oslo", value) for value in (None, b"", b"cents item", b"4.50 tea", b"9" * 30, "450 tea".encode("utf-16"))),
+    *((key, b"450 tea") for key in (None, b"", "zürich".encode("latin-1"))),
+]
 WINDOW_MS = 10_000
 GRACE_MS = 5_000
 TICK_MS = 250
@@ -48,6 +54,8 @@ class Orders:
         self.producer.flush()
         self.producer.abort_transaction(TIMEOUT_S)
         self.producer.begin_transaction()
+        for key, value in NOT_ORDERS:
+            self.producer.produce("orders", value, key, partition=0, timestamp=self.now_ms)
         if too_late:
             self.write("too late", self.first_open_window - self.random.randint(1, WINDOW_MS))
         self.first_open_window += WINDOW_MS
@@ -61,7 +69,8 @@ class Orders:
     def write(self, kind: str, time_ms: int) -> None:
         for number, shop in enumerate(SHOPS):
             order = Order(shop, time_ms, self.random.randint(100, 9999), self.random.choice(ITEMS), kind)
-            self.producer.produce("orders", f"{order.cents} {order.item}", shop, partition=number % PARTITIONS, timestamp=time_ms)
+            value = FORMATS[order.cents % len(FORMATS)].format(order.cents, order.item)
+            self.producer.produce("orders", value, shop, partition=number % PARTITIONS, timestamp=time_ms)
             self.kinds[kind] += 1
             if kind != "aborted":
                 self.committed.append(order)

@@ -66,8 +66,15 @@ public final class Totals {
     private static final class OrderParser implements KafkaRecordDeserializationSchema<Order> {
         @Override
         public void deserialize(ConsumerRecord<byte[], byte[]> record, Collector<Order> orders) {
-            String cents = new String(record.value(), StandardCharsets.UTF_8).split(" ")[0];
-            orders.collect(new Order(new String(record.key(), StandardCharsets.UTF_8), Long.parseLong(cents)));
+            String shop = text(record.key());
+            Long cents = Cents.of(shop, text(record.value()));
+            if (cents != null) {
+                orders.collect(new Order(shop, cents));
+            }
+        }
+
+        private static String text(byte[] bytes) {
+            return bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
         }
 
         @Override

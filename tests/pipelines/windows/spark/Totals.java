@@ -6,7 +6,9 @@ import java.util.Map;
 import org.apache.spark.sql.Dataset;
 import org.apache.spark.sql.Row;
 import org.apache.spark.sql.SparkSession;
+import org.apache.spark.sql.api.java.UDF2;
 import org.apache.spark.sql.streaming.Trigger;
+import org.apache.spark.sql.types.DataTypes;
 
 /** Sums the orders of each shop in windows with Spark: Totals BOOTSTRAP STATE_DIRECTORY stream|batch */
 public final class Totals {
@@ -43,7 +45,9 @@ public final class Totals {
     }
 
     private static Dataset<Row> totals(Dataset<Row> orders) {
-        return orders.selectExpr("timestamp", "string(key) AS shop", "bigint(split(string(value), ' ')[0]) AS cents")
+        orders.sparkSession().udf().register("cents_of", (UDF2<String, String, Long>) Cents::of, DataTypes.LongType);
+        return orders.selectExpr("timestamp", "string(key) AS shop", "cents_of(string(key), string(value)) AS cents")
+            .where("cents IS NOT NULL")
             .groupBy(col("shop"), window(col("timestamp"), "10 seconds"))
             .agg(sum("cents").as("cents"))
             .selectExpr("shop AS key", "concat_ws(' ', shop, string(unix_millis(window.start)), string(cents)) AS value");

@@ -27,8 +27,8 @@ public final class Totals {
         settings.put("default.value.serde", Serdes.StringSerde.class);
 
         var builder = new StreamsBuilder();
-        KStream<String, String> orders = builder.stream("orders");
-        orders.mapValues(order -> Long.parseLong(order.split(" ")[0]))
+        KStream<String, String> orders = builder.<String, String>stream("orders").filter((shop, order) -> Cents.of(shop, order) != null);
+        orders.mapValues(Cents::of)
             .groupByKey(Grouped.with(Serdes.String(), Serdes.Long()))
             .windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofSeconds(10), Duration.ofSeconds(5)))
             .reduce(Long::sum)
@@ -36,7 +36,7 @@ public final class Totals {
             .toStream()
             .map((shop, cents) -> KeyValue.pair(shop.key(), shop.key() + " " + shop.window().start() + " " + cents))
             .to("totals");
-        orders.flatMapValues(order -> Arrays.stream(order.split(" ")).skip(1).toList())
+        orders.flatMapValues(order -> Arrays.stream(order.replace("\uFEFF", "").strip().split("\\s+")).skip(1).toList())
             .groupBy((shop, word) -> word)
             .count()
             .toStream()
