@@ -6,6 +6,7 @@ import sqlite3
 import sys
 import time
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Message, TopicPartition
@@ -29,6 +30,12 @@ def parser(description: str | None) -> argparse.ArgumentParser:
     options.add_argument("-b", "--bootstrap", default="localhost:9092", metavar="HOST:PORT", help="connect to these brokers (%(default)s)")
     options.add_argument("-X", dest="properties", action="append", default=[], metavar="KEY=VALUE", help="set a property of librdkafka")
     return options
+
+
+def seconds(text: str) -> float:
+    if not 0 <= float(text) < 1e9:
+        raise ValueError(text)
+    return float(text)
 
 
 def client_settings(arguments: argparse.Namespace) -> dict[str, Any]:
@@ -62,6 +69,22 @@ def open_database(path: str, schema: str = "") -> sqlite3.Connection:
         sys.exit(f"cannot open {path}: {error}")
     database.executescript("CREATE TABLE IF NOT EXISTS offsets (topic, partition, next, PRIMARY KEY (topic, partition));" + schema)
     return database
+
+
+def open_output(path: str, table: str, writer: str) -> sqlite3.Connection:
+    """Opens a SQLite file in which another program has created this table or view."""
+    if not Path(path).is_file():
+        sys.exit(f"{path} does not exist: create it with {writer}")
+    try:
+        database = sqlite3.connect(path, timeout=120)
+        database.execute(f"SELECT * FROM {table} LIMIT 0")
+    except sqlite3.Error as error:
+        sys.exit(f"cannot read {path} ({error}): name a file that {writer} has written")
+    return database
+
+
+def one_line(text: str) -> str:
+    return text.replace("\r", r"\r").replace("\n", r"\n")
 
 
 def stored_offsets(database: sqlite3.Connection) -> Offsets:
@@ -126,6 +149,8 @@ def partitions(consumer: Consumer, topic: str, required: bool) -> set[tuple[str,
             raise KafkaException(metadata.error)
         return {(topic, partition) for partition in metadata.partitions}
     except KafkaException as error:
+        if error.args[0].code() == KafkaError.TOPIC_EXCEPTION:
+            sys.exit(f"{topic!r} is not a valid topic name: use up to 249 ASCII letters, digits, '.', '_' and '-'")
         if required:
             sys.exit(f"cannot read topic {topic}: {error.args[0].str()}")
         print(f"waiting for topic {topic}: {error.args[0].str()}", file=sys.stderr)

@@ -63,7 +63,7 @@ def main() -> None:
     parser = topics.parser(__doc__)
     parser.add_argument("topic")
     parser.add_argument("folder", type=Path, help="write the files here")
-    parser.add_argument("--every", type=float, default=60, metavar="SECONDS", help="write files this often (%(default)s)")
+    parser.add_argument("--every", type=topics.seconds, default=60, metavar="SECONDS", help="write files this often (%(default)s)")
     arguments = parser.parse_args()
     arguments.folder.mkdir(parents=True, exist_ok=True)
     folder = os.open(arguments.folder, os.O_RDONLY)

@@ -20,7 +20,7 @@ HERE = Path(__file__).resolve().parent
 BATCH = [sys.executable, HERE / "batch.py", "archive", "views.db"]
 PARTITIONS = 3
 RECORDS_PER_SECOND = 1000
-PAGES = ["/", "/café", '/search?q="it\'s"', *(f"/products/{number}" for number in range(40))]
+PAGES = ["/", "/two\nlines", "/café", '/search?q="it\'s"', *(f"/products/{number}" for number in range(40))]
 # The value of a record, and the page that it counts for.
 VIEWS: list[tuple[bytes | None, str]] = [
     *((json.dumps({"page": page}).encode(), page) for page in PAGES),
@@ -125,6 +125,8 @@ def main(run: Pipeline) -> str:
     traffic.run_batch()
     check(traffic.in_batch == traffic.total, f"the batch job counted {traffic.in_batch} of {traffic.total} views")
     check_archive(run, traffic)
+    topics.open_database(str(run.folder / "other.db")).close()
+    run.check_rejected("that live.py or batch.py has written", sys.executable, HERE / "view.py", "other.db")
     check_page("batch-and-live", HERE / "schema.sql")
     looks = f"{traffic.looks} looks ({traffic.merged_looks} with both layers)"
     return f"{traffic.total} views, 0 missing and 0 counted twice at {looks}; the replay counted {replayed_views}"

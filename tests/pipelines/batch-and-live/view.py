@@ -3,7 +3,6 @@
 
 import argparse
 import json
-import sys
 from pathlib import Path
 
 import topics
@@ -25,11 +24,9 @@ def page_of(value: bytes | None) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("database", help="read this SQLite file")
-    path = parser.parse_args().database
-    if not Path(path).is_file():
-        sys.exit(f"{path} does not exist: create it with live.py or batch.py")
-    for page, views in topics.open_database(path, SCHEMA).execute("SELECT * FROM page_views ORDER BY views DESC, page"):
-        print(f"{views}\t{page}")
+    database = topics.open_output(parser.parse_args().database, "page_views", "live.py or batch.py")
+    for page, views in database.execute("SELECT * FROM page_views ORDER BY views DESC, page"):
+        print(f"{views}\t{topics.one_line(page)}")
 
 
 if __name__ == "__main__":

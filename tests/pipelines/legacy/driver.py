@@ -119,6 +119,9 @@ def main(run: Pipeline) -> str:
         one.kill()
         run.check_rejected("with --by", *one.command, "--by", "modified")
     run.check_rejected("belongs to shop.products", *tails[0].command, "--state", "products.json")
+    mistyped = ["-b", run.address, "shop", "orders", "odrers", "--state", "odrers.json", "-X", "topic.metadata.propagation.max.ms=1000"]
+    run.check_rejected("create it with cleanup.policy=compact", sys.executable, *scripts[0], *mistyped)
+    run.check_rejected("MONGODB_URI is not valid", "env", "MONGODB_URI=mongodb://127.0.0.1:port", *tails[1].command)
     stores.products.insert_one({"picture": "x" * 2_000_000})
     run.check_rejected("max.message.bytes", *tails[1].command, "--state", "large.json", "-X", "message.max.bytes=5000000")
     check(not (run.folder / "large.json").exists(), "the position moved past a document that the broker rejected")

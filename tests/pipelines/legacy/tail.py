@@ -7,7 +7,7 @@ import os
 import sys
 import time
 from collections.abc import Iterator
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import NamedTuple, Protocol
 
@@ -38,15 +38,9 @@ def parser(description: str | None, kind: str) -> argparse.ArgumentParser:
     options.add_argument("topic")
     options.add_argument("--by", default="updated_at", metavar="NAME", help="take the time of a change from this column or field (%(default)s)")
     options.add_argument("--state", type=Path, required=True, metavar="FILE", help="keep the position here; delete it to dump again")
-    options.add_argument("--overlap", type=seconds, default=60, metavar="SECONDS", help="find commits that are up to this late (%(default)s)")
-    options.add_argument("--every", type=seconds, default=1, metavar="SECONDS", help="wait this long between queries (%(default)s)")
+    options.add_argument("--overlap", type=topics.seconds, default=60, metavar="SECONDS", help="find commits up to this late (%(default)s)")
+    options.add_argument("--every", type=topics.seconds, default=1, metavar="SECONDS", help="wait this long between queries (%(default)s)")
     return options
-
-
-def seconds(text: str) -> float:
-    if not 0 <= float(text) < 1e9:
-        raise ValueError(text)
-    return float(text)
 
 
 def load_position(path: Path, job: str) -> datetime | None:
@@ -56,7 +50,8 @@ def load_position(path: Path, job: str) -> datetime | None:
         state = json.loads(path.read_bytes())
         if state["job"] != job:
             sys.exit(f"{path} belongs to {state['job']}: use another --state for {job}")
-        return datetime.fromisoformat(state["since"])
+        since = datetime.fromisoformat(state["since"])
+        return since.astimezone(UTC).replace(tzinfo=None) if since.tzinfo else since
     except (ValueError, KeyError, TypeError):
         sys.exit(f"{path} is not a state file: delete it to dump again, or use another --state")
 
@@ -74,6 +69,8 @@ class Sender:
 
     def __init__(self, arguments: argparse.Namespace) -> None:
         settings = {"enable.idempotence": True, "message.timeout.ms": 0, "partitioner": "murmur2_random", "queue.buffering.max.kbytes": 65536}
+        # A topic that the broker creates by itself is not compacted, so retention would delete the rows that do not change.
+        settings["allow.auto.create.topics"] = False
         self.producer = Producer(settings | topics.client_settings(arguments))
         self.topic: str = arguments.topic
         self.rejected: tuple[str, KafkaError] | None = None
@@ -99,7 +96,11 @@ class Sender:
             self.rejected = (message.key() or b"").decode(), error
 
     def fail(self, key: str, error: KafkaError) -> None:
-        advice = "; raise -X message.max.bytes and the topic's max.message.bytes" if error.code() == KafkaError.MSG_SIZE_TOO_LARGE else ""
+        advice = ""
+        if error.code() == KafkaError.MSG_SIZE_TOO_LARGE:
+            advice = "; raise -X message.max.bytes and the topic's max.message.bytes"
+        elif error.code() in (KafkaError.UNKNOWN_TOPIC_OR_PART, KafkaError._UNKNOWN_TOPIC):
+            advice = "; create it with cleanup.policy=compact"
         sys.exit(f"cannot write the row {key} to topic {self.topic}: {error.str()}{advice}")
 
 

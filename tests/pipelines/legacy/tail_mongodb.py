@@ -20,7 +20,10 @@ class Collection:
     def __init__(self, arguments: argparse.Namespace) -> None:
         self.name = f"{arguments.database}.{arguments.collection}"
         self.field: str = arguments.by
-        client: MongoClient[dict[str, Any]] = MongoClient(os.environ.get("MONGODB_URI"), datetime_conversion="DATETIME_AUTO")
+        try:
+            client: MongoClient[dict[str, Any]] = MongoClient(os.environ.get("MONGODB_URI"), datetime_conversion="DATETIME_AUTO")
+        except ValueError as error:
+            sys.exit(f"MONGODB_URI is not valid: {error}")
         self.database = client[arguments.database]
         self.collection = self.database[arguments.collection]
         if arguments.collection not in (names := self.database.list_collection_names()):

@@ -21,15 +21,16 @@ def main() -> None:
     parser.add_argument("--command", help="also run this shell command, with the new matches on its standard input")
     arguments = parser.parse_args()
     query = search.query_for(arguments.phrases)
-    index = search.open_index(arguments.index)
-    index.execute("CREATE TABLE IF NOT EXISTS alerts (query PRIMARY KEY, last_row)")
-    (last_row,) = index.execute("SELECT last_row FROM alerts WHERE query = ?", (query,)).fetchone() or (0,)
+    index = topics.open_output(arguments.index, "lines", "index.py")
+    index.execute("CREATE TABLE IF NOT EXISTS alerts (query, command, last_row, PRIMARY KEY (query, command))")
+    alert = query, arguments.command or ""
+    (last_row,) = index.execute("SELECT last_row FROM alerts WHERE query = ? AND command = ?", alert).fetchone() or (0,)
     while True:
         if found := dict(search.matches(index, query, after=last_row, limit=1000)):
             deliver("".join(f"{line}\n" for line in found.values()), arguments.command)
             last_row = max(found)
             with index:
-                index.execute("REPLACE INTO alerts VALUES (?, ?)", (query, last_row))
+                index.execute("REPLACE INTO alerts VALUES (?, ?, ?)", (*alert, last_row))
         else:
             time.sleep(0.2)
 

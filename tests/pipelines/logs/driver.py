@@ -21,6 +21,8 @@ UNUSUAL = [
     (b'O\'Brien said "NOT (this*" \\ 100%\n', 'O\'Brien said "NOT (this*" \\ 100%', "O'Brien said \"NOT (this*"),
     (b"\tat shop.Cart.add(Cart.java:7)\n", "\tat shop.Cart.add(Cart.java:7)", "Cart.java:7"),
     (b"\x1b[33mWARN\x1b[0m in color\n", "WARN in color", "warn in color"),
+    (b"\x1b[01;31m\x1b[Kmarked \x1b(B\x1b[mby grep\n", "marked by grep", "marked by grep"),
+    ("Nguyễn is cut at é".encode()[:-1] + b"\n", "Nguyễn is cut at \ufffd", "nguyen"),
     (b"long " * 6000 + b"ending\n", "long " * 6000 + "ending", "long ending"),
 ]
 
@@ -94,6 +96,12 @@ def check_searches(run: Pipeline, files: list[LogFile]) -> None:
     run.check_rejected("has no letter or digit", *search, "logs.db", '"')
     run.check_rejected("is not valid text", *search, "logs.db", "caf\udce9")
     run.check_rejected("missing.db does not exist", *search, "missing.db", "error")
+    run.check_rejected("that index.py has written", *search, "mailbox", "error")
+    run.check_rejected("not a valid topic name", sys.executable, HERE / "index.py", "-b", run.address, "my logs", "other.db")
+    (run.folder / "trace").write_text("Traceback\nof Zoë", encoding="utf-16")
+    run.highwater("produce", "logs", "trace", "--input", "raw")
+    printed = run.wait_for("a record of two lines", lambda: run.call(*search, "logs.db", "traceback"))
+    check(printed.endswith("\tTraceback\\nof Zoë\n"), f"a record of two lines in UTF-16 was printed as {printed!r}")
 
 
 def main(run: Pipeline) -> str:
@@ -155,6 +163,8 @@ def main(run: Pipeline) -> str:
     check(indexed.rows == records, f"the index has {indexed.rows} lines for {records} records")
     mailbox = (run.folder / "mailbox").read_text()
     check(mailbox == alerts.output() and mailbox.count("\n") == len(delays), f"expected {len(delays)} alerts, got:\n{mailbox}")
+    pager = run.start("pager", *alerts.command, "--command", "cat >> pager")
+    run.wait_for("the same alerts for a second command", lambda: pager.output() == mailbox)
     check_searches(run, files)
     check_page("logs", HERE / "rsyslog.conf", HERE / "syslog-ng.conf")
     written = sum(len(file.lines) for file in files)

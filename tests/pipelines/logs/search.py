@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
-"""Prints the indexed lines that contain all of the phrases. Case, accents and punctuation do not matter."""
+"""Prints the indexed lines that contain all of the phrases. Case, punctuation and accents on Latin letters do not matter."""
 
 import argparse
 import sqlite3
 import sys
 from collections.abc import Iterator
 from datetime import UTC, datetime
-from pathlib import Path
 
 import topics
 
@@ -16,12 +15,6 @@ def parser(description: str | None) -> argparse.ArgumentParser:
     options.add_argument("index", help="read this file, which index.py writes")
     options.add_argument("phrases", nargs="+", metavar="phrase", help="look for these words in this order")
     return options
-
-
-def open_index(path: str) -> sqlite3.Connection:
-    if not Path(path).is_file():
-        sys.exit(f"the index {path} does not exist: create it with index.py")
-    return sqlite3.connect(path, timeout=120)
 
 
 def query_for(phrases: list[str]) -> str:
@@ -38,12 +31,12 @@ def matches(index: sqlite3.Connection, query: str, after: int = 0, limit: int = 
     """Yields the row number and the text of each match, in the order of indexing."""
     rows = index.execute("SELECT rowid, * FROM lines WHERE lines MATCH ? AND rowid > ? ORDER BY rowid LIMIT ?", (query, after, limit))
     for row, timestamp, source, line in rows:
-        yield row, f"{datetime.fromtimestamp(timestamp / 1000, UTC):%Y-%m-%dT%H:%M:%SZ}\t{source}\t{line}"
+        yield row, topics.one_line(f"{datetime.fromtimestamp(timestamp / 1000, UTC):%Y-%m-%dT%H:%M:%SZ}\t{source}\t{line}")
 
 
 def main() -> None:
     arguments = parser(__doc__).parse_args()
-    for _, line in matches(open_index(arguments.index), query_for(arguments.phrases)):
+    for _, line in matches(topics.open_output(arguments.index, "lines", "index.py"), query_for(arguments.phrases)):
         print(line)
 
 
