@@ -174,6 +174,11 @@ impl Cluster {
         self.begin(node).ended()
     }
 
+    /// Starts a node that the cluster must reject for this reason. Such a node keeps trying, so it is killed then.
+    pub fn start_rejected(&self, node: usize, reason: &str) {
+        assert!(self.begin(node).is_rejected(reason), "node {node} does not become ready, and logs: {reason}");
+    }
+
     /// Starts a node that cannot become ready, and kills it after `check`.
     pub fn start_during(&self, node: usize, check: impl FnOnce()) {
         assert!(self.processes[node].is_none(), "node {node} runs");

@@ -90,6 +90,15 @@ impl Starting {
         self.child.wait().expect("waits");
     }
 
+    /// Waits for a log line with this text, and kills the broker. Returns whether it logged that without becoming ready.
+    pub(crate) fn is_rejected(self, text: &str) -> bool {
+        let left = || START_DEADLINE.saturating_sub(self.begun.elapsed());
+        let is_logged = std::iter::from_fn(|| self.log.recv_timeout(left()).ok()).any(|line| line.contains(text));
+        let is_ready = self.stdout.try_recv().is_ok();
+        self.kill();
+        is_logged && !is_ready
+    }
+
     /// Waits until a start fails. Returns the exit status and the log.
     pub(crate) fn ended(mut self) -> (ExitStatus, Vec<String>) {
         let deadline = self.begun + START_DEADLINE;

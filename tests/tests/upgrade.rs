@@ -88,8 +88,7 @@ fn upgrade(commit: &str, level: i16) {
     cluster.stop(2);
     cluster.set_program(2, &previous);
     cluster.set_arguments(2, &[]);
-    let (status, log) = cluster.start_and_fail(2);
-    assert!(!status.success() && log.iter().any(|line| line.contains("highwater.version at level 3")), "{log:#?}");
+    cluster.start_rejected(2, "highwater.version at level 3");
     cluster.set_program(2, &binary());
     cluster.set_arguments(2, &WITH_ACLS);
     cluster.start_missing();
