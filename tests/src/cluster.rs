@@ -176,7 +176,7 @@ impl Cluster {
 
     /// Starts a node that the cluster must reject for this reason. Such a node keeps trying, so it is killed then.
     pub fn start_rejected(&self, node: usize, reason: &str) {
-        assert!(self.begin(node).is_rejected(reason), "node {node} does not become ready, and logs: {reason}");
+        assert!(self.begin(node).wait_for_rejection(reason), "node {node} does not become ready, and logs: {reason}");
     }
 
     /// Starts a node that cannot become ready, and kills it after `check`.

@@ -91,7 +91,7 @@ impl Starting {
     }
 
     /// Waits for a log line with this text, and kills the broker. Returns whether it logged that without becoming ready.
-    pub(crate) fn is_rejected(self, text: &str) -> bool {
+    pub(crate) fn wait_for_rejection(self, text: &str) -> bool {
         let left = || START_DEADLINE.saturating_sub(self.begun.elapsed());
         let is_logged = std::iter::from_fn(|| self.log.recv_timeout(left()).ok()).any(|line| line.contains(text));
         let is_ready = self.stdout.try_recv().is_ok();

@@ -39,14 +39,15 @@ fn batch(codec: Compression, bytes: usize) -> BytesMut {
 
 /// A few kilobytes that decompress to many megabytes. A broker that has to look inside, or to compress them again,
 /// decompresses one block at a time. This test measures resident memory, with the 2 MiB window
-/// of zstd. All threads share one arena of the allocator: otherwise, a thread that decompresses for the first time adds its own.
+/// of zstd. All threads share one arena of each allocator, also that of C: otherwise, a thread that decompresses for the first
+/// time adds its own.
 #[test]
 fn a_compression_bomb_takes_little_memory() {
     const INFLATED: usize = 16 << 20;
     const ALLOWED: u64 = 4 * MIB;
     let dir = tempfile::tempdir().expect("a directory");
     let start = Start { dir: dir.path(), settings: &[], kafka: any_port() };
-    let process = Process::start_under(&["env", "_RJEM_MALLOC_CONF=narenas:1"], &start);
+    let process = Process::start_under(&["env", "_RJEM_MALLOC_CONF=narenas:1", "MALLOC_ARENA_MAX=1"], &start);
     let mut wire = Wire::connect(process.kafka()).expect("connects");
     create(&mut wire, "compacted", 1, &[("cleanup.policy", "compact")]);
     create(&mut wire, "gzip", 1, &[("compression.type", "gzip")]);
