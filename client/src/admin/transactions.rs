@@ -60,7 +60,7 @@ pub struct TransactionDescription {
 }
 
 impl TransactionDescription {
-    /// Returns whether the transaction has begun and is not decided yet.
+    /// Returns whether the transaction is open, and not decided yet.
     pub fn is_open(&self) -> bool {
         self.state == "Ongoing"
     }

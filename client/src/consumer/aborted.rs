@@ -11,7 +11,7 @@ use highwater_protocol::records::marker::{Marker, TransactionMarker};
 pub(super) struct AbortedTransactions {
     /// Transactions that begin in a later batch, the next one last.
     ahead: Vec<AbortedTransaction>,
-    /// Producers whose aborted transaction has begun and has not reached its marker.
+    /// Producers whose aborted transaction has started and has not reached its marker.
     producers: BTreeSet<i64>,
 }
 

@@ -18,7 +18,7 @@ const FIRST_BACKOFF: Duration = Duration::from_millis(20);
 /// How much of key, value and reason a dead letter keeps. If it were too large to write, it would stop the worker.
 const MAX_COPIED_BYTES: usize = 64 << 10;
 
-/// Works until `stop` is ready, and then commits the orders that it has begun.
+/// Works until `stop` is ready, and then commits the orders in progress.
 pub(crate) async fn run(client: &Client, name: &str, stop: impl Future) -> Result<()> {
     let mut producer = client.producer().transactional(format!("payments-{name}")).build().await?;
     let member = client.consumer().group("payments").instance_id(name).topic(ORDERS).start_from(StartFrom::Earliest);

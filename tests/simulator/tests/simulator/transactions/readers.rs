@@ -62,7 +62,7 @@ fn s26_records_and_aborted_transactions_come_from_the_same_segments() {
     });
 }
 
-/// A consumer is told of an aborted transaction whose marker is gone, and would drop its producer's records from there on.
+/// A consumer gets the entry of an aborted transaction whose marker is gone, and would drop its producer's records from there on.
 #[test]
 fn s27_an_aborted_transaction_is_listed_only_with_its_marker() {
     check(3, Newer, &[(Storage::AbortedEntryStays.into(), "finds no marker")], compact_one_replica);
