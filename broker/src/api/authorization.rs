@@ -49,6 +49,8 @@ fn needs(key: ApiKey) -> &'static [(Operation, ResourceType)] {
         | ApiKey::DescribeUserScramCredentials
         | ApiKey::DescribeLogDirs
         | ApiKey::ListPartitionReassignments
+        | ApiKey::DescribeNodes
+        | ApiKey::DescribeEvents
         | ApiKey::DescribeQuorum => &[(Describe, Cluster)],
         ApiKey::CreateAcls
         | ApiKey::DeleteAcls
@@ -56,6 +58,7 @@ fn needs(key: ApiKey) -> &'static [(Operation, ResourceType)] {
         | ApiKey::ElectLeaders
         | ApiKey::AlterPartitionReassignments
         | ApiKey::UpdateFeatures
+        | ApiKey::AlterNodes
         | ApiKey::UnregisterBroker => &[(Alter, Cluster)],
         ApiKey::JoinGroup | ApiKey::Heartbeat | ApiKey::LeaveGroup | ApiKey::SyncGroup => &[(Read, Group)],
         ApiKey::OffsetCommit | ApiKey::ShareFetch | ApiKey::ShareAcknowledge | ApiKey::AlterShareGroupOffsets => {

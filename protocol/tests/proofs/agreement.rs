@@ -13,6 +13,7 @@ const ROUNDS: u64 = 6;
 const DROPPED: &str =
     "Kafka 4.0 removed it, and so did that crate; Highwater supports the lowest versions of Kafka 3.9";
 const EARLY: &str = "the early access version of share groups, removed when they became stable";
+const OWN: &str = "only Highwater has this key";
 const NEW: &str = "newer than the schemas of that crate";
 
 /// What the other crate lacks: key, version, whether it lacks the response too, and why. There are no exceptions for
@@ -46,6 +47,9 @@ const MISSING_THERE: &[(ApiKey, i16, bool, &str)] = &[
     (ApiKey::ShareAcknowledge, 0, true, EARLY),
     (ApiKey::ShareAcknowledge, 2, true, NEW),
     (ApiKey::DescribeShareGroupOffsets, 1, true, NEW),
+    (ApiKey::DescribeNodes, 0, true, OWN),
+    (ApiKey::AlterNodes, 0, true, OWN),
+    (ApiKey::DescribeEvents, 0, true, OWN),
 ];
 
 #[test]

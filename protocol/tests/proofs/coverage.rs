@@ -1,4 +1,4 @@
-//! The 61 API keys that Highwater must support and their versions, written down independently of the specs.
+//! The 64 API keys that Highwater must support and their versions, written down independently of the specs.
 
 use std::collections::BTreeSet;
 
@@ -8,13 +8,15 @@ use highwater_protocol::frame::{self, RequestHeader};
 use highwater_protocol::message::{ApiVersionsResponse, HeartbeatResponse, OffsetDeleteRequest};
 use highwater_protocol::wire::Reader;
 
-use self::Tier::{Must, Should};
+use self::Tier::{Must, Own, Should};
 use crate::messages::ALL;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Tier {
     Must,
     Should,
+    /// Kafka does not have the key.
+    Own,
 }
 
 /// Number, name, lowest version, highest version, first flexible version.
@@ -27,7 +29,7 @@ type Row = (i16, &'static str, i16, i16, Option<i16>, Tier);
 ///
 /// Keys 90, 91 and 92 are newer than 3.9 and start at 0. Version 0 of keys 76 to 79 is the early access version in 3.9.
 #[rustfmt::skip]
-const KEYS: [Row; 61] = [
+const KEYS: [Row; 64] = [
     (0, "Produce", 3, 13, Some(9), Must),
     (1, "Fetch", 4, 18, Some(12), Must),
     (2, "ListOffsets", 0, 11, Some(6), Must),
@@ -89,12 +91,15 @@ const KEYS: [Row; 61] = [
     (90, "DescribeShareGroupOffsets", 0, 1, Some(0), Should),
     (91, "AlterShareGroupOffsets", 0, 0, Some(0), Should),
     (92, "DeleteShareGroupOffsets", 0, 0, Some(0), Should),
+    (32000, "DescribeNodes", 0, 0, Some(0), Own),
+    (32001, "AlterNodes", 0, 0, Some(0), Own),
+    (32002, "DescribeEvents", 0, 0, Some(0), Own),
 ];
 
 #[test]
 fn all_required_keys_and_versions_are_supported() {
     let tiers = |wanted| KEYS.iter().filter(|(.., tier)| *tier == wanted).count();
-    assert_eq!((tiers(Must), tiers(Should)), (36, 25));
+    assert_eq!((tiers(Must), tiers(Should), tiers(Own)), (36, 25, 3));
     assert_eq!(ApiKey::ALL.len(), KEYS.len());
     for (key, (number, name, low, high, flexible, _)) in ApiKey::ALL.iter().zip(KEYS) {
         assert_eq!((key.number(), key.name()), (number, name));

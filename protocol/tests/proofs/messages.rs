@@ -59,7 +59,7 @@ macro_rules! entries {
 
 /// All messages by API key, each request before its response.
 pub(crate) static ALL: LazyLock<Vec<Entry>> = LazyLock::new(|| {
-    entries! {
+    let mut all = entries! {
         ProduceRequest, ProduceResponse;
         FetchRequest, FetchResponse;
         ListOffsetsRequest, ListOffsetsResponse;
@@ -121,7 +121,11 @@ pub(crate) static ALL: LazyLock<Vec<Entry>> = LazyLock::new(|| {
         DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse;
         AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse;
         DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse;
-    }
+    };
+    all.extend(own_entries::<message::DescribeNodesRequest>());
+    all.extend(own_entries::<message::AlterNodesRequest>());
+    all.extend(own_entries::<message::DescribeEventsRequest>());
+    all
 });
 
 static SPECS: LazyLock<Vec<Spec>> = LazyLock::new(|| {
@@ -130,6 +134,28 @@ static SPECS: LazyLock<Vec<Spec>> = LazyLock::new(|| {
 });
 
 fn entry<M: Message, T: TheirMessage + HeaderVersion + Decodable + Encodable + Default>(is_request: bool) -> Entry {
+    Entry {
+        their_versions: (T::VERSIONS.min, T::VERSIONS.max),
+        their_recode: |bytes, version| {
+            let mut left = Bytes::copy_from_slice(bytes);
+            let value = T::decode(&mut left, version).map_err(|error| error.to_string())?;
+            if !left.is_empty() {
+                return Err(format!("{} bytes left", left.len()));
+            }
+            their_bytes(&value, version)
+        },
+        their_header: T::header_version,
+        their_default: |version| their_bytes(&T::default(), version),
+        ..own_entry::<M>(is_request)
+    }
+}
+
+fn own_entries<R: Request>() -> [Entry; 2] {
+    [own_entry::<R>(true), own_entry::<R::Response>(false)]
+}
+
+/// Returns the entry of a message of which the other crate has no version.
+fn own_entry<M: Message>(is_request: bool) -> Entry {
     let spec = SPECS.iter().find(|spec| spec.key == M::KEY.number() && spec.is_request == is_request);
     Entry {
         key: M::KEY,
@@ -146,17 +172,10 @@ fn entry<M: Message, T: TheirMessage + HeaderVersion + Decodable + Encodable + D
             let size = bytes.len();
             (decode::<M>(BytesMut::from(&bytes[..]), version).as_ref() == Ok(&value), size)
         },
-        their_versions: (T::VERSIONS.min, T::VERSIONS.max),
-        their_recode: |bytes, version| {
-            let mut left = Bytes::copy_from_slice(bytes);
-            let value = T::decode(&mut left, version).map_err(|error| error.to_string())?;
-            if !left.is_empty() {
-                return Err(format!("{} bytes left", left.len()));
-            }
-            their_bytes(&value, version)
-        },
-        their_header: T::header_version,
-        their_default: |version| their_bytes(&T::default(), version),
+        their_versions: (0, -1),
+        their_recode: |_, _| Err("the other crate lacks the message".to_owned()),
+        their_header: |_| -1,
+        their_default: |_| Err("the other crate lacks the message".to_owned()),
     }
 }
 

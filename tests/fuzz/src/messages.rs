@@ -107,6 +107,9 @@ pub(crate) static ALL: [Entry; 61] = entries! {
     DescribeShareGroupOffsetsRequest,
     AlterShareGroupOffsetsRequest,
     DeleteShareGroupOffsetsRequest,
+    DescribeNodesRequest,
+    AlterNodesRequest,
+    DescribeEventsRequest,
 };
 
 const fn body<M: Message>() -> Body {

@@ -66,6 +66,9 @@ pub enum ApiKey {
     DescribeShareGroupOffsets = 90,
     AlterShareGroupOffsets = 91,
     DeleteShareGroupOffsets = 92,
+    DescribeNodes = 32000,
+    AlterNodes = 32001,
+    DescribeEvents = 32002,
 }
 
 impl ApiKey {
@@ -132,6 +135,9 @@ impl ApiKey {
         Self::DescribeShareGroupOffsets,
         Self::AlterShareGroupOffsets,
         Self::DeleteShareGroupOffsets,
+        Self::DescribeNodes,
+        Self::AlterNodes,
+        Self::DescribeEvents,
     ];
 
     /// Returns the API key with this number.
@@ -198,6 +204,9 @@ impl ApiKey {
             90 => Some(Self::DescribeShareGroupOffsets),
             91 => Some(Self::AlterShareGroupOffsets),
             92 => Some(Self::DeleteShareGroupOffsets),
+            32000 => Some(Self::DescribeNodes),
+            32001 => Some(Self::AlterNodes),
+            32002 => Some(Self::DescribeEvents),
             _ => None,
         }
     }
@@ -266,6 +275,9 @@ impl ApiKey {
             Self::DescribeShareGroupOffsets => "DescribeShareGroupOffsets",
             Self::AlterShareGroupOffsets => "AlterShareGroupOffsets",
             Self::DeleteShareGroupOffsets => "DeleteShareGroupOffsets",
+            Self::DescribeNodes => "DescribeNodes",
+            Self::AlterNodes => "AlterNodes",
+            Self::DescribeEvents => "DescribeEvents",
         }
     }
 
@@ -333,6 +345,9 @@ impl ApiKey {
             Self::DescribeShareGroupOffsets => (0, 1),
             Self::AlterShareGroupOffsets => (0, 0),
             Self::DeleteShareGroupOffsets => (0, 0),
+            Self::DescribeNodes => (0, 0),
+            Self::AlterNodes => (0, 0),
+            Self::DescribeEvents => (0, 0),
         }
     }
 
@@ -400,6 +415,9 @@ impl ApiKey {
             Self::DescribeShareGroupOffsets => Some(0),
             Self::AlterShareGroupOffsets => Some(0),
             Self::DeleteShareGroupOffsets => Some(0),
+            Self::DescribeNodes => Some(0),
+            Self::AlterNodes => Some(0),
+            Self::DescribeEvents => Some(0),
         }
     }
 }

@@ -1,0 +1,2 @@
+message DescribeNodesRequest key=32000 request versions=0-0 flexible=0+
+  include_moves bool 0+

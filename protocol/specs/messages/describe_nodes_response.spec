@@ -1,0 +1,28 @@
+message DescribeNodesResponse key=32000 response versions=0-0 flexible=0+
+  throttle_time_ms i32 0+
+  error_code i16 0+
+  error_message string 0+ nullable=0+
+  controller_id i32 0+ default=-1
+  nodes []DescribedNode 0+
+    node_id i32 0+
+    peer_address string 0+
+    rack string 0+ nullable=0+
+    release string 0+
+    state string 0+
+    mode string 0+
+    is_voter bool 0+
+    replicas i32 0+
+    leaders i32 0+
+    sole_leaders i32 0+
+    log_bytes i64 0+ default=-1
+    disk_bytes i64 0+ default=-1
+    free_bytes i64 0+ default=-1
+  moves []DescribedMove 0+
+    topic string 0+
+    partition i32 0+
+    source_nodes []i32 0+
+    target_nodes []i32 0+
+    bytes i64 0+
+    bytes_left i64 0+
+    is_running bool 0+
+    obstacle string 0+ nullable=0+

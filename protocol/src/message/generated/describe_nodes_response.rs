@@ -1,0 +1,331 @@
+// Written by `cargo run -p highwater-codegen` from protocol/specs. Do not edit.
+
+use crate::message::prelude::*;
+
+/// `DescribeNodesResponse`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct DescribeNodesResponse {
+    pub throttle_time_ms: i32,
+    pub error_code: i16,
+    pub error_message: Option<String>,
+    pub controller_id: i32,
+    pub nodes: Vec<DescribedNode>,
+    pub moves: Vec<DescribedMove>,
+}
+
+impl Default for DescribeNodesResponse {
+    fn default() -> Self {
+        Self {
+            throttle_time_ms: Default::default(),
+            error_code: Default::default(),
+            error_message: Some(Default::default()),
+            controller_id: -1,
+            nodes: Default::default(),
+            moves: Default::default(),
+        }
+    }
+}
+
+impl DescribeNodesResponse {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.throttle_time_ms = reader.i32()?;
+        value.error_code = reader.i16()?;
+        value.error_message = reader.nullable_string(flexible)?;
+        value.controller_id = reader.i32()?;
+        value.nodes = reader.array(flexible, 46, |reader| DescribedNode::read(reader, version))?;
+        value.moves = reader.array(flexible, 25, |reader| DescribedMove::read(reader, version))?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.i32(self.throttle_time_ms);
+        writer.i16(self.error_code);
+        match &self.error_message {
+            None => {
+                writer.null_string(flexible);
+            }
+            Some(inside) => {
+                writer.string(inside, flexible)?;
+            }
+        }
+        writer.i32(self.controller_id);
+        writer.array_length(self.nodes.len(), flexible)?;
+        for element in &self.nodes {
+            element.write(writer, version)?;
+        }
+        writer.array_length(self.moves.len(), flexible)?;
+        for element in &self.moves {
+            element.write(writer, version)?;
+        }
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl DescribeNodesResponse {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.throttle_time_ms = chance.i32();
+        value.error_code = chance.i16();
+        value.error_message = chance.option(true, |chance| chance.string());
+        value.controller_id = chance.i32();
+        value.nodes = chance.array(|chance| DescribedNode::draw(chance, version));
+        value.moves = chance.array(|chance| DescribedMove::draw(chance, version));
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `DescribedNode`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct DescribedNode {
+    pub node_id: i32,
+    pub peer_address: String,
+    pub rack: Option<String>,
+    pub release: String,
+    pub state: String,
+    pub mode: String,
+    pub is_voter: bool,
+    pub replicas: i32,
+    pub leaders: i32,
+    pub sole_leaders: i32,
+    pub log_bytes: i64,
+    pub disk_bytes: i64,
+    pub free_bytes: i64,
+}
+
+impl Default for DescribedNode {
+    fn default() -> Self {
+        Self {
+            node_id: Default::default(),
+            peer_address: Default::default(),
+            rack: Some(Default::default()),
+            release: Default::default(),
+            state: Default::default(),
+            mode: Default::default(),
+            is_voter: Default::default(),
+            replicas: Default::default(),
+            leaders: Default::default(),
+            sole_leaders: Default::default(),
+            log_bytes: -1,
+            disk_bytes: -1,
+            free_bytes: -1,
+        }
+    }
+}
+
+impl DescribedNode {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.node_id = reader.i32()?;
+        value.peer_address = reader.string(flexible)?;
+        value.rack = reader.nullable_string(flexible)?;
+        value.release = reader.string(flexible)?;
+        value.state = reader.string(flexible)?;
+        value.mode = reader.string(flexible)?;
+        value.is_voter = reader.bool()?;
+        value.replicas = reader.i32()?;
+        value.leaders = reader.i32()?;
+        value.sole_leaders = reader.i32()?;
+        value.log_bytes = reader.i64()?;
+        value.disk_bytes = reader.i64()?;
+        value.free_bytes = reader.i64()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.i32(self.node_id);
+        writer.string(&self.peer_address, flexible)?;
+        match &self.rack {
+            None => {
+                writer.null_string(flexible);
+            }
+            Some(inside) => {
+                writer.string(inside, flexible)?;
+            }
+        }
+        writer.string(&self.release, flexible)?;
+        writer.string(&self.state, flexible)?;
+        writer.string(&self.mode, flexible)?;
+        writer.bool(self.is_voter);
+        writer.i32(self.replicas);
+        writer.i32(self.leaders);
+        writer.i32(self.sole_leaders);
+        writer.i64(self.log_bytes);
+        writer.i64(self.disk_bytes);
+        writer.i64(self.free_bytes);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl DescribedNode {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.node_id = chance.i32();
+        value.peer_address = chance.string();
+        value.rack = chance.option(true, |chance| chance.string());
+        value.release = chance.string();
+        value.state = chance.string();
+        value.mode = chance.string();
+        value.is_voter = chance.bool();
+        value.replicas = chance.i32();
+        value.leaders = chance.i32();
+        value.sole_leaders = chance.i32();
+        value.log_bytes = chance.i64();
+        value.disk_bytes = chance.i64();
+        value.free_bytes = chance.i64();
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `DescribedMove`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct DescribedMove {
+    pub topic: String,
+    pub partition: i32,
+    pub source_nodes: Vec<i32>,
+    pub target_nodes: Vec<i32>,
+    pub bytes: i64,
+    pub bytes_left: i64,
+    pub is_running: bool,
+    pub obstacle: Option<String>,
+}
+
+impl Default for DescribedMove {
+    fn default() -> Self {
+        Self {
+            topic: Default::default(),
+            partition: Default::default(),
+            source_nodes: Default::default(),
+            target_nodes: Default::default(),
+            bytes: Default::default(),
+            bytes_left: Default::default(),
+            is_running: Default::default(),
+            obstacle: Some(Default::default()),
+        }
+    }
+}
+
+impl DescribedMove {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.topic = reader.string(flexible)?;
+        value.partition = reader.i32()?;
+        value.source_nodes = reader.array(flexible, 4, |reader| reader.i32())?;
+        value.target_nodes = reader.array(flexible, 4, |reader| reader.i32())?;
+        value.bytes = reader.i64()?;
+        value.bytes_left = reader.i64()?;
+        value.is_running = reader.bool()?;
+        value.obstacle = reader.nullable_string(flexible)?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.string(&self.topic, flexible)?;
+        writer.i32(self.partition);
+        writer.array_length(self.source_nodes.len(), flexible)?;
+        for element in &self.source_nodes {
+            writer.i32(*element);
+        }
+        writer.array_length(self.target_nodes.len(), flexible)?;
+        for element in &self.target_nodes {
+            writer.i32(*element);
+        }
+        writer.i64(self.bytes);
+        writer.i64(self.bytes_left);
+        writer.bool(self.is_running);
+        match &self.obstacle {
+            None => {
+                writer.null_string(flexible);
+            }
+            Some(inside) => {
+                writer.string(inside, flexible)?;
+            }
+        }
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl DescribedMove {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.topic = chance.string();
+        value.partition = chance.i32();
+        value.source_nodes = chance.array(|chance| chance.i32());
+        value.target_nodes = chance.array(|chance| chance.i32());
+        value.bytes = chance.i64();
+        value.bytes_left = chance.i64();
+        value.is_running = chance.bool();
+        value.obstacle = chance.option(true, |chance| chance.string());
+        let _ = (&chance, version);
+        value
+    }
+}
+
+impl Message for DescribeNodesResponse {
+    const KEY: ApiKey = ApiKey::DescribeNodes;
+    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        version_is_known(Self::KEY, version).map_err(DecodeError::from)?;
+        Self::read(reader, version)
+    }
+    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        version_is_known(Self::KEY, version).map_err(EncodeError::from)?;
+        self.write(writer, version)
+    }
+    #[cfg(any(test, feature = "testing"))]
+    fn sample(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        Self::draw(chance, version)
+    }
+}
