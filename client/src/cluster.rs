@@ -423,8 +423,18 @@ impl Client {
                 result => return result,
             }
         }
-        for address in &self.shared.bootstrap {
-            let result = match Connection::connect(address, &self.shared.settings).await {
+        let (mut left, mut connecting) = (self.shared.bootstrap.iter(), JoinSet::new());
+        while left.len() > 0 || !connecting.is_empty() {
+            if let Some(address) = left.next() {
+                let (address, settings) = (address.clone(), self.shared.settings.clone());
+                connecting.spawn(async move { Connection::connect(&address, &settings).await });
+            }
+            // A silent address does not hold up the next one for long.
+            let patience = if left.len() > 0 { SILENT_BROKER } else { Duration::MAX };
+            let Ok(Some(Ok(connected))) = tokio::time::timeout(patience, connecting.join_next()).await else {
+                continue;
+            };
+            let result = match connected {
                 Ok(connection) => connection.call_versioned(&request).await,
                 Err(error) => Err(error),
             };

@@ -19,6 +19,7 @@ mod error;
 mod fake_broker;
 pub mod group;
 mod opening;
+mod probe;
 pub mod producer;
 mod property;
 mod record;
@@ -38,6 +39,8 @@ pub use group::{Assignor, Commit, GroupProtocol, OffsetAndMetadata, TopicPartiti
 pub use highwater_protocol::error_code::ErrorCode;
 pub use highwater_protocol::records::compression::Compression;
 pub use highwater_protocol::records::record::Header;
+#[doc(hidden)]
+pub use probe::{Probe, Prober};
 pub use producer::{
     Acks, Delivery, Producer, ProducerBuilder, Transaction, TransactionalProducer, TransactionalProducerBuilder,
     TryEnqueue,

@@ -242,11 +242,12 @@ fn explain_certificate(reason: &CertificateError) -> String {
                 |name: &String| name.split(['(', ')', '"']).filter(|part| !part.is_empty()).nth(1).map(str::to_owned);
             let names: Vec<String> = presented.iter().filter_map(bare).collect();
             let expected = expected.to_str();
-            format!("its certificate is for {}, not for {expected}", names.join(", "))
+            let advice = "connect by one of these names, or add this one to the certificate";
+            format!("its certificate is for {}, not for {expected}: {advice}", names.join(", "))
         }
         CertificateError::ExpiredContext { time, not_after } => {
             let days = time.as_secs().saturating_sub(not_after.as_secs()) / DAY;
-            format!("its certificate expired {days} days ago")
+            format!("its certificate expired {days} days ago: renew it, or correct the clock of this host")
         }
         CertificateError::Expired => "its certificate has expired".to_owned(),
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
@@ -281,12 +282,14 @@ mod tests {
     fn an_unusable_certificate_is_explained() {
         let at = |days: u64| UnixTime::since_unix_epoch(std::time::Duration::from_secs(days * 24 * 60 * 60));
         let expired = CertificateError::ExpiredContext { time: at(20_003), not_after: at(20_000) };
-        assert_eq!(explain_certificate(&expired), "its certificate expired 3 days ago");
+        assert!(explain_certificate(&expired).starts_with("its certificate expired 3 days ago: renew"));
         let other = CertificateError::NotValidForNameContext {
             expected: ServerName::try_from("db.example").expect("a name"),
             presented: vec!["DnsName(\"hw-1\")".to_owned(), "IpAddress(127.0.0.1)".to_owned()],
         };
-        assert_eq!(explain_certificate(&other), "its certificate is for hw-1, 127.0.0.1, not for db.example");
+        assert!(
+            explain_certificate(&other).starts_with("its certificate is for hw-1, 127.0.0.1, not for db.example: ")
+        );
     }
 
     #[test]

@@ -10,6 +10,7 @@ use super::{Client, RETRY_BACKOFF, SILENT_BROKER, Shared};
 use crate::bootstrap::{Bootstrap, Protocol};
 use crate::connection::{Connection, Settings};
 use crate::error::Result;
+use crate::probe::Prober;
 use crate::property;
 use crate::sasl::Sasl;
 use crate::tls::Tls;
@@ -150,22 +151,34 @@ impl ClientBuilder {
         }
     }
 
-    /// Asks a bootstrap address for the brokers, and connects to each at its advertised address.
-    ///
-    /// Fails if none of them is reachable; the error then lists the reason for each.
-    pub async fn connect(mut self) -> Result<Client> {
+    /// Checks the settings, adds those of the bootstrap list, and returns its addresses.
+    fn check(&mut self) -> Result<Vec<String>> {
         property::limit_durations([
             &mut self.settings.connect_timeout,
             &mut self.settings.request_timeout,
             &mut self.wait,
         ]);
-        let Bootstrap { addresses: bootstrap, protocol, login } = Bootstrap::parse(&self.bootstrap)?;
+        let Bootstrap { addresses, protocol, login } = Bootstrap::parse(&self.bootstrap)?;
         if let Some((user, password)) = login.filter(|_| !self.settings.sasl.is_enabled()) {
-            self = self.sasl(Sasl::password(user, password));
+            self.settings.sasl = Arc::new(Sasl::password(user, password));
         }
         self.add_protocol(protocol);
         self.settings.tls.check()?;
         self.settings.sasl.check()?;
+        Ok(addresses)
+    }
+
+    /// Checks the settings, and returns what connects to single addresses with them.
+    #[doc(hidden)]
+    pub fn prober(mut self) -> Result<Prober> {
+        Ok(Prober { bootstrap: self.check()?, settings: self.settings })
+    }
+
+    /// Asks a bootstrap address for the brokers, and connects to each at its advertised address.
+    ///
+    /// Fails if none of them is reachable; the error then lists the reason for each.
+    pub async fn connect(mut self) -> Result<Client> {
+        let bootstrap = self.check()?;
         let client = Client {
             shared: Arc::new(Shared {
                 bootstrap,

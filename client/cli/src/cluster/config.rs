@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{output, settings, units};
+use crate::{output, settings, silence, units};
 
 /// Arguments of `cluster config`.
 #[derive(clap::Args, Clone, Debug)]
@@ -25,7 +25,8 @@ pub struct ConfigArguments {
 
 /// Runs `cluster config`.
 pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
-    let admin = arguments.connect.client().await?.admin();
+    let client = arguments.connect.client().await?;
+    let admin = client.admin();
     let cluster = admin.describe_cluster().await?;
     let all: Vec<i32> = cluster.brokers.iter().map(|broker| broker.id).collect();
     if let Some(unknown) = arguments.brokers.iter().find(|id| !all.contains(id)) {
@@ -33,7 +34,9 @@ pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
         return Err(Failure::NotFound(format!("broker {unknown} does not exist: the cluster has {all}")));
     }
     let wanted = if arguments.brokers.is_empty() {
-        all.into_iter().filter(|id| !cluster.fenced.contains(id)).collect()
+        let silent = silence::silent_brokers(&client, &cluster).await;
+        silent.iter().for_each(|(id, reason)| eprintln!("broker {id} is silent: {reason}"));
+        all.into_iter().filter(|id| !silent.contains_key(id)).collect()
     } else {
         arguments.brokers
     };

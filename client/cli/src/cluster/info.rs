@@ -6,19 +6,21 @@ use serde_json::{Value, json};
 
 use super::ClusterArguments;
 use crate::failure::Failure;
-use crate::output;
+use crate::{output, silence};
 
 /// Runs `cluster info`.
 pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
-    let admin = arguments.connect.client().await?.admin();
+    let client = arguments.connect.client().await?;
+    let admin = client.admin();
     let cluster = admin.describe_cluster().await?;
     let features = admin.describe_features().await?;
-    let is_fenced = |broker: &Broker| cluster.fenced.contains(&broker.id);
+    let silent = silence::silent_brokers(&client, &cluster).await;
+    let state = |broker: &Broker| silence::state(silent.contains_key(&broker.id));
     if arguments.json {
         let broker = |broker: &Broker| {
             json!({
                 "id": broker.id, "host": broker.host, "port": broker.port, "rack": broker.rack,
-                "is_fenced": is_fenced(broker),
+                "state": state(broker), "is_fenced": cluster.fenced.contains(&broker.id),
             })
         };
         let feature = |(name, feature): (&String, &Feature)| {
@@ -33,9 +35,8 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     }
     let row = |broker: &Broker| {
         let role = if broker.id == cluster.controller { "controller" } else { "" };
-        let state = if is_fenced(broker) { "fenced" } else { "alive" };
         let rack = broker.rack.clone().unwrap_or_else(|| "-".to_owned());
-        vec![broker.id.to_string(), broker.address(), rack, state.to_owned(), role.to_owned()]
+        vec![broker.id.to_string(), broker.address(), rack, state(broker).to_owned(), role.to_owned()]
     };
     let level = |(name, feature): (&String, &Feature)| {
         let Feature { level, lowest, highest } = feature;

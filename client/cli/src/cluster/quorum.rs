@@ -5,11 +5,15 @@ use serde_json::json;
 
 use super::ClusterArguments;
 use crate::failure::Failure;
-use crate::{now_ms, output};
+use crate::{now_ms, output, silence};
 
 /// Runs `cluster quorum`.
 pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
-    let quorum = arguments.connect.client().await?.admin().describe_quorum().await?;
+    let client = arguments.connect.client().await?;
+    let quorum = client.admin().describe_quorum().await?;
+    let silent = silence::silent_brokers(&client, &client.admin().describe_cluster().await?).await;
+    // A member need not be a broker: it may not have started yet, or be one of Apache Kafka's separate controllers.
+    let state = |member: &QuorumMember| silence::state(silent.contains_key(&member.broker) || member.heard_at < 0);
     let lag = |member: &QuorumMember| quorum.high_watermark.saturating_sub(member.log_end).max(0);
     let role = |member: &QuorumMember| match member.is_voter {
         true if member.broker == quorum.leader => "leader",
@@ -20,7 +24,7 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
         let member = |member: &QuorumMember| {
             json!({
                 "broker": member.broker, "role": role(member), "log_end": member.log_end, "lag": lag(member),
-                "heard_at": member.heard_at,
+                "heard_at": member.heard_at, "state": state(member),
             })
         };
         return output::object(&json!({
@@ -35,8 +39,11 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
             at => format!("{} ms ago", now.saturating_sub(at).max(0)),
         };
         let (log_end, lag) = (member.log_end.to_string(), lag(member).to_string());
-        vec![member.broker.to_string(), role(member).to_owned(), log_end, lag, heard]
+        vec![member.broker.to_string(), role(member).to_owned(), log_end, lag, heard, state(member).to_owned()]
     };
     output::line(&format!("epoch {}, committed up to {}", quorum.epoch, quorum.high_watermark))?;
-    output::table(&["BROKER", "ROLE", "LOG-END", "LAG", "HEARD"], &quorum.members.iter().map(row).collect::<Vec<_>>())
+    output::table(
+        &["BROKER", "ROLE", "LOG-END", "LAG", "HEARD", "STATE"],
+        &quorum.members.iter().map(row).collect::<Vec<_>>(),
+    )
 }

@@ -148,7 +148,7 @@ async fn survivors(
         Some(first) if from.is_some_and(|from| from != first.broker) => {
             let known = output::numbers(&survivors.iter().map(|replica| replica.broker).collect::<Vec<_>>());
             Err(Failure::NotFound(format!(
-                "the broker of --from has no records of {name} or does not answer; brokers with records: {known}"
+                "the broker of --from has no records of {name} or is silent; brokers with records: {known}"
             )))
         }
         Some(_) => Ok(survivors),

@@ -1,0 +1,231 @@
+//! Finds the causes behind what the brokers report. Each symptom belongs to one cause: to silent brokers if they explain it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_client::admin::{ClusterDescription, Quorum};
+use highwater_client::{Kind, Partition, Topic};
+
+use super::{Cause, Problem};
+use crate::output;
+
+/// How many topics, and how many reasons of silent brokers, a problem names.
+const EXAMPLES: usize = 3;
+
+/// What the brokers report.
+pub(super) struct Symptoms {
+    pub(super) cluster: ClusterDescription,
+    pub(super) topics: Vec<Topic>,
+    /// The silent brokers, each with the reason.
+    pub(super) silent: BTreeMap<i32, String>,
+    /// `None` if the controller did not answer in time.
+    pub(super) quorum: Option<highwater_client::Result<Quorum>>,
+    /// The problems of disks.
+    pub(super) full: Vec<Problem>,
+}
+
+impl Symptoms {
+    /// Returns the problems, the most urgent first.
+    pub(super) fn problems(mut self) -> Vec<Problem> {
+        // Apache Kafka before 4.0 does not list fenced brokers.
+        let unlisted = self.brokers_of(|partition| partition.replicas.clone());
+        for id in unlisted.into_iter().filter(|id| self.cluster.brokers.iter().all(|broker| broker.id != *id)) {
+            self.silent.insert(id, "it has replicas, but is not registered".to_owned());
+        }
+        let urgent = [self.silent(), self.no_controller(), self.no_leader()];
+        let others = [self.behind(), self.denied()];
+        urgent.into_iter().flatten().chain(self.full).chain(others.into_iter().flatten()).collect()
+    }
+
+    fn silent(&self) -> Option<Problem> {
+        let brokers: Vec<i32> = self.silent.keys().copied().collect();
+        let (cause, it) = match self.silent.first_key_value()? {
+            (id, reason) if brokers.len() == 1 => (format!("broker {id} is silent ({reason})"), "it"),
+            _ => {
+                let reasons = self.silent.iter().map(|(id, reason)| format!("{id}: {reason}"));
+                (format!("brokers {} are silent ({})", output::ranges(&brokers), examples(reasons, "; ")), "them")
+            }
+        };
+        let no_controller = self.lacks_controller().then(|| "the cluster has no controller".to_owned());
+        let leaderless = self.count("no leader", |partition| self.is_affected(partition) && self.is_unled(partition));
+        let weakened =
+            self.count("fewer replicas", |partition| self.is_affected(partition) && !self.is_unled(partition));
+        let mut advice = if brokers.iter().all(|id| self.is_heard(*id)) {
+            format!("Start {it}; if other clients reach {it}, see `highwater doctor`")
+        } else {
+            format!("Start {it}, with an empty directory if the disk is lost")
+        };
+        if no_controller.is_none() && leaderless.is_some() {
+            advice.push_str("; if most replicas are permanently lost, see `highwater partition recover --dry-run`");
+        }
+        let effects = [no_controller, leaderless, weakened].into_iter().flatten().collect();
+        Some(Problem { kind: Cause::Silent, brokers, cause, effects, advice })
+    }
+
+    fn no_controller(&self) -> Option<Problem> {
+        (self.lacks_controller() && self.silent.is_empty()).then(|| Problem {
+            kind: Cause::NoController,
+            brokers: Vec::new(),
+            cause: "the cluster has no controller".to_owned(),
+            effects: vec!["topics and settings cannot be changed".to_owned()],
+            advice: "An election takes seconds; if it lasts, check that the nodes reach each other".to_owned(),
+        })
+    }
+
+    fn no_leader(&self) -> Option<Problem> {
+        let cause = self.count("no leader", |partition| partition.leader < 0 && !self.is_affected(partition))?;
+        Some(Problem {
+            kind: Cause::NoLeader,
+            brokers: Vec::new(),
+            cause: format!("{cause}, although the brokers answer"),
+            effects: Vec::new(),
+            advice: "An election takes seconds; if it lasts, /readyz of these brokers has the reason".to_owned(),
+        })
+    }
+
+    fn behind(&self) -> Option<Problem> {
+        let mut brokers = self.brokers_of(|partition| self.lagging(partition));
+        let joining = self.joining_the_controller();
+        let replicas = self.count("replicas that are not in sync", |partition| !self.lagging(partition).is_empty());
+        let controller = (!joining.is_empty()).then(|| "a replica of the controller is not in place yet".to_owned());
+        brokers.extend(joining);
+        let brokers: Vec<i32> = brokers.into_iter().collect();
+        let cause = match brokers[..] {
+            [] => return None,
+            [id] => format!("broker {id} is behind"),
+            _ => format!("brokers {} are behind", output::ranges(&brokers)),
+        };
+        let advice = "This passes after a start or a move: wait for it before you stop another node".to_owned();
+        let effects = replicas.into_iter().chain(controller).collect();
+        Some(Problem { kind: Cause::Behind, brokers, cause, effects, advice })
+    }
+
+    fn denied(&self) -> Option<Problem> {
+        let error = self.quorum.as_ref()?.as_ref().err().filter(|_| !self.lacks_controller())?;
+        Some(Problem {
+            kind: Cause::Unchecked,
+            brokers: Vec::new(),
+            cause: "the controller cannot be checked".to_owned(),
+            effects: vec![error.to_string()],
+            advice: "The check needs DescribeQuorum, and the right to describe the cluster".to_owned(),
+        })
+    }
+
+    fn lacks_controller(&self) -> bool {
+        let is_about_client = |kind| matches!(kind, Kind::Denied | Kind::Login | Kind::Protocol);
+        let answers = |quorum: &highwater_client::Result<Quorum>| {
+            quorum.as_ref().err().is_none_or(|error| is_about_client(error.kind()))
+        };
+        self.cluster.controller < 0 || !self.quorum.as_ref().is_some_and(answers)
+    }
+
+    /// Returns the brokers that are not exactly one member of the controller's Raft group, voter or observer. A broker with a new
+    /// disk is two until it has replaced its former self; until then, the loss of another disk may cost the majority.
+    fn joining_the_controller(&self) -> Vec<i32> {
+        let Some(Ok(quorum)) = &self.quorum else { return Vec::new() };
+        let is_joining = |id: &i32| quorum.members.iter().filter(|member| member.broker == *id).count() != 1;
+        let brokers = self.cluster.brokers.iter().map(|broker| broker.id);
+        brokers.filter(|id| !self.silent.contains_key(id)).filter(is_joining).collect()
+    }
+
+    /// Whether the other brokers still count a broker as in sync somewhere. Perhaps only this client cannot reach it.
+    fn is_heard(&self, broker: i32) -> bool {
+        self.partitions().any(|partition| partition.isr.contains(&broker))
+    }
+
+    /// Whether a partition has a replica on a silent broker.
+    fn is_affected(&self, partition: &Partition) -> bool {
+        partition.replicas.iter().any(|id| self.silent.contains_key(id))
+    }
+
+    fn is_unled(&self, partition: &Partition) -> bool {
+        partition.leader < 0 || self.silent.contains_key(&partition.leader)
+    }
+
+    /// Returns the brokers that answer, and whose replica is not in sync with a leader.
+    fn lagging(&self, partition: &Partition) -> Vec<i32> {
+        let lags = |id: &i32| partition.leader >= 0 && !partition.isr.contains(id) && !self.silent.contains_key(id);
+        partition.replicas.iter().copied().filter(lags).collect()
+    }
+
+    fn partitions(&self) -> impl Iterator<Item = &Partition> {
+        self.topics.iter().flat_map(|topic| &topic.partitions)
+    }
+
+    fn brokers_of(&self, brokers: impl Fn(&Partition) -> Vec<i32>) -> BTreeSet<i32> {
+        self.partitions().flat_map(brokers).collect()
+    }
+
+    /// Says how many partitions have a symptom, as in "7 partitions have no leader (orders 0-5, clicks 2)". The topics of users
+    /// come first.
+    fn count(&self, symptom: &str, has_it: impl Fn(&Partition) -> bool) -> Option<String> {
+        let indices = |topic: &Topic| topic.partitions.iter().filter(|one| has_it(one)).map(|one| one.index).collect();
+        let mut found: Vec<(&Topic, Vec<i32>)> = self.topics.iter().map(|topic| (topic, indices(topic))).collect();
+        found.retain(|(_, indices)| !indices.is_empty());
+        found.sort_by_key(|(topic, _)| topic.is_internal);
+        let named = found.iter().map(|(topic, indices)| format!("{} {}", topic.name, output::ranges(indices)));
+        match found.iter().map(|(_, indices)| indices.len()).sum() {
+            0 => None,
+            1 => Some(format!("1 partition has {symptom} ({})", examples(named, ", "))),
+            count => Some(format!("{count} partitions have {symptom} ({})", examples(named, ", "))),
+        }
+    }
+}
+
+/// Joins the first few texts, and counts the others.
+fn examples(texts: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
+    let more = texts.len().saturating_sub(EXAMPLES);
+    let shown = texts.take(EXAMPLES).collect::<Vec<_>>().join(separator);
+    if more == 0 { shown } else { format!("{shown}{separator}and {more} more") }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_client::Broker;
+    use highwater_client::admin::QuorumMember;
+
+    use super::*;
+
+    /// Checks three brokers with a topic whose partitions are (leader, replicas, in sync). Members are (broker, is voter).
+    fn check(silent: &[i32], partitions: &[(i32, &[i32], &[i32])], members: &[(i32, bool)], expected: &[&str]) {
+        let brokers = (1..=3).map(|id| Broker { id, host: "h".to_owned(), port: 9092, rack: None }).collect();
+        let partition = |(index, (leader, replicas, isr)): (i32, &(i32, &[i32], &[i32]))| {
+            let (replicas, isr) = (replicas.to_vec(), isr.to_vec());
+            Partition { index, leader: *leader, leader_epoch: 0, replicas, isr, offline: Vec::new() }
+        };
+        let partitions = (0..).zip(partitions).map(partition).collect();
+        let member = |&(broker, is_voter): &(i32, bool)| QuorumMember { broker, is_voter, log_end: 0, heard_at: -1 };
+        let quorum = Quorum { leader: 1, epoch: 1, high_watermark: 0, members: members.iter().map(member).collect() };
+        let symptoms = Symptoms {
+            cluster: ClusterDescription { cluster_id: String::new(), controller: 1, brokers, fenced: Vec::new() },
+            topics: vec![Topic { name: "t".to_owned(), id: uuid::Uuid::nil(), is_internal: false, partitions }],
+            silent: silent.iter().map(|id| (*id, "why".to_owned())).collect(),
+            quorum: Some(Ok(quorum)),
+            full: Vec::new(),
+        };
+        let without_advice = |problem: &Problem| problem.to_string().replace(&format!(". {}", problem.advice), "");
+        assert_eq!(symptoms.problems().iter().map(without_advice).collect::<Vec<_>>(), expected);
+    }
+
+    const VOTERS: &[(i32, bool)] = &[(1, true), (2, true), (3, true)];
+
+    #[test]
+    fn a_silent_broker_explains_only_its_own_partitions() {
+        check(
+            &[2],
+            &[(1, &[1, 2, 3], &[1, 3]), (1, &[1, 2, 3], &[1]), (-1, &[2], &[]), (-1, &[3], &[]), (1, &[1], &[1])],
+            VOTERS,
+            &[
+                "broker 2 is silent (why): 1 partition has no leader (t 2); 2 partitions have fewer replicas (t 0-1)",
+                "1 partition has no leader (t 3), although the brokers answer",
+                "broker 3 is behind: 1 partition has replicas that are not in sync (t 1)",
+            ],
+        );
+    }
+
+    #[test]
+    fn an_observer_is_no_problem_but_a_broker_that_replaces_itself_is() {
+        check(&[], &[], &[(1, true), (2, false), (3, false)], &[]);
+        let replacing = [(1, true), (2, true), (2, false), (3, true)];
+        check(&[], &[], &replacing, &["broker 2 is behind: a replica of the controller is not in place yet"]);
+    }
+}

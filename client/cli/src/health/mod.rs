@@ -1,0 +1,185 @@
+//! The health of a cluster, for `highwater cluster health` and the console. A cluster is healthy if it has a controller, all
+//! brokers answer and accept records, and every partition has a leader and all replicas in sync.
+//!
+//! This file collects what the brokers say. `causes` turns that into problems, one for each cause.
+
+mod causes;
+
+use std::collections::BTreeMap;
+use std::time::{Duration, SystemTime};
+
+use futures_util::future::join_all;
+use highwater_client::Client;
+use highwater_client::admin::{ConfigResource, LogDir};
+use tokio::time::timeout;
+
+use self::causes::Symptoms;
+use crate::failure::Failure;
+use crate::silence::{PATIENCE, first_answer, silent_brokers};
+
+/// The setting with the free disk space that a broker needs to accept records. Apache Kafka does not have it.
+const FREE_SPACE_FLOOR: &str = "log.free.space.floor.bytes";
+/// The setting that lets clients without a login or right in. Apache Kafka does not have it.
+const ENFORCE: &str = "security.enforce";
+/// Time limit for the lists of brokers and partitions.
+const LISTS_WITHIN: Duration = Duration::from_secs(5);
+/// How long before a certificate expires the broker is named.
+const EXPIRY_NOTICE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+
+/// The result of [`check`].
+#[derive(Clone, Default, Debug, serde::Serialize)]
+#[non_exhaustive]
+pub struct Health {
+    /// What is wrong, the most urgent first. A healthy cluster has no problems.
+    pub problems: Vec<Problem>,
+    /// What will become a problem, one sentence each. Until then the cluster is healthy.
+    pub warnings: Vec<String>,
+}
+
+/// One cause, with all that follows from it. It is displayed as one line.
+#[derive(Clone, Debug, serde::Serialize)]
+#[non_exhaustive]
+pub struct Problem {
+    /// What sort of cause it is.
+    pub kind: Cause,
+    /// The brokers that are at fault, if that is known.
+    pub brokers: Vec<i32>,
+    /// The cause, as in "broker 2 is silent".
+    pub cause: String,
+    /// What follows from it, with counts and a few examples.
+    pub effects: Vec<String>,
+    /// What to do. Commands are in backticks.
+    pub advice: String,
+}
+
+/// The sorts of problems.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Cause {
+    /// The cluster, or a part of it, cannot be checked: no broker answers, or the client lacks a right.
+    Unchecked,
+    /// Brokers do not answer.
+    Silent,
+    /// There is no controller, although no broker is silent.
+    NoController,
+    /// Partitions have no leader, although their brokers answer.
+    NoLeader,
+    /// A broker has too little free space.
+    DiskFull,
+    /// Brokers that answer have replicas that are not in sync.
+    Behind,
+}
+
+impl std::fmt::Display for Problem {
+    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let colon = if self.effects.is_empty() { "" } else { ": " };
+        write!(to, "{}{colon}{}. {}", self.cause, self.effects.join("; "), self.advice)
+    }
+}
+
+impl Health {
+    /// Returns the health of a cluster that cannot be asked.
+    pub(crate) fn unreachable(reason: String) -> Self {
+        let (kind, advice) = (Cause::Unchecked, "See `highwater doctor`".to_owned());
+        let problem = Problem { kind, brokers: Vec::new(), cause: reason, effects: Vec::new(), advice };
+        Self { problems: vec![problem], warnings: Vec::new() }
+    }
+}
+
+/// Checks a cluster. This takes milliseconds, and about 3 s while a broker is paused or cut off and not yet fenced.
+pub async fn check(client: &Client) -> Health {
+    examine(client).await.unwrap_or_else(|failure| Health::unreachable(failure.to_string()))
+}
+
+async fn examine(client: &Client) -> Result<Health, Failure> {
+    let admin = client.admin();
+    // In this order: with the topics, the client learns the addresses of new brokers.
+    let topics = first_answer(LISTS_WITHIN, || admin.list_topics()).await?;
+    let cluster = first_answer(LISTS_WITHIN, || admin.describe_cluster()).await?;
+    let unfenced = cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id));
+    let (silent, quorum, details) = tokio::join!(
+        silent_brokers(client, &cluster),
+        first_answer(PATIENCE, || async { Ok(admin.describe_quorum().await) }),
+        join_all(unfenced.map(|id| timeout(PATIENCE, details(client, id)))),
+    );
+    let (full, warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
+    let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), full: full.concat() };
+    Ok(Health { problems: symptoms.problems(), warnings: warnings.concat() })
+}
+
+/// Returns the full disks and the warnings of a broker. What the broker does not report is skipped.
+async fn details(client: &Client, broker: i32) -> (Vec<Problem>, Vec<String>) {
+    let (admin, names) = (client.admin(), [FREE_SPACE_FLOOR.to_owned(), ENFORCE.to_owned()]);
+    let found = admin.describe_configs(&ConfigResource::Broker(broker), Some(&names), false).await;
+    let settings: BTreeMap<String, String> =
+        found.unwrap_or_default().into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
+    let full = match settings.get(FREE_SPACE_FLOOR).and_then(|floor| floor.parse().ok()) {
+        Some(floor) => full_disks(broker, floor, &admin.describe_log_dirs(broker).await.unwrap_or_default()),
+        None => Vec::new(),
+    };
+    let is_open = settings.get(ENFORCE).is_some_and(|value| value == "false");
+    let open = is_open.then(|| format!("broker {broker} rejects no client, because it has {ENFORCE}=false"));
+    let expiry = client.certificate_expiry(broker).await.ok().flatten();
+    let expiring = expiry.and_then(|expiry| expiring_certificate(broker, expiry, SystemTime::now()));
+    (full, open.into_iter().chain(expiring).collect())
+}
+
+fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {
+    let problem = |dir: &LogDir| {
+        let free = dir.usable_bytes.filter(|free| *free < floor)?;
+        Some(Problem {
+            kind: Cause::DiskFull,
+            brokers: vec![broker],
+            cause: format!("broker {broker} rejects records"),
+            effects: vec![format!("{free} bytes are free for {}, and {FREE_SPACE_FLOOR} is {floor}", dir.path)],
+            advice: "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest".to_owned(),
+        })
+    };
+    dirs.iter().filter_map(problem).collect()
+}
+
+/// Returns a warning if the certificate of a broker expires soon.
+pub(crate) fn expiring_certificate(broker: i32, expiry: SystemTime, now: SystemTime) -> Option<String> {
+    if expiry >= now + EXPIRY_NOTICE {
+        return None;
+    }
+    let date = jiff::Timestamp::try_from(expiry).ok()?.strftime("%Y-%m-%d");
+    Some(format!("the certificate of broker {broker} expires on {date}: see `highwater certificates --help`"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_is_named_in_its_last_month() {
+        let day = Duration::from_secs(24 * 60 * 60);
+        let now = SystemTime::UNIX_EPOCH + 20_000 * day;
+        assert_eq!(expiring_certificate(1, now + 31 * day, now), None);
+        assert_eq!(
+            expiring_certificate(2, now + 29 * day, now).as_deref(),
+            Some("the certificate of broker 2 expires on 2024-11-02: see `highwater certificates --help`")
+        );
+    }
+
+    #[test]
+    fn a_disk_below_the_floor_is_a_problem() {
+        let dir = |free: i64| LogDir {
+            path: "/data".to_owned(),
+            total_bytes: Some(1000),
+            usable_bytes: Some(free).filter(|free| *free >= 0),
+            replicas: Vec::new(),
+        };
+        let found = full_disks(3, 100, &[dir(99), dir(100), dir(-1)]);
+        let line = "broker 3 rejects records: 99 bytes are free for /data, and log.free.space.floor.bytes is 100. Add";
+        assert!(found.len() == 1 && found[0].to_string().starts_with(line), "{found:?}");
+    }
+
+    /// The console checks on a task of its HTTP server.
+    #[test]
+    fn a_check_can_move_between_threads() {
+        fn is_send(_: impl Send) {}
+        let _compiles = |client: &Client| is_send(check(client));
+    }
+}

@@ -1,0 +1,60 @@
+//! Silent brokers: finds them, and gets answers from the others without waiting for them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
+use highwater_client::admin::ClusterDescription;
+use highwater_client::{Broker, Client};
+use tokio::time::{sleep, timeout};
+
+use crate::failure::Failure;
+
+/// A broker that takes longer to answer a small request is silent.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(3);
+/// How long [`first_answer`] waits for a broker before it asks the next one, too.
+const ASK_NEXT: Duration = Duration::from_millis(500);
+
+/// Returns the word for the state of a broker.
+pub(crate) fn state(is_silent: bool) -> &'static str {
+    if is_silent { "silent" } else { "alive" }
+}
+
+/// Returns the brokers that are fenced or do not answer, each with the reason.
+pub(crate) async fn silent_brokers(client: &Client, cluster: &ClusterDescription) -> BTreeMap<i32, String> {
+    let ask = |broker: &Broker| {
+        let (id, address, is_fenced) = (broker.id, broker.address(), cluster.fenced.contains(&broker.id));
+        async move {
+            if is_fenced {
+                return Some((id, "the controller does not receive its heartbeats".to_owned()));
+            }
+            match timeout(PATIENCE, client.admin().describe_broker_features(id)).await {
+                Ok(answer) => answer.err().map(|error| (id, error.to_string())),
+                Err(_) => Some((id, format!("no answer from {address} within {PATIENCE:?}"))),
+            }
+        }
+    };
+    join_all(cluster.brokers.iter().map(ask)).await.into_iter().flatten().collect()
+}
+
+/// Repeats a request that any broker can answer while there is no answer, and returns the first. The client sends each to
+/// another broker, so a paused one delays the answer only a little.
+pub(crate) async fn first_answer<T, F: Future<Output = highwater_client::Result<T>>>(
+    within: Duration,
+    ask: impl Fn() -> F,
+) -> Result<T, Failure> {
+    let asking = async {
+        let mut attempts = FuturesUnordered::new();
+        loop {
+            attempts.push(ask());
+            tokio::select! {
+                Some(answer) = attempts.next() => return Ok(answer?),
+                () = sleep(ASK_NEXT) => {}
+            }
+        }
+    };
+    let late = |_| Err(Failure::TimedOut(format!("no broker answered within {within:?}")));
+    timeout(within, asking).await.unwrap_or_else(late)
+}

@@ -1,0 +1,54 @@
+//! `highwater cluster health`, and what other commands call a silent broker.
+
+use std::time::{Duration, Instant};
+
+use highwater_tests::cluster::{Cluster, Setup};
+use serde_json::{Value, json};
+
+use crate::test_broker::{DEADLINE, OK, UNHEALTHY, finish, spawn};
+
+/// A dead node was one line for itself and one for each of its partitions. A paused one held the command up for 10 s or more.
+#[test]
+fn a_silent_broker_is_one_problem_and_has_one_word() {
+    let mut cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: &[] });
+    let bootstrap = cluster.bootstrap();
+    let run = |arguments: &[&str]| finish(spawn(arguments, &bootstrap), b"");
+    cluster.operate(&["topic", "create", "a", "b", "c", "d", "-p", "2", "-r", "3", "--if-not-exists"]);
+    cluster.operate(&["topic", "create", "single", "-p", "3", "-r", "1", "--if-not-exists"]);
+    cluster.wait_until_healthy(DEADLINE);
+
+    // It is the first bootstrap address.
+    cluster.process(0).pause();
+    let started = Instant::now();
+    let paused = run(&["cluster", "health"]);
+    assert!(started.elapsed() < Duration::from_secs(10), "it took {:?}", started.elapsed());
+    assert!(paused.code == UNHEALTHY && paused.text().starts_with("broker 1 is silent ("), "{}", paused.text());
+
+    cluster.kill(&[0]);
+    let effects = "8 partitions have fewer replicas (a 0-1, b 0-1, c 0-1, and 1 more). Start it";
+    let troubles = loop {
+        let troubles = run(&["cluster", "health", "--json"]).objects().remove(0)["troubles"].take();
+        if troubles.to_string().contains(effects) && !troubles.to_string().contains("no controller") {
+            break troubles;
+        }
+        assert!(started.elapsed() < DEADLINE, "the others take over: {troubles}");
+    };
+    assert_eq!(troubles.as_array().map(Vec::len), Some(1), "{troubles}");
+    assert!(troubles.to_string().contains("1 partition has no leader (single "), "{troubles}");
+    for (verb, list) in [("info", "brokers"), ("quorum", "members")] {
+        let shown = run(&["cluster", verb, "--json"]).objects().remove(0);
+        let states: Value = shown[list].as_array().expect("a list").iter().map(|one| one["state"].clone()).collect();
+        assert_eq!(states, json!(["silent", "alive", "alive"]), "{verb}");
+    }
+    let config = run(&["cluster", "config"]);
+    assert!(config.code == OK && config.stderr.contains("broker 1 is silent"), "{}", config.stderr);
+
+    cluster.kill(&[1]);
+    loop {
+        let lost = run(&["cluster", "health"]);
+        if lost.text().contains("): the cluster has no controller; ") && lost.text().lines().count() == 1 {
+            break assert!(lost.text().starts_with("brokers 1-2 are silent (1: "), "{}", lost.text());
+        }
+        assert!(started.elapsed() < DEADLINE, "the controller steps down: {}", lost.text());
+    }
+}
