@@ -9,6 +9,7 @@ mod broad_requests;
 pub mod certificates;
 pub mod config;
 mod descriptors;
+pub mod events;
 mod fetch_wakeups;
 mod first_topics;
 mod first_users;

@@ -82,6 +82,25 @@ pub(crate) const REJECTION_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) const REJECTIONS: usize = 1000;
 /// Events of the last minute that the audit log tells apart.
 pub(crate) const AUDIT_EVENTS: usize = 10_000;
+/// Size of the file of events, and of the events in memory while it cannot be written.
+pub(crate) const EVENT_FILE_BYTES: u64 = 1 << 20;
+pub(crate) const UNWRITTEN_EVENT_BYTES: u64 = 128 * 1024;
+/// Events that wait for their thread.
+pub(crate) const QUEUED_EVENTS: usize = 2000;
+/// The longest message or value of an event.
+pub(crate) const EVENT_TEXT_BYTES: usize = 1024;
+/// Events with the same message in one period: in total, from one host or from the node itself, and warnings about one host.
+pub(crate) const EVENT_PERIOD: Duration = Duration::from_secs(60);
+pub(crate) const EVENTS_OF_A_KIND: usize = 500;
+pub(crate) const EVENTS_OF_A_HOST: usize = 200;
+pub(crate) const WARNINGS_OF_A_HOST: usize = 5;
+/// Pause between attempts to write events, and how long an ending process waits for its turn to write them.
+pub(crate) const EVENT_RETRY: Duration = Duration::from_secs(5);
+pub(crate) const EVENT_WRITE_WAIT: Duration = Duration::from_secs(1);
+/// Series of commits without a member that a node tells apart, the pause that ends one, and how many of its commits are reported.
+pub(crate) const COMMIT_SERIES: usize = 50_000;
+pub(crate) const COMMIT_SERIES_PAUSE: Duration = Duration::from_secs(15 * 60);
+pub(crate) const RESETS_OF_A_SERIES: u32 = 3;
 /// How often to compare certificates with their files.
 pub(crate) const CERTIFICATE_CHECK: Duration = Duration::from_secs(2);
 /// How long before a certificate expires the node warns, and how often.

@@ -9,12 +9,15 @@ use clap::{Args, CommandFactory, Parser, Subcommand};
 use futures_util::future::try_join_all;
 use highwater::certificates::{self, CertificatesArguments, CertificatesError};
 use highwater::config::{Config, ConfigError, RawConfig};
+use highwater::events::{self, NodeRuntime};
 use highwater::health::{self, HealthError, Probe};
 use highwater::inspect::{self, InspectArguments};
 use highwater::recover_cluster::{self, RecoverArguments};
 use highwater::{Running, StartError, start};
 use tokio::signal::unix::{SignalKind, signal};
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, Layer};
 
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
@@ -179,8 +182,9 @@ fn serve(arguments: &ServeArguments, trial: Option<u16>) -> Result<(), CommandEr
 }
 
 fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Result<(), CommandError> {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
-    runtime.block_on(async {
+    let count = trial.unwrap_or(1);
+    let runtimes = (0..count).map(|_| NodeRuntime::new(count)).collect::<Result<Vec<_>, _>>()?;
+    runtimes[0].block_on(async {
         // Install the handlers first, so that a signal also stops a long recovery.
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
@@ -204,8 +208,9 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
         let is_for_kafka = configs.iter().any(|config| config.foreign.is_present);
         raise_open_file_limit();
         // Start all nodes at once, because each of them waits for the others.
+        let starts = runtimes.iter().zip(configs).map(|(runtime, config)| runtime.run(Box::pin(start(config))));
         let running = tokio::select! {
-            running = try_join_all(configs.into_iter().map(start)) => running?,
+            running = try_join_all(starts) => running?,
             _ = terminate.recv() => return Ok(()),
             _ = interrupt.recv() => return Ok(()),
         };
@@ -217,8 +222,9 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
+        let stops = runtimes.iter().zip(running).map(|(runtime, node)| runtime.run(node.stop()));
         tokio::select! {
-            stopped = try_join_all(running.into_iter().map(Running::stop)) => Ok(stopped.map(drop)?),
+            stopped = try_join_all(stops) => Ok(stopped.map(drop)?),
             _ = terminate.recv() => Ok(()),
             _ = interrupt.recv() => Ok(()),
         }
@@ -273,15 +279,17 @@ fn print_banners(running: &[Running], json: bool, has_json_logs: bool, is_trial:
     }
 }
 
-/// Starts logging to standard error, unless logging has started already.
+/// Starts logging to standard error and to the events of the nodes, unless logging has started already.
 fn log_to_stderr(level: &str, is_json: bool) {
     let filter = EnvFilter::try_new(level).unwrap_or_else(|_| EnvFilter::new("info"));
-    let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
-    let is_first = if is_json {
-        builder.json().try_init().is_ok()
+    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
+    let lines = if is_json {
+        lines.json().boxed()
     } else {
-        builder.with_ansi(std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none()).try_init().is_ok()
+        lines.with_ansi(std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none()).boxed()
     };
+    let is_first =
+        tracing_subscriber::registry().with(lines.with_filter(filter)).with(events::layer()).try_init().is_ok();
     if is_first && is_json {
         std::panic::set_hook(Box::new(|panic| {
             let backtrace = Backtrace::capture();

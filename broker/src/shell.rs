@@ -15,10 +15,12 @@ use highwater_storage::error::StorageError;
 use parking_lot::Mutex;
 
 use crate::actions::Actions;
+use crate::api::Resets;
 use crate::api::fetch::session::Sessions;
 use crate::broad_requests::BroadRequests;
 use crate::config::Config;
 use crate::descriptors::Descriptors;
+use crate::events::EventLog;
 use crate::heavy_tasks::HeavyTasks;
 use crate::limits;
 use crate::meters::Meters;
@@ -46,6 +48,8 @@ pub(crate) struct Shell {
     pub(crate) authorizer: Authorizer,
     pub(crate) meters: Meters,
     pub(crate) audit: Arc<Audit>,
+    pub(crate) events: Arc<EventLog>,
+    pub(crate) resets: Resets,
     pub(crate) certificates: Certificates,
     pub(crate) passwords: PasswordChecker,
     pub(crate) tokens: TokenCheckers,

@@ -20,12 +20,13 @@ use tokio::sync::watch;
 
 use crate::actions::Actions;
 use crate::api::fetch::session::Sessions;
-use crate::api::served_keys;
+use crate::api::{Resets, served_keys};
 use crate::banner::{AdvertisedListener, Banner};
 use crate::broad_requests::BroadRequests;
 use crate::config::address::joined;
 use crate::config::{Config, KafkaListener};
 use crate::descriptors::Descriptors;
+use crate::events::{self, EventLog};
 use crate::heavy_tasks::HeavyTasks;
 use crate::meters::Meters;
 use crate::metrics::Metrics;
@@ -82,6 +83,7 @@ pub struct Running {
     banner: Banner,
     drivers: NodeThreads,
     audit: Arc<Audit>,
+    events: Arc<EventLog>,
     threads: Vec<std::thread::JoinHandle<()>>,
     stopping: watch::Sender<bool>,
     listeners: Vec<tokio::task::JoinHandle<()>>,
@@ -89,7 +91,8 @@ pub struct Running {
     _lock: DirectoryLock,
 }
 
-/// Starts a broker. Clients can connect when this returns.
+/// Starts a broker. Clients can connect when this returns. Run it with [`NodeRuntime::run`](events::NodeRuntime::run), or its log
+/// lines do not become events.
 pub async fn start(config: Config) -> Result<Running, StartError> {
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(version, node_id = config.node_id, dir = %config.dir.display(), "node is starting");
@@ -148,6 +151,8 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let mut threads = drivers.start().map_err(StartError::Thread)?;
     let audit = Arc::new(Audit::new(config.audit.clone()));
     threads.push(audit.start(config.node_id).map_err(StartError::Thread)?);
+    let events = events::current().unwrap_or_default();
+    threads.push(events.start(&config.dir).map_err(StartError::Thread)?);
     // A single node is ready at once. In a cluster, a node waits for a controller.
     while !node.is_ready() {
         if let Some(error) = node.start_failure() {
@@ -205,6 +210,8 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         authorizer: Authorizer::new(config.security.clone()),
         meters: Meters::new(),
         audit: Arc::clone(&audit),
+        events: Arc::clone(&events),
+        resets: Resets::default(),
         passwords: PasswordChecker::new(),
         tokens,
         config,
@@ -230,7 +237,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         listeners.push(tokio::spawn(accept(socket, index, entrance, Arc::clone(&shell), stopped.clone())));
     }
     started.get_or_init(|| shell);
-    Ok(Running { banner, drivers, audit, threads, stopping, listeners, metrics, _lock: lock })
+    Ok(Running { banner, drivers, audit, events, threads, stopping, listeners, metrics, _lock: lock })
 }
 
 impl Running {
@@ -256,15 +263,17 @@ impl Running {
         }
         self.drivers.stop();
         self.audit.stop();
+        self.events.stop();
         for thread in self.threads {
             if thread.join().is_err() {
                 tracing::error!("a thread panicked while the node was stopping");
             }
         }
         let mut actions = Actions::default();
-        self.drivers.node.stop(&mut actions)?;
+        self.drivers.node.stop(&mut actions).inspect_err(|_| self.events.write_last())?;
         actions.run(&self.drivers.notifiers);
         tracing::info!(node_id, "node stopped");
+        self.events.write_last();
         Ok(())
     }
 

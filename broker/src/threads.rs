@@ -12,6 +12,7 @@ use parking_lot::{Condvar, Mutex};
 use tokio::sync::{Notify, watch};
 
 use crate::actions::Actions;
+use crate::events;
 use crate::fetch_wakeups::FetchWakeups;
 use crate::flush_pacer::{FlushNotifier, FlushPacer};
 use crate::metrics::Metrics;
@@ -128,13 +129,13 @@ impl NodeThreads {
     pub(crate) fn start(&self) -> std::io::Result<Vec<std::thread::JoinHandle<()>>> {
         let spawn = |name: &str, run: fn(&Self)| {
             let (drivers, name) = (self.clone(), name.to_owned());
-            std::thread::Builder::new().name(name.clone()).spawn(move || {
+            std::thread::Builder::new().name(name.clone()).spawn(events::inheriting(move || {
                 // Without this thread, the node would keep running for a while, and then hang.
                 if catch_unwind(AssertUnwindSafe(|| run(&drivers))).is_err() {
                     tracing::error!(thread = name, "a thread panicked; exiting");
-                    std::process::exit(EXIT_FATAL);
+                    exit();
                 }
-            })
+            }))
         };
         Ok(vec![
             spawn("flusher", Self::flusher)?,
@@ -275,7 +276,7 @@ impl NodeThreads {
         if !tracing::enabled!(tracing::Level::ERROR) {
             eprintln!("highwater: {error}");
         }
-        std::process::exit(EXIT_FATAL);
+        exit()
     }
 
     /// Compacts logs, one at a time, within the configured rate.
@@ -302,4 +303,10 @@ impl NodeThreads {
             }
         }
     }
+}
+
+/// Ends the process, once the file of events says why.
+fn exit() -> ! {
+    events::current().inspect(|events| events.write_last());
+    std::process::exit(EXIT_FATAL)
 }

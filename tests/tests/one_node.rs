@@ -10,6 +10,7 @@ mod client_transactions;
 mod compaction;
 mod consumer_groups;
 mod coordinator;
+mod events;
 mod fetch;
 mod groups;
 mod http;

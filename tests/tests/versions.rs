@@ -67,6 +67,8 @@ const EXPECTED: &[(i16, i16, i16)] = &[
     (69, 0, 1),
     (74, 0, 1),
     (75, 0, 0),
+    // Only Highwater has these.
+    (32002, 0, 0),
 ];
 
 fn node() -> (TempDir, Process, Wire) {
@@ -216,6 +218,7 @@ fn every_version_of_every_key_is_answered() {
     ask!(wire, asked, UnregisterBrokerRequest::default());
     ask!(wire, asked, ListConfigResourcesRequest::default());
     ask!(wire, asked, DescribeTopicPartitionsRequest { response_partition_limit: 10, ..Default::default() });
+    ask!(wire, asked, DescribeEventsRequest::default());
     let keys: Vec<i16> = EXPECTED.iter().map(|(key, _, _)| *key).collect();
     assert_eq!(asked.keys().copied().collect::<Vec<_>>(), keys, "all that is advertised was asked");
 }

@@ -1,10 +1,12 @@
-//! Reports requests that change something to the audit log, with the outcome for each resource.
+//! Reports requests that change something to the audit log, with the outcome for each resource. Changes that were not
+//! rejected are events of the node, too.
 
 use std::fmt::Display;
 
 use bytes::BytesMut;
 use highwater_core::config::{find, table};
 use highwater_protocol::acl::{Acl, Operation, PatternType, Permission, ResourceType};
+use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{LENGTH_BYTES, concatenated, response_header};
@@ -18,11 +20,15 @@ use highwater_protocol::message::{
     UpdateFeaturesRequest, WriteTxnMarkersRequest,
 };
 use highwater_protocol::wire::Reader;
+use tracing::Level;
 
 use super::{Answer, RequestContext, routes};
 use crate::actions::Actions;
+use crate::events::Event;
 use crate::security::EventKind;
 use crate::server::response::Response;
+
+const UNKNOWN_OUTCOME: &str = "unknown, because the client has disconnected";
 
 /// A change of one resource.
 pub(super) struct Change {
@@ -87,14 +93,54 @@ impl<R: ChangeRequest> Report<R> {
     }
 }
 
-fn record(context: &RequestContext, Change { resource, detail, code }: Change) {
+fn record(context: &RequestContext, change: Change) {
+    if change.code.is_none_or(|code| code == 0) {
+        context.shell.events.record(node_event(context, &change));
+    }
+    let Change { resource, detail, code } = change;
     let event = context.event(EventKind::Change).with("resource", resource).with("detail", detail);
     let event = match code.map(ErrorCode::from_number) {
         Some(ErrorCode::None) => event.with_outcome(None::<&str>),
         Some(code) => event.with_outcome(Some(code)),
-        None => event.with_outcome(Some("unknown, because the client has disconnected")),
+        None => event.with_outcome(Some(UNKNOWN_OUTCOME)),
     };
     context.shell.audit.record(event);
+}
+
+fn node_event(context: &RequestContext, change: &Change) -> Event {
+    let done = match context.key {
+        ApiKey::CreateTopics | ApiKey::Metadata => "created a topic",
+        ApiKey::DeleteTopics => "deleted a topic",
+        ApiKey::CreatePartitions => "added partitions",
+        ApiKey::DeleteRecords => "deleted records",
+        ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => "changed settings",
+        ApiKey::OffsetCommit => "set the offsets of a group",
+        ApiKey::OffsetDelete => "deleted an offset of a group",
+        ApiKey::DeleteGroups => "deleted a group",
+        ApiKey::AlterPartitionReassignments => "changed the replicas of a partition",
+        ApiKey::ElectLeaders => "asked for elections",
+        ApiKey::CreateAcls => "created an ACL",
+        ApiKey::DeleteAcls => "deleted an ACL",
+        ApiKey::AlterUserScramCredentials => "changed a user",
+        ApiKey::AlterClientQuotas => "changed a quota",
+        ApiKey::WriteTxnMarkers => "ended a transaction",
+        _ => "changed the cluster",
+    };
+    let mut event = Event::new(Level::INFO, format_args!("a client {done}"));
+    event.add("resource", &change.resource);
+    event.add("detail", &change.detail);
+    event.add("principal", &context.session.principal);
+    event.add("address", &context.session.host);
+    event.add("client", context.client_id.as_deref().unwrap_or_default());
+    if change.code.is_none() {
+        event.add("outcome", UNKNOWN_OUTCOME);
+    }
+    event
+}
+
+/// Reports offsets that a client has set without being a member of their group.
+pub(super) fn report_reset(context: &RequestContext, group: &str, detail: String) {
+    record(context, change(format!("group:{group}"), detail, Some(0)));
 }
 
 /// Reports a topic that was created because a client asked for its metadata.

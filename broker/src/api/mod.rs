@@ -12,6 +12,7 @@ mod cluster;
 mod configs;
 mod describe;
 mod elections;
+mod events;
 pub(crate) mod fetch;
 mod groups;
 pub(crate) mod leaderless;
@@ -51,6 +52,7 @@ use highwater_protocol::wire::{Chunk, Reader};
 use highwater_storage::reader::Slice;
 
 use self::authorization::Asked;
+pub(crate) use self::groups::Resets;
 pub(crate) use self::metadata::{PartitionLeader, ReplicaNodes};
 pub(crate) use self::routes::served_keys;
 use crate::actions::Actions;

@@ -6,8 +6,8 @@ use highwater_protocol::message::Message;
 use highwater_protocol::wire::Reader;
 
 use super::{
-    Answer, RequestContext, acls, admin, api_versions, changes, cluster, configs, describe, elections, fetch, groups,
-    list_offsets, metadata, offset_for_leader_epoch, produce, producers, quorum, quotas, reassignments, sasl,
+    Answer, RequestContext, acls, admin, api_versions, changes, cluster, configs, describe, elections, events, fetch,
+    groups, list_offsets, metadata, offset_for_leader_epoch, produce, producers, quorum, quotas, reassignments, sasl,
     transactions, users,
 };
 use crate::actions::Actions;
@@ -110,6 +110,7 @@ const ROUTES: &[(ApiKey, Handler)] = &[
     (ApiKey::DescribeTopicPartitions, |context, reader, _| {
         Ok(describe::topic_partitions(context, &body(context, reader)?))
     }),
+    (ApiKey::DescribeEvents, |context, reader, _| Ok(events::describe(context, &body(context, reader)?))),
 ];
 
 /// Returns the keys that are served.

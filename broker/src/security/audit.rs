@@ -15,6 +15,7 @@ use tokio::time::Instant;
 pub(crate) use self::event::{Event, EventKind};
 use self::output::Output;
 use crate::config::AuditSettings;
+use crate::events::inheriting;
 use crate::limits::AUDIT_EVENTS;
 
 /// Equal events within this time share a line.
@@ -54,11 +55,11 @@ impl Audit {
     pub(crate) fn start(self: &Arc<Self>, node_id: i32) -> std::io::Result<std::thread::JoinHandle<()>> {
         let audit = Arc::clone(self);
         let mut output = Output::new(audit.settings.to.clone(), node_id);
-        std::thread::Builder::new().name("audit".to_owned()).spawn(move || {
+        std::thread::Builder::new().name("audit".to_owned()).spawn(inheriting(move || {
             while let Some(lines) = audit.next_lines() {
                 output.write(&lines);
             }
-        })
+        }))
     }
 
     /// Writes everything that is left, and ends the thread.

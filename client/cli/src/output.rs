@@ -88,7 +88,7 @@ pub(crate) fn or_dash(number: Option<i64>) -> String {
 }
 
 /// Escapes control characters. Clients choose the names of groups and transactions, which must not control a terminal.
-fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     text.chars().map(|one| if one.is_control() { one.escape_default().to_string() } else { one.to_string() }).collect()
 }
 

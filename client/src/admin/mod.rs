@@ -3,6 +3,7 @@
 mod acls;
 mod cluster;
 mod configs;
+mod events;
 mod groups;
 mod live_groups;
 mod log_dirs;
@@ -21,6 +22,7 @@ pub use highwater_protocol::acl::{
 
 pub use cluster::{ClusterDescription, FORMATS, Feature, Quorum, QuorumMember, TRANSACTION_VERSION};
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource};
+pub use events::{Event, EventLevel, EventQuery, Events};
 pub use groups::{CommittedOffset, GroupDescription, GroupListing, MemberDescription, MemberTarget};
 pub use live_groups::LiveGroups;
 pub use log_dirs::{LogDir, ReplicaSize};

@@ -5,6 +5,7 @@ mod classic;
 mod consumer;
 mod coordinator;
 mod offsets;
+mod resets;
 
 use std::sync::Arc;
 
@@ -20,6 +21,7 @@ pub(crate) use self::consumer::{describe as describe_consumer, heartbeat as cons
 pub(super) use self::coordinator::create_topic;
 pub(crate) use self::coordinator::find;
 pub(crate) use self::offsets::{commit, commit_in_transaction, delete_offsets, fetch};
+pub(crate) use self::resets::Resets;
 use super::RequestContext;
 use super::authorization::Resource;
 use super::leaderless::has_majority;

@@ -26,7 +26,7 @@ use highwater_protocol::message::{
 };
 use uuid::Uuid;
 
-use super::{PendingReply, check_group, coordinator_reply, submit};
+use super::{PendingReply, check_group, coordinator_reply, resets, submit};
 use crate::actions::Actions;
 use crate::api::authorization::{Resource, Rights};
 use crate::api::by_topic::by_topic;
@@ -136,6 +136,9 @@ fn decide_commit(
     }
     let sent = request.topics.clone();
     let group = request.group_id.clone();
+    let has_no_member = request.member_id.is_empty() && transaction.is_none() && !sent.is_empty();
+    let is_reset = has_no_member && context.shell.resets.count(context.client.connection.number, &group);
+    let resetter = is_reset.then(|| context.clone());
     let waiting = (!sent.is_empty()).then(|| {
         let has_room = context.shell.node.check_space().map_err(|_| ErrorCode::CoordinatorNotAvailable);
         let request = Request::CommitOffsets { request, version: context.version, transaction };
@@ -145,7 +148,10 @@ fn decide_commit(
         let mut topics = rejected;
         if let Some(waiting) = waiting {
             match coordinator_reply(waiting).await {
-                Ok(Reply::CommitOffsets(response)) => topics.extend(response.topics),
+                Ok(Reply::CommitOffsets(response)) => {
+                    resetter.inspect(|context| resets::report(context, &group, &sent, &response.topics));
+                    topics.extend(response.topics);
+                }
                 Ok(other) => unreachable!("unexpected reply to a commit: {other:?}"),
                 Err(code) => topics.extend(sent.iter().map(|topic| commit_failed(topic, code))),
             }

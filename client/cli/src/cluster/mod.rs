@@ -1,6 +1,7 @@
 //! `highwater cluster`: brokers, controller, settings and health of a cluster.
 
 mod config;
+mod events;
 mod health;
 mod info;
 mod nodes;
@@ -20,6 +21,8 @@ pub enum Cluster {
     Health(health::HealthArguments),
     /// Show the settings of brokers.
     Config(config::ConfigArguments),
+    /// Show what happened: elections, nodes that joined or were silent, and changes with their authors.
+    Events(events::EventsArguments),
     /// Show the state of each broker and the number of its partitions.
     Nodes(ClusterArguments),
     /// Show the replicas of the controller and their progress.
@@ -47,6 +50,7 @@ pub(crate) async fn run(cluster: Cluster) -> Result<(), Failure> {
         Cluster::Info(arguments) => info::run(arguments).await,
         Cluster::Health(arguments) => health::run(arguments).await,
         Cluster::Config(arguments) => config::run(arguments).await,
+        Cluster::Events(arguments) => events::run(arguments).await,
         Cluster::Nodes(arguments) => nodes::run(arguments).await,
         Cluster::Quorum(arguments) => quorum::run(arguments).await,
         Cluster::Unregister(arguments) => unregister::run(arguments).await,

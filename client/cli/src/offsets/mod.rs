@@ -131,7 +131,8 @@ fn time_range(text: &str, now_ms: i64) -> Result<OffsetRange, String> {
     Err(wrong_time(text))
 }
 
-fn instant(text: &str, now_ms: i64) -> Result<i64, String> {
+/// Parses a time: how long ago, milliseconds since the epoch, or a date.
+pub(crate) fn instant(text: &str, now_ms: i64) -> Result<i64, String> {
     if let Some(ago) = text.strip_prefix('-') {
         return units::span(ago).map(|ago| now_ms.saturating_sub(milliseconds(ago)));
     }

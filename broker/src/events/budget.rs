@@ -1,0 +1,60 @@
+//! Limits how many events of one kind a minute has, so that no client makes a node write them without end.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::Instant;
+
+use tracing::Level;
+
+use super::Event;
+use crate::limits::{EVENT_PERIOD, EVENTS_OF_A_HOST, EVENTS_OF_A_KIND, WARNINGS_OF_A_HOST};
+
+/// The events of the current minute, by their message.
+#[derive(Default)]
+pub(super) struct Budget {
+    since: Option<Instant>,
+    kinds: BTreeMap<String, Counts>,
+}
+
+#[derive(Default)]
+struct Counts {
+    admitted: usize,
+    by_host: HashMap<String, usize>,
+    left_out: u64,
+}
+
+impl Budget {
+    /// Counts an event, and returns whether to keep it.
+    pub(super) fn admit(&mut self, event: &Event, has_room: bool, now: Instant) -> bool {
+        self.since.get_or_insert(now);
+        let (counts, host) = (self.kinds.entry(event.message.clone()).or_default(), event.host());
+        let is_warning_about_host = !host.is_empty() && event.level != Level::INFO.as_str();
+        let limit = if is_warning_about_host { WARNINGS_OF_A_HOST } else { EVENTS_OF_A_HOST };
+        let is_admitted = has_room
+            && counts.admitted < EVENTS_OF_A_KIND
+            && counts.by_host.get(host).is_none_or(|count| *count < limit);
+        if is_admitted {
+            counts.admitted += 1;
+            *counts.by_host.entry(host.to_owned()).or_default() += 1;
+        } else {
+            counts.left_out += 1;
+        }
+        is_admitted
+    }
+
+    /// Returns when the minute ends, if it has had an event.
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        self.since.map(|since| since + EVENT_PERIOD)
+    }
+
+    /// Starts a new minute. Returns an event for each kind of which the last one left some out.
+    pub(super) fn renew(&mut self) -> Vec<Event> {
+        let exceeded = std::mem::take(self).kinds.into_iter().filter(|(_, counts)| counts.left_out > 0);
+        let summary = |(message, counts): (String, Counts)| {
+            let mut event = Event::new(Level::INFO, "too many events of one kind; only the log has all of them");
+            event.add("kind", message);
+            event.add("left_out", counts.left_out);
+            event
+        };
+        exceeded.map(summary).collect()
+    }
+}

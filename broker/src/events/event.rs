@@ -1,0 +1,57 @@
+//! One event, as the file has it.
+
+use std::fmt::Display;
+
+use serde::{Deserialize, Serialize};
+use tracing::Level;
+
+use crate::limits::EVENT_TEXT_BYTES;
+
+/// Something that happened on a node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Event {
+    /// Grows with each event of a node. The file assigns it.
+    pub(crate) sequence: i64,
+    pub(crate) timestamp_ms: i64,
+    pub(crate) level: String,
+    pub(crate) message: String,
+    /// Names and values, in the order of the log line.
+    pub(crate) fields: Vec<(String, String)>,
+}
+
+impl Event {
+    /// Returns an event that happens now.
+    pub(crate) fn new(level: Level, message: impl Display) -> Self {
+        let timestamp_ms = jiff::Timestamp::now().as_millisecond();
+        Self { sequence: 0, timestamp_ms, level: level.to_string(), message: cut(message), fields: Vec::new() }
+    }
+
+    /// Adds a field. As in `tracing`, the one named `message` is the message.
+    pub(crate) fn add(&mut self, name: &str, value: impl Display) {
+        match name {
+            "message" => self.message = cut(value),
+            _ => self.fields.push((name.to_owned(), cut(value))),
+        }
+    }
+
+    /// Returns the host of the client that caused the event, or an empty text.
+    pub(super) fn host(&self) -> &str {
+        let field = |wanted: &str| self.fields.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
+        // Lines about connections have a host and a port.
+        let of_connection = || Some(field("client")?.rsplit_once(':')?.0);
+        field("address").or_else(of_connection).unwrap_or_default()
+    }
+
+    /// Returns the event as a line of JSON.
+    pub(super) fn line(&self) -> String {
+        serde_json::to_string(self).expect("texts and numbers are JSON") + "\n"
+    }
+}
+
+fn cut(text: impl Display) -> String {
+    let text = text.to_string();
+    match text.len() > EVENT_TEXT_BYTES {
+        true => format!("{}...", &text[..text.floor_char_boundary(EVENT_TEXT_BYTES)]),
+        false => text,
+    }
+}

@@ -1,0 +1,124 @@
+//! A node's events: its own log lines at INFO and above, and the changes that clients made through it.
+//!
+//! Events explain what happened, and nothing depends on them. A thread that records one only puts it into a queue, and
+//! never waits for the disk.
+
+mod budget;
+mod event;
+mod file;
+mod layer;
+mod runtime;
+
+use std::io::ErrorKind;
+use std::path::Path;
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Instant;
+
+use parking_lot::{Condvar, Mutex};
+
+use self::budget::Budget;
+pub(crate) use self::event::Event;
+use self::file::EventFile;
+pub(crate) use self::file::Selection;
+pub use self::layer::layer;
+pub use self::runtime::NodeRuntime;
+pub(crate) use self::runtime::{current, inheriting};
+use crate::limits::{EVENT_RETRY, EVENT_WRITE_WAIT, QUEUED_EVENTS};
+
+/// Takes the events of one node, and writes them on a thread of its own.
+#[derive(Default)]
+pub(crate) struct EventLog {
+    queue: Mutex<Queue>,
+    changed: Condvar,
+    /// `None` until the node has opened its directory. Locked before `queue`.
+    file: Mutex<Option<EventFile>>,
+}
+
+#[derive(Default)]
+struct Queue {
+    events: Vec<Event>,
+    budget: Budget,
+    is_stopping: bool,
+}
+
+impl EventLog {
+    /// Takes an event. If there are too many like it, only counts it.
+    pub(crate) fn record(&self, event: Event) {
+        let mut queue = self.queue.lock();
+        let has_room = queue.events.len() < QUEUED_EVENTS;
+        if queue.budget.admit(&event, has_room, Instant::now()) {
+            queue.events.push(event);
+            self.changed.notify_one();
+        }
+    }
+
+    /// Starts the thread that writes the events into a data directory.
+    pub(crate) fn start(self: &Arc<Self>, dir: &Path) -> std::io::Result<JoinHandle<()>> {
+        *self.file.lock() = Some(EventFile::new(dir));
+        let log = Arc::clone(self);
+        std::thread::Builder::new().name("events".to_owned()).spawn(inheriting(move || log.write_until_stopped()))
+    }
+
+    /// Ends the thread.
+    pub(crate) fn stop(&self) {
+        self.queue.lock().is_stopping = true;
+        self.changed.notify_one();
+    }
+
+    /// Writes the last events of a process. Does not wait long for a thread that the disk holds up.
+    pub(crate) fn write_last(&self) {
+        if let Some(mut file) = self.file.try_lock_for(EVENT_WRITE_WAIT) {
+            // The log has these lines, too.
+            drop(self.write(&mut file, true));
+        }
+    }
+
+    /// Returns events, the oldest first. Waits for the disk.
+    pub(crate) fn read(&self, selection: Selection) -> std::io::Result<Vec<Event>> {
+        let mut file = self.file.lock();
+        // Events that cannot be written are read from memory.
+        drop(self.write(&mut file, false));
+        file.as_ref().map_or(Ok(Vec::new()), |file| file.read(selection))
+    }
+
+    fn write(&self, file: &mut Option<EventFile>, is_last: bool) -> std::io::Result<()> {
+        let Some(file) = file else { return Ok(()) };
+        let mut queue = self.queue.lock();
+        let mut events = std::mem::take(&mut queue.events);
+        if is_last || queue.budget.deadline().is_some_and(|deadline| deadline <= Instant::now()) {
+            events.extend(queue.budget.renew());
+        }
+        drop(queue);
+        file.append(events)
+    }
+
+    fn write_until_stopped(&self) {
+        let (mut failing_since, mut has_warned) = (None, false);
+        while self.wait(failing_since.is_some()) {
+            let written = self.write(&mut self.file.lock(), false);
+            let Err(error) = written else {
+                (failing_since, has_warned) = (None, false);
+                continue;
+            };
+            // The node has a warning of its own for a full disk.
+            let is_full = matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded);
+            if failing_since.get_or_insert_with(Instant::now).elapsed() >= EVENT_RETRY && !is_full && !has_warned {
+                tracing::warn!(file = file::NAME, %error, "failed to write events; keeping the newest in memory");
+                has_warned = true;
+            }
+        }
+    }
+
+    /// Waits until there may be something to write. Returns whether the node still runs.
+    fn wait(&self, must_retry: bool) -> bool {
+        let mut queue = self.queue.lock();
+        if queue.events.is_empty() && !queue.is_stopping {
+            match must_retry.then(|| Instant::now() + EVENT_RETRY).or(queue.budget.deadline()) {
+                Some(deadline) => drop(self.changed.wait_until(&mut queue, deadline)),
+                None => self.changed.wait(&mut queue),
+            }
+        }
+        !queue.is_stopping
+    }
+}

@@ -1,0 +1,248 @@
+//! The events of a Highwater cluster: what its nodes logged, and the changes that clients made.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::message::DescribeEventsRequest;
+use highwater_protocol::message::describe_events_response::DescribedEvent;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use super::{Admin, ClusterDescription};
+use crate::cluster::Broker;
+use crate::connection::Connection;
+use crate::denial::Needs;
+use crate::error::{Error, Kind, Result, check_code};
+
+/// How long a node may take to answer.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// Equal events of different nodes within this time are one event.
+const SAME_EVENT_MS: u64 = 5000;
+
+/// How serious an event is.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[non_exhaustive]
+pub enum EventLevel {
+    /// Something happened as it should.
+    #[default]
+    Info,
+    /// An operator should look at it.
+    Warn,
+    /// Something failed.
+    Error,
+}
+
+impl EventLevel {
+    /// Returns the name that the log has: `INFO`, `WARN` or `ERROR`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Info => "INFO",
+            Self::Warn => "WARN",
+            Self::Error => "ERROR",
+        }
+    }
+
+    /// Returns the level with this name, in any letter case.
+    pub fn from_name(name: &str) -> Option<Self> {
+        [Self::Info, Self::Warn, Self::Error].into_iter().find(|level| level.name().eq_ignore_ascii_case(name.trim()))
+    }
+}
+
+/// Something that happened. Clients choose parts of its texts, which may have any characters.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Event {
+    /// When the first node logged it, in milliseconds since the Unix epoch.
+    pub timestamp_ms: i64,
+    /// The ids of the nodes that logged it, in order.
+    pub nodes: Vec<i32>,
+    /// How serious it is.
+    pub level: EventLevel,
+    /// What happened.
+    pub message: String,
+    /// Names and values. A client's change has `resource`, `detail`, `principal`, `address` and `client`.
+    pub fields: Vec<(String, String)>,
+}
+
+/// Which events to return. The default is all that the nodes have.
+#[derive(Clone, Debug, Default)]
+pub struct EventQuery {
+    since_ms: i64,
+    nodes: Vec<i32>,
+    level: EventLevel,
+    limit: Option<usize>,
+    /// The sequence number of the last event that each node has sent.
+    cursors: BTreeMap<i32, i64>,
+    /// Where the first answer began. A node that answers only later does not add older events.
+    begin_ms: Option<i64>,
+    /// The newest events that were returned. Further nodes may still send them.
+    returned: Vec<Event>,
+}
+
+impl EventQuery {
+    /// Selects events from this time on, in milliseconds since the Unix epoch.
+    #[must_use]
+    pub fn since_ms(self, since_ms: i64) -> Self {
+        Self { since_ms, ..self }
+    }
+
+    /// Asks only these nodes. Without any, asks all.
+    #[must_use]
+    pub fn nodes(self, nodes: impl IntoIterator<Item = i32>) -> Self {
+        Self { nodes: nodes.into_iter().collect(), ..self }
+    }
+
+    /// Selects events that are at least this serious.
+    #[must_use]
+    pub fn level(self, level: EventLevel) -> Self {
+        Self { level, ..self }
+    }
+
+    /// Selects only the newest events, at most so many.
+    #[must_use]
+    pub fn limit(self, limit: usize) -> Self {
+        Self { limit: Some(limit), ..self }
+    }
+
+    fn request(&self, node: i32) -> DescribeEventsRequest {
+        // Nodes do not select by level. To them, 0 is no limit.
+        let limit = self.limit.filter(|_| self.level == EventLevel::Info);
+        let cursor = self.cursors.get(&node).copied();
+        DescribeEventsRequest {
+            since_ms: self.begin_ms.filter(|_| cursor.is_none()).unwrap_or(self.since_ms),
+            after_sequence: cursor.unwrap_or(-1),
+            max_events: limit.map_or(0, |limit| i32::try_from(limit.max(1)).unwrap_or(0)),
+        }
+    }
+}
+
+/// The answer to an [`EventQuery`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Events {
+    /// The events, the oldest first.
+    pub events: Vec<Event>,
+    /// The ids of the nodes that sent their events, in order.
+    pub answered: Vec<i32>,
+    /// The nodes whose events are missing, each with the reason.
+    pub unanswered: BTreeMap<i32, Error>,
+    /// The query for all events after these.
+    pub next: EventQuery,
+}
+
+impl Admin {
+    /// Asks the nodes for their events, and merges them by time. An event that several nodes logged is returned once.
+    ///
+    /// A node that is silent or has an older release is named in [`Events::unanswered`]. Apache Kafka has no events.
+    pub async fn events(&self, query: &EventQuery) -> Result<Events> {
+        let cluster = self.find_nodes().await?;
+        if let Some(unknown) = query.nodes.iter().find(|id| cluster.brokers.iter().all(|one| one.id != **id)) {
+            let all: Vec<String> = cluster.brokers.iter().map(|one| one.id.to_string()).collect();
+            let message = format!("node {unknown} does not exist: the cluster has {}", all.join(","));
+            return Err(Error::new(Kind::Config, message));
+        }
+        let mut answers = JoinSet::new();
+        for node in cluster.brokers.into_iter().filter(|one| query.nodes.is_empty() || query.nodes.contains(&one.id)) {
+            let (admin, request, is_fenced) = (self.clone(), query.request(node.id), cluster.fenced.contains(&node.id));
+            answers.spawn(async move {
+                let answer = timeout(PATIENCE, admin.events_of(&node, is_fenced, &request)).await;
+                let silent = |_| Err(Error::new(Kind::TimedOut, format!("no answer within {PATIENCE:?}")));
+                (node.id, answer.unwrap_or_else(silent))
+            });
+        }
+        let (mut all, mut unanswered, mut cursors) = (Vec::new(), BTreeMap::new(), query.cursors.clone());
+        let mut answered = Vec::new();
+        for (node, answer) in BTreeMap::from_iter(answers.join_all().await) {
+            match answer {
+                Ok(events) => {
+                    answered.push(node);
+                    cursors.extend(events.last().map(|last| (node, last.sequence)));
+                    all.extend(events.into_iter().map(|one| event(node, one)).filter(|one| one.level >= query.level));
+                }
+                Err(error) if matches!(error.kind(), Kind::Denied | Kind::Login) => return Err(error),
+                Err(error) => drop(unanswered.insert(node, error)),
+            }
+        }
+        let mut returned = merged(query.returned.clone(), all);
+        let new = &returned[query.returned.len()..];
+        let events = new[new.len().saturating_sub(query.limit.unwrap_or(usize::MAX))..].to_vec();
+        let is_cut = query.limit.is_some_and(|limit| limit <= new.len());
+        let begin_ms = if is_cut { events.first().or(new.last()).map(|one| one.timestamp_ms) } else { query.begin_ms };
+        let newest_ms = returned.iter().map(|event| event.timestamp_ms).max().unwrap_or_default();
+        returned.retain(|event| event.timestamp_ms.abs_diff(newest_ms) <= SAME_EVENT_MS);
+        Ok(Events {
+            events,
+            answered,
+            unanswered,
+            next: EventQuery { limit: None, cursors, begin_ms, returned, ..query.clone() },
+        })
+    }
+
+    /// Returns all nodes, and lets the client learn their addresses. Does not wait long for one that hangs.
+    async fn find_nodes(&self) -> Result<ClusterDescription> {
+        // Each request goes to the next node.
+        let refresh = || self.client.refresh_metadata(Some(&[]), false);
+        if timeout(PATIENCE, refresh()).await.is_err() {
+            refresh().await?;
+        }
+        match timeout(PATIENCE, self.describe_cluster()).await {
+            Ok(cluster) => cluster,
+            Err(_) => self.describe_cluster().await,
+        }
+    }
+
+    async fn events_of(
+        &self,
+        node: &Broker,
+        is_fenced: bool,
+        request: &DescribeEventsRequest,
+    ) -> Result<Vec<DescribedEvent>> {
+        // The metadata leaves out a fenced node, whose events may tell why it is fenced.
+        let connection = match is_fenced {
+            true => Arc::new(Connection::connect(&node.address(), self.client.settings()).await?),
+            false => self.client.connection(node.id).await?,
+        };
+        if connection.version(ApiKey::DescribeEvents).is_err() {
+            return Err(Error::new(Kind::Protocol, "it keeps no events: it has an older release, or is not Highwater"));
+        }
+        let response = connection.call(request).await?;
+        check_code(response.error_code, || "describing events".to_owned(), response.error_message.as_deref()).needs(
+            &self.client,
+            Operation::Describe,
+            "",
+        )?;
+        Ok(response.events)
+    }
+}
+
+fn event(node: i32, DescribedEvent { timestamp_ms, level, message, fields, .. }: DescribedEvent) -> Event {
+    let fields = fields.into_iter().map(|field| (field.name, field.value)).collect();
+    Event { timestamp_ms, nodes: vec![node], level: EventLevel::from_name(&level).unwrap_or_default(), message, fields }
+}
+
+/// Appends the events of single nodes, ordered by time. One that another node has logged only adds its node there.
+fn merged(mut events: Vec<Event>, mut new: Vec<Event>) -> Vec<Event> {
+    new.sort_by_key(|event| (event.timestamp_ms, event.nodes[0]));
+    let text = |event: &Event| (event.message.clone(), event.fields.clone());
+    let mut by_text: HashMap<_, Vec<usize>> = HashMap::new();
+    events.iter().enumerate().for_each(|(at, event)| by_text.entry(text(event)).or_default().push(at));
+    for event in new {
+        let (equal, node) = (by_text.entry(text(&event)).or_default(), event.nodes[0]);
+        let is_close = |at: &usize| events[*at].timestamp_ms.abs_diff(event.timestamp_ms) <= SAME_EVENT_MS;
+        equal.retain(is_close);
+        match equal.iter().find(|at| !events[**at].nodes.contains(&node)) {
+            Some(at) => {
+                events[*at].nodes.push(node);
+                events[*at].nodes.sort_unstable();
+            }
+            None => {
+                equal.push(events.len());
+                events.push(event);
+            }
+        }
+    }
+    events
+}
