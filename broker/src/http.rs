@@ -1,24 +1,35 @@
-//! The HTTP server: `/metrics`, `/healthz` and `/readyz`. It answers before the node is ready, because a node may wait
-//! long for the rest of its cluster.
+//! The HTTP server. `/metrics`, `/healthz` and `/readyz` need no login, and answer before the node is ready, because a node may
+//! wait long for the rest of its cluster. Every other route that shows or changes something takes a [`caller::Caller`].
 
+mod browser;
+mod caller;
+mod error;
+mod extract;
 mod listener;
+mod login;
+mod session;
 
 use std::sync::{Arc, OnceLock};
 
-use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
 use axum::routing::get;
+use axum::{Router, middleware};
 use highwater_node::Partition;
+use highwater_protocol::error_code::ErrorCode;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
-use self::listener::HttpListener;
+use self::error::HttpError;
+use self::listener::{HttpListener, Remote};
+use self::session::BrowserSessions;
 use crate::api::leaderless::leaderless_reason;
 use crate::lag::GroupLags;
+use crate::peer::PeerPort;
 use crate::server::certificate::Certificate;
+use crate::server::handshake::Entrance;
 use crate::shell::Shell;
 use crate::transaction_metrics;
 
@@ -28,28 +39,52 @@ pub(crate) type StartedShell = Arc<OnceLock<Arc<Shell>>>;
 const STARTING: &str =
     "the node is starting: it is recovering its log, or waiting for the other nodes of its cluster\n";
 
-/// Serves until the node stops.
-pub(crate) async fn serve(
-    socket: TcpListener,
-    certificate: Option<Arc<Certificate>>,
+/// What the routes share.
+#[derive(Clone)]
+pub(crate) struct Port {
     started: StartedShell,
-    mut stopped: watch::Receiver<bool>,
-) {
+    /// The way to other nodes, if there are any.
+    peers: Option<PeerPort>,
+    stopping: watch::Receiver<bool>,
+    /// Limits the logins in progress.
+    entrance: Arc<Entrance>,
+    sessions: Arc<BrowserSessions>,
+}
+
+impl Port {
+    pub(crate) fn new(started: StartedShell, peers: Option<PeerPort>, stopping: watch::Receiver<bool>) -> Self {
+        Self { started, peers, stopping, entrance: Arc::new(Entrance::new(None, None)), sessions: Arc::default() }
+    }
+
+    /// Returns the node, once it is ready.
+    pub(crate) fn shell(&self) -> Result<&Arc<Shell>, HttpError> {
+        self.started.get().ok_or_else(|| HttpError::new(ErrorCode::BrokerNotAvailable, STARTING.trim_end()))
+    }
+}
+
+/// Serves until the node stops.
+pub(crate) async fn serve(socket: TcpListener, certificate: Option<Arc<Certificate>>, port: Port) {
+    let mut stopped = port.stopping.clone();
     // A dropped sender means that the node has stopped, too.
     let until = async move { drop(stopped.changed().await) };
-    if let Err(error) =
-        axum::serve(HttpListener::new(socket, certificate), router(started)).with_graceful_shutdown(until).await
+    let service = router(port).into_make_service_with_connect_info::<Remote>();
+    if let Err(error) = axum::serve(HttpListener::new(socket, certificate), service).with_graceful_shutdown(until).await
     {
         tracing::error!(%error, "HTTP server failed");
     }
 }
 
-fn router(started: StartedShell) -> Router {
-    Router::new()
+fn router(port: Port) -> Router {
+    let probes = Router::new()
         .route("/metrics", get(metrics))
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(ready))
-        .with_state(started)
+        .with_state(Arc::clone(&port.started));
+    Router::new()
+        .route("/v1/session", get(session::describe).post(session::create).delete(session::delete))
+        .layer(middleware::from_fn_with_state(port.clone(), browser::add_headers))
+        .with_state(port)
+        .merge(probes)
 }
 
 async fn metrics(State(started): State<StartedShell>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {

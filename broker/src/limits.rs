@@ -122,5 +122,16 @@ pub(crate) const REDIRECT_TIME: Duration = Duration::from_millis(500);
 pub(crate) const INDEX_BYTES: usize = 128 << 20;
 /// Number of client software names that metrics distinguish.
 pub(crate) const CLIENT_SOFTWARES: usize = 64;
+/// Bytes in flight in each direction of a connection that acts for a caller of the HTTP port.
+pub(crate) const DELEGATED_BUFFER_BYTES: usize = 64 * 1024;
+/// How often such a connection checks whether the node at its other end is silent, and how long it may take to open.
+pub(crate) const TUNNEL_CHECK: Duration = Duration::from_millis(250);
+pub(crate) const HTTP_CONNECT_TIME: Duration = Duration::from_secs(6);
+/// Largest body of an HTTP request without records.
+pub(crate) const HTTP_JSON_BYTES: usize = 1 << 20;
+/// Sessions of browsers, in total and of one user, and how long each lasts.
+pub(crate) const HTTP_SESSIONS: usize = 10_000;
+pub(crate) const HTTP_SESSIONS_PER_USER: usize = 100;
+pub(crate) const HTTP_SESSION_TIME: Duration = Duration::from_secs(12 * 60 * 60);
 
 const _: () = assert!(READ_BYTES >= SENDFILE_BYTES, "a read must hold at least what is not worth a sendfile");

@@ -34,6 +34,7 @@ use crate::peer::tls::PeerTls;
 use crate::peer::{PeerPort, ServingNode, connect_alone};
 use crate::security::{Audit, Authorizer, PasswordChecker, TokenCheckers, announce_changes, cluster_secret};
 use crate::server::certificate::Certificates;
+use crate::server::delegated::Delegate;
 use crate::server::handshake::Entrance;
 use crate::server::listener::accept;
 use crate::server::memory::MemoryBudget;
@@ -122,7 +123,8 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     };
     let (stopping, stopped) = watch::channel(false);
     let started = http::StartedShell::default();
-    listeners.push(tokio::spawn(http::serve(http_listener, of_directory, Arc::clone(&started), stopped.clone())));
+    let http_port = http::Port::new(Arc::clone(&started), peers.clone(), stopped.clone());
+    listeners.push(tokio::spawn(http::serve(http_listener, of_directory, http_port)));
     let options = node_options(&config, settings_in_use(&config, &kafka, &advertised), &advertised);
     let clocks = Clocks::new();
     let forming = Formation::open(Arc::new(OsDisk), &options, &mut random)?;
@@ -235,6 +237,9 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         let certificate = tls.as_ref().and_then(|settings| certificates.get(settings));
         let entrance = Arc::new(Entrance::new(certificate, login.clone()));
         listeners.push(tokio::spawn(accept(socket, index, entrance, Arc::clone(&shell), stopped.clone())));
+    }
+    if let Some(port) = &peers {
+        port.accept_tunnels(Delegate { shell: Arc::clone(&shell), stopping: stopped });
     }
     started.get_or_init(|| shell);
     Ok(Running { banner, drivers, audit, events, threads, stopping, listeners, metrics, _lock: lock })

@@ -24,6 +24,7 @@ use crate::admin::Admin;
 use crate::connection::{Connection, Settings};
 use crate::consumer::ConsumerBuilder;
 use crate::denial::Needs;
+use crate::embedded::Connector;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::producer::ProducerBuilder;
 
@@ -153,6 +154,8 @@ pub struct Client {
 struct Shared {
     bootstrap: Vec<String>,
     settings: Settings,
+    /// Replaces all addresses, for a client inside a broker.
+    connector: Option<Connector>,
     metadata: Mutex<Metadata>,
     connections: Mutex<HashMap<i32, Arc<Connection>>>,
     /// Brokers that were silent when the client started, and until when to ask them last.
@@ -185,6 +188,9 @@ impl Client {
 
     /// Returns the name that this client logs in with.
     pub(crate) fn user(&self) -> Option<&str> {
+        if let Some(connector) = &self.shared.connector {
+            return Some(&connector.user);
+        }
         let sasl = &self.shared.settings.sasl;
         Some(sasl.user()).filter(|user| sasl.is_enabled() && !user.is_empty())
     }
@@ -447,7 +453,15 @@ impl Client {
         Err(Error::new(Kind::Connect, failures.join("; ")))
     }
 
+    /// Returns the broker that this client runs in, if it does.
+    fn home(&self) -> Option<i32> {
+        self.shared.connector.as_ref().map(|connector| connector.home)
+    }
+
     fn brokers_round_robin(&self) -> Vec<i32> {
+        if let Some(home) = self.home() {
+            return vec![home];
+        }
         let mut brokers: Vec<i32> = self.shared.metadata.lock().brokers.iter().map(|broker| broker.id).collect();
         let turn = self.shared.next_broker.fetch_add(1, Ordering::Relaxed) % brokers.len().max(1);
         brokers.rotate_left(turn);
@@ -473,7 +487,7 @@ impl Client {
         &self,
         request: impl Fn(i16) -> R,
     ) -> Result<R::Response> {
-        let controller = self.shared.metadata.lock().controller;
+        let controller = self.home().unwrap_or_else(|| self.shared.metadata.lock().controller);
         let connection = match self.connection(controller).await {
             Ok(connection) => connection,
             Err(_) => self.any_connection().await?,
@@ -506,6 +520,9 @@ impl Client {
 
     /// Opens a new connection to a broker.
     pub(crate) async fn new_connection(&self, broker: i32) -> Result<Connection> {
+        if let Some(connector) = &self.shared.connector {
+            return Connection::connect_through(connector, broker, &self.shared.settings).await;
+        }
         let address = {
             let metadata = self.shared.metadata.lock();
             metadata.brokers.iter().find(|known| known.id == broker).map(Broker::address)
@@ -513,6 +530,14 @@ impl Client {
         let unknown =
             || Error::new(Kind::Connect, format!("unknown broker {broker}: it is down, or not in the cluster"));
         self.open_connection_to(&address.ok_or_else(unknown)?).await
+    }
+
+    /// Opens a new connection to a broker that the metadata may not list yet.
+    pub(crate) async fn new_connection_to(&self, broker: &Broker) -> Result<Connection> {
+        match self.shared.connector {
+            Some(_) => self.new_connection(broker.id).await,
+            None => self.open_connection_to(&broker.address()).await,
+        }
     }
 
     /// Opens a new connection to an address. Logs when a broker is lost, and when it is back.

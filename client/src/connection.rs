@@ -22,6 +22,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
+use crate::embedded::Connector;
 use crate::error::{Error, Kind, Result};
 use crate::opening::{self, Opened, Stream, Versions};
 use crate::renewal::{self, Renewal};
@@ -92,6 +93,22 @@ impl Connection {
             }
         };
         Self::connect_first(address, &found, settings).await
+    }
+
+    /// Like [`Connection::connect`], for a client inside a broker.
+    pub(crate) async fn connect_through(connector: &Connector, broker: i32, settings: &Settings) -> Result<Self> {
+        let address = format!("node {broker}");
+        let opened = timeout(settings.connect_timeout, (connector.open)(broker)).await;
+        let opened = opened.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into()));
+        let stream = opened.map_err(|why| Error::new(Kind::Connect, format!("cannot connect to {address}: {why}")))?;
+        let (outgoing, requests) = mpsc::unbounded_channel();
+        let (close, closed) = watch::channel(false);
+        let (read, write) = tokio::io::split(stream);
+        tokio::spawn(drive(read, write, requests, closed, None, address.clone()));
+        let (settings, versions, next_correlation_id) = (settings.clone(), Versions::default(), AtomicI32::new(0));
+        let connection = Self { address, settings, versions, certificate: None, next_correlation_id, outgoing, close };
+        let answer = connection.send(&opening::versions_request(), opening::API_VERSIONS_VERSION)?.await?;
+        Ok(Self { versions: Versions::of(&answer), ..connection })
     }
 
     /// Asks whether the broker closes connections because it wants a login. Returns the error that says so.

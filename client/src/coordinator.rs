@@ -94,7 +94,7 @@ impl Coordinator {
         let found = self.client.coordinator(self.key_type, &self.key).await;
         let needed = if self.key_type == KeyType::Group { Operation::Read } else { Operation::Write };
         let broker = found.map_err(|error| error.needing(needed))?;
-        let opened = Arc::new(self.client.open_connection_to(&broker.address()).await?);
+        let opened = Arc::new(self.client.new_connection_to(&broker).await?);
         *self.connection.lock() = Some(Arc::clone(&opened));
         Ok(opened)
     }

@@ -83,6 +83,11 @@ impl Denial {
     }
 }
 
+/// Says that a user may not do something, and how to allow it.
+pub fn explain_denial(user: &str, operation: Operation, resource_type: ResourceType, name: &str) -> String {
+    Denial { user: Some(user.to_owned()), resource_type, name: name.to_owned() }.explain(operation)
+}
+
 /// Returns a word of a command that a reader can copy into a shell.
 fn quoted(word: &str) -> Cow<'_, str> {
     shlex::try_quote(word).unwrap_or(Cow::Borrowed(word))

@@ -14,6 +14,8 @@ mod connection;
 pub mod consumer;
 mod coordinator;
 mod denial;
+#[doc(hidden)]
+pub mod embedded;
 mod error;
 #[cfg(test)]
 mod fake_broker;

@@ -21,7 +21,7 @@ use crate::sasl::{Attempts, Exchange, Mechanism, Refusal, log_in};
 use crate::tls;
 
 /// Version of the first ApiVersions request: the lowest that names the client.
-const API_VERSIONS_VERSION: i16 = 3;
+pub(crate) const API_VERSIONS_VERSION: i16 = 3;
 
 /// What to do about a port with TLS.
 pub(crate) const SPEAKS_TLS: &str = "it speaks TLS: add --tls, or security.protocol=ssl to the settings of a client";
@@ -51,6 +51,10 @@ pub(crate) struct Login {
 pub(crate) struct Versions(HashMap<i16, (i16, i16)>);
 
 impl Versions {
+    pub(crate) fn of(answer: &ApiVersionsResponse) -> Self {
+        Self(answer.api_keys.iter().map(|api| (api.api_key, (api.min_version, api.max_version))).collect())
+    }
+
     /// Returns the highest version of a request that both sides support, or why there is none.
     pub(crate) fn highest(&self, key: ApiKey) -> std::result::Result<i16, String> {
         let (low, high) = key.versions();
@@ -64,6 +68,15 @@ impl Versions {
             ));
         }
         Ok(version)
+    }
+}
+
+/// Returns the first request of a connection.
+pub(crate) fn versions_request() -> ApiVersionsRequest {
+    ApiVersionsRequest {
+        client_software_name: "highwater".to_owned(),
+        client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
+        ..ApiVersionsRequest::default()
     }
 }
 
@@ -141,11 +154,7 @@ impl<'a> Opening<'a> {
 
     /// A broker that does not support the version of this request responds in version 0 with an error.
     async fn fetch_versions(&mut self, address: SocketAddr) -> Result<Versions> {
-        let request = ApiVersionsRequest {
-            client_software_name: "highwater".to_owned(),
-            client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-            ..ApiVersionsRequest::default()
-        };
+        let request = versions_request();
         let frame = match self.exchange(&request, API_VERSIONS_VERSION).await {
             Ok(frame) => frame,
             Err(error) => {
@@ -160,8 +169,7 @@ impl<'a> Opening<'a> {
             decode::<ApiVersionsResponse>(frame, API_VERSIONS_VERSION, self.name)?
         };
         check_code(answer.error_code, || format!("{}: ApiVersions", self.name), None)?;
-        let versions = answer.api_keys.iter().map(|api| (api.api_key, (api.min_version, api.max_version)));
-        Ok(Versions(versions.collect()))
+        Ok(Versions::of(&answer))
     }
 
     /// Says why a server does not answer the first request.

@@ -193,7 +193,7 @@ fn acl_resource(kind: i8, pattern: i8, name: &str) -> String {
 }
 
 /// Returns a rule with its resource, as in `DENY READ User:billing * topic:orders`.
-pub(super) fn describe_rule(rule: &Acl) -> String {
+pub(crate) fn describe_rule(rule: &Acl) -> String {
     let Acl { permission, operation, principal, host, .. } = rule;
     let resource = acl_resource(rule.resource_type.number(), rule.pattern_type.number(), &rule.resource_name);
     format!("{permission} {operation} {principal} {host} {resource}")

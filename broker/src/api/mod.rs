@@ -52,6 +52,7 @@ use highwater_protocol::wire::{Chunk, Reader};
 use highwater_storage::reader::Slice;
 
 use self::authorization::Asked;
+pub(crate) use self::changes::describe_rule;
 pub(crate) use self::groups::Resets;
 pub(crate) use self::metadata::{PartitionLeader, ReplicaNodes};
 pub(crate) use self::routes::served_keys;

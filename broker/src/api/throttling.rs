@@ -84,7 +84,7 @@ impl RequestContext {
         if quotas.is_empty() {
             return None;
         }
-        let user = self.session.principal.strip_prefix("User:").unwrap_or(&self.session.principal);
+        let user = self.session.user();
         let (sharing, rate) = quotas.of_client(user, self.client_id.as_deref().unwrap_or_default(), key)?;
         Some((self.shell.meters.charge((sharing, key), rate, used, self.shell.clocks.uptime()), rate))
     }

@@ -11,6 +11,7 @@ mod environment;
 mod file;
 mod first_topics;
 mod first_users;
+mod http;
 mod image_variables;
 mod jaas;
 mod kafka_only;
@@ -35,6 +36,8 @@ pub(crate) use self::audit::AuditOutput;
 pub use self::audit::AuditSettings;
 pub use self::first_topics::FirstTopic;
 use self::first_users::{ADMIN, ADMIN_PASSWORD, BROKER_PASSWORD, BROKER_USER, PASSWORDS, USERS};
+pub(crate) use self::http::HttpOpen;
+pub use self::http::HttpSettings;
 pub use self::kafka_only::KafkaOnlySettings;
 pub use self::listeners::KafkaListener;
 use self::listeners::ThisHost;
@@ -55,6 +58,9 @@ const KEYS: &[&str] = &[
     "audit.to",
     "cluster.nodes",
     "cluster.topics",
+    http::HOSTS,
+    http::OPEN,
+    http::ORIGINS,
     "node.id",
     "node.dir",
     "node.volumes",
@@ -121,6 +127,8 @@ pub struct Config {
     pub audit: AuditSettings,
     /// HOST:PORT for HTTP. Port 0 picks a free port.
     pub http: String,
+    /// Who may use the HTTP port.
+    pub http_access: HttpSettings,
     /// The broker's rack.
     pub rack: Option<String>,
     /// Whether log lines are JSON.
@@ -328,6 +336,7 @@ impl Config {
             security: SecuritySettings::read(&given)?,
             audit: AuditSettings::parse(own("audit.to").as_deref(), own("audit.events").as_deref())?,
             http: http_address(own("node.http"))?,
+            http_access: HttpSettings::read(&given)?,
             rack: own("node.rack").or_else(|| given.kafka.get("broker.rack").cloned()),
             json_logs: own("log.format").map_or(Ok(false), |format| logging::is_json(&format))?,
             log_level: logging::checked_level(&own("log.level").unwrap_or_else(|| "info".to_owned()))?,
@@ -355,6 +364,7 @@ impl Config {
         self.foreign.log();
         self.security.log_warnings(&self.listeners);
         self.log_unused_listeners();
+        self.log_http_warnings();
         if let Some(volume) = &self.unused_volume {
             tracing::warn!(
                 dir = %self.dir.display(), volume = %volume.display(),

@@ -6,8 +6,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::serve::Listener;
-use tokio::io::{AsyncRead, AsyncWrite};
+use axum::extract::connect_info::Connected;
+use axum::serve::{IncomingStream, Listener};
+use highwater_client::embedded::Duplex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
@@ -21,13 +22,21 @@ pub(super) struct HttpListener {
     socket: TcpListener,
     certificate: Option<Arc<Certificate>>,
     /// Connections whose first bytes have not arrived yet.
-    unfinished: JoinSet<io::Result<(Box<dyn Duplex>, SocketAddr)>>,
+    unfinished: JoinSet<io::Result<(Box<dyn Duplex>, Remote)>>,
 }
 
-/// What HTTP is read from and written to.
-pub(super) trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
+/// The other end of a connection.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Remote {
+    pub(super) address: SocketAddr,
+    pub(super) is_tls: bool,
+}
 
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
+impl Connected<IncomingStream<'_, HttpListener>> for Remote {
+    fn connect_info(stream: IncomingStream<'_, HttpListener>) -> Self {
+        *stream.remote_addr()
+    }
+}
 
 impl HttpListener {
     pub(super) fn new(socket: TcpListener, certificate: Option<Arc<Certificate>>) -> Self {
@@ -37,9 +46,9 @@ impl HttpListener {
 
 impl Listener for HttpListener {
     type Io = Box<dyn Duplex>;
-    type Addr = SocketAddr;
+    type Addr = Remote;
 
-    async fn accept(&mut self) -> (Self::Io, SocketAddr) {
+    async fn accept(&mut self) -> (Self::Io, Remote) {
         loop {
             let accepted = tokio::select! {
                 accepted = self.socket.accept() => accepted,
@@ -49,8 +58,10 @@ impl Listener for HttpListener {
                     _ => continue,
                 },
             };
+            // Events of a stream are small. A failure does no harm.
+            let accepted = accepted.inspect(|(stream, _)| drop(stream.set_nodelay(true)));
             match (accepted, &self.certificate) {
-                (Ok((stream, address)), None) => return (Box::new(stream), address),
+                (Ok((stream, address)), None) => return (Box::new(stream), Remote { address, is_tls: false }),
                 (Ok((stream, address)), Some(certificate)) if self.unfinished.len() < HANDSHAKES => {
                     self.unfinished.spawn(prepare(stream, address, Arc::clone(certificate)));
                 }
@@ -65,8 +76,8 @@ impl Listener for HttpListener {
         }
     }
 
-    fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.socket.local_addr()
+    fn local_addr(&self) -> io::Result<Remote> {
+        Ok(Remote { address: self.socket.local_addr()?, is_tls: false })
     }
 }
 
@@ -75,15 +86,15 @@ async fn prepare(
     stream: TcpStream,
     address: SocketAddr,
     certificate: Arc<Certificate>,
-) -> io::Result<(Box<dyn Duplex>, SocketAddr)> {
+) -> io::Result<(Box<dyn Duplex>, Remote)> {
     let prepared = async {
         let mut first = [0];
         stream.peek(&mut first).await?;
         if first != [TLS_HANDSHAKE] {
-            return Ok((Box::new(stream) as Box<dyn Duplex>, address));
+            return Ok((Box::new(stream) as Box<dyn Duplex>, Remote { address, is_tls: false }));
         }
         let stream = TlsAcceptor::from(certificate.current()).accept(stream).await?;
-        Ok((Box::new(stream) as Box<dyn Duplex>, address))
+        Ok((Box::new(stream) as Box<dyn Duplex>, Remote { address, is_tls: true }))
     };
     tokio::time::timeout(HANDSHAKE_TIME, prepared).await?
 }

@@ -9,6 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use uuid::Uuid;
 
 use super::tls::{PeerStream, SenderIds};
+use super::tunnel::TunnelRequest;
 use super::{PeerPort, ServingNode};
 
 /// First bytes of a connection, to distinguish it from gRPC.
@@ -27,6 +28,8 @@ pub(super) struct Hello {
     cluster_id: Vec<u8>,
     #[prost(bool, tag = "4")]
     pub(super) is_for_entries: bool,
+    #[prost(message, optional, tag = "15")]
+    pub(super) tunnel: Option<TunnelRequest>,
 }
 
 /// The answer to a [`Hello`].
@@ -44,6 +47,7 @@ impl Hello {
             directory_id: identity.directory_id.as_bytes().to_vec(),
             cluster_id: identity.cluster_id.as_bytes().to_vec(),
             is_for_entries: lane == Lane::Appends,
+            tunnel: None,
         }
     }
 

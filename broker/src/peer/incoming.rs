@@ -108,6 +108,9 @@ async fn receive_frames(mut stream: PeerStream, port: &PeerPort) -> io::Result<(
         tracing::warn!(node_id = hello.node_id, reason = refusal, "rejected a connection of another node");
         return stream.shutdown().await;
     }
+    if let Some(request) = hello.tunnel {
+        return Box::pin(port.serve_tunnel(stream, request)).await;
+    }
     let mut buffer = BytesMut::new();
     let mut actions = Actions::default();
     loop {

@@ -10,6 +10,7 @@ pub(crate) mod link;
 mod outgoing;
 mod rpc;
 pub(crate) mod tls;
+mod tunnel;
 
 use std::io;
 use std::sync::Arc;
@@ -70,6 +71,8 @@ pub(crate) struct PeerPort {
     own: i32,
     peers: Arc<PeerClients>,
     tls: Option<PeerTls>,
+    /// Serves tunnels, once the node is ready.
+    delegate: Arc<std::sync::OnceLock<crate::server::delegated::Delegate>>,
 }
 
 /// Carries requests of a node without peers, which it answers itself.
@@ -87,7 +90,7 @@ impl PeerPort {
     ) -> (Self, JoinHandle<()>) {
         let nodes = Arc::new(nodes);
         let peers = Arc::new(PeerClients::new(Arc::clone(&nodes), tls.clone()));
-        let port = Self { state: Arc::default(), nodes, own, peers, tls };
+        let port = Self { state: Arc::default(), nodes, own, peers, tls, delegate: Arc::default() };
         let listening = tokio::spawn(incoming::listen(socket, port.clone()));
         (port, listening)
     }

@@ -73,11 +73,20 @@ impl Session {
         Self { principal, is_administrator, ..Self::anonymous(address) }
     }
 
+    pub(crate) fn is_anonymous(&self) -> bool {
+        self.principal == ANONYMOUS
+    }
+
+    /// Returns the principal without `User:`.
+    pub(crate) fn user(&self) -> &str {
+        self.principal.strip_prefix("User:").unwrap_or(&self.principal)
+    }
+
     /// How the client has proven who it is, for metrics.
     pub(crate) fn proven_by(&self) -> &'static str {
         match &self.login {
             Some(login) => login.mechanism.name(),
-            None if self.principal == ANONYMOUS => "none",
+            None if self.is_anonymous() => "none",
             None => "certificate",
         }
     }

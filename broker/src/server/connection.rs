@@ -87,7 +87,7 @@ struct Connection {
     stream: Transport,
     client: Client,
     session: Arc<Session>,
-    _counted: CountedClient,
+    _counted: Option<CountedClient>,
     /// The client is logging in again.
     login: Option<StartedLogin>,
     mute: Arc<Mute>,
@@ -115,7 +115,8 @@ pub(crate) async fn serve(
     session: Arc<Session>,
     stopping: watch::Receiver<bool>,
 ) {
-    let counted = CountedClient::new(&shell.metrics, (stream.is_tls(), session.proven_by()));
+    let count = || CountedClient::new(&shell.metrics, (stream.is_tls(), session.proven_by()));
+    let counted = (!matches!(stream, Transport::Delegated(_))).then(count);
     let mut connection = Connection {
         stream,
         client,
@@ -274,7 +275,7 @@ impl Connection {
                 Ok(response)
             }
             Ok(Reply::Done(response, session)) => {
-                self._counted = CountedClient::new(&shell.metrics, (self.stream.is_tls(), session.proven_by()));
+                self._counted = Some(CountedClient::new(&shell.metrics, (self.stream.is_tls(), session.proven_by())));
                 report_success(&shell, self.client, &session);
                 self.session = Arc::new(session);
                 Ok(response)

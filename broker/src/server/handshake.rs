@@ -128,6 +128,23 @@ pub(super) async fn prepare(
     }
 }
 
+/// Checks a login that has no connection of its own, within the same limits. Returns nothing if too many are in progress.
+pub(crate) async fn attempt_login<T, E>(
+    entrance: &Entrance,
+    address: IpAddr,
+    check: impl Future<Output = Result<T, E>>,
+) -> Option<Result<T, E>> {
+    let unfinished = Unfinished::start(entrance, address)?;
+    let outcome = tokio::select! {
+        outcome = timeout(HANDSHAKE_TIME, check) => outcome.ok()?,
+        () = unfinished.ended.notified() => return None,
+    };
+    if outcome.is_err() {
+        tokio::time::sleep(FAILED_LOGIN_DELAY).await;
+    }
+    Some(outcome)
+}
+
 async fn enter(
     stream: TcpStream,
     client: Client,

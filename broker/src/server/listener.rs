@@ -1,6 +1,6 @@
 //! Accepts client connections, within the configured limits.
 
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -44,9 +44,7 @@ pub(crate) async fn accept(
                 set_socket_options(&stream, address.ip());
                 let follows = shell.config.listeners[listener].follows_client;
                 let reached_at = if follows { neighbour::reached_address(&stream, address) } else { None };
-                let connection =
-                    Connection { opened: shell.clock().now, number: ACCEPTED.fetch_add(1, Ordering::Relaxed) };
-                let client = Client { address, connection, listener, reached_at, has_fetched: false };
+                let client = Client { reached_at, ..new_client(&shell, address, listener) };
                 let (shell, mut stopping, entrance) = (Arc::clone(&shell), stopping.clone(), Arc::clone(&entrance));
                 tokio::spawn(async move {
                     let entering = async {
@@ -71,6 +69,12 @@ pub(crate) async fn accept(
             }
         }
     }
+}
+
+/// Returns the client of a connection that opens now.
+pub(super) fn new_client(shell: &Shell, address: SocketAddr, listener: usize) -> Client {
+    let connection = Connection { opened: shell.clock().now, number: ACCEPTED.fetch_add(1, Ordering::Relaxed) };
+    Client { address, connection, listener, reached_at: None, has_fetched: false }
 }
 
 /// The limit that a new connection would exceed.

@@ -1,6 +1,7 @@
 //! Logins by SASL. Until a client is known, this module answers its requests: ApiVersions, SaslHandshake and SaslAuthenticate, one
 //! at a time. The handlers of all other keys need a [`Session`].
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use tokio::io::AsyncReadExt;
 use tokio::time::Instant;
 
 use super::handshake::{self, HandshakeError};
+use super::listener::new_client;
 use super::response::Response;
 use super::transport::Transport;
 use crate::api;
@@ -133,6 +135,35 @@ pub(super) async fn log_in(
         }
     }
     Err(HandshakeError::TooManyRequests)
+}
+
+/// Checks a login of a single message at one listener after the other, and reports its outcome. Returns the user, and how long
+/// the login lasts.
+pub(crate) async fn log_in_at_once(
+    shell: &Shell,
+    address: SocketAddr,
+    listeners: &[&LoginSettings],
+    mechanism: SaslMechanism,
+    message: &[u8],
+) -> Option<(String, Option<Duration>)> {
+    let client = new_client(shell, address, 0);
+    let mut failure = (None, LoginError::Mechanism);
+    for settings in listeners {
+        failure = match Exchange::start(mechanism).next(shell, settings, message).await {
+            Ok(Step::Done { user, proof, lifetime, .. }) => {
+                let login = Login { mechanism, user: user.clone(), proof, at: Instant::now(), ends: None };
+                shell.metrics.count_login(mechanism.name(), "ok");
+                report_success(shell, client, &Session::logged_in(address.ip(), login));
+                return Some((user, lifetime));
+            }
+            Ok(Step::Rejected(_, _, reason)) => (None, reason),
+            Ok(Step::Challenge(..)) => (None, LoginError::Mechanism),
+            Err(failure) => failure,
+        };
+    }
+    let (user, reason) = failure;
+    FailedLogin { response: Response::default(), user, mechanism: Some(mechanism), reason }.report(shell, client);
+    None
 }
 
 /// Handles a request before the client has chosen a mechanism.

@@ -2,9 +2,10 @@
 
 pub(crate) mod certificate;
 pub(crate) mod connection;
+pub(crate) mod delegated;
 pub(crate) mod handshake;
 pub(crate) mod listener;
-mod login;
+pub(crate) mod login;
 pub(crate) mod memory;
 pub(crate) mod mute;
 mod neighbour;

@@ -1,12 +1,14 @@
-//! What a connection reads from and writes to: a socket, or TLS on one. On a plain socket, ranges of files go out by `sendfile`.
+//! What a connection reads from and writes to: a socket, TLS on one, or the stream of a caller of the HTTP port. On a plain
+//! socket, ranges of files go out by `sendfile`.
 
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use highwater_client::embedded::Duplex;
 use highwater_protocol::wire::Chunk;
 use highwater_storage::reader::Slice;
-use tokio::io::{AsyncRead, AsyncWriteExt, ReadBuf};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
@@ -18,6 +20,7 @@ use crate::limits::{TLS_WRITE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
 pub(crate) enum Transport {
     Plain(TcpStream),
     Tls(Box<TlsTransport>),
+    Delegated(Box<BufReader<Box<dyn Duplex>>>),
 }
 
 /// A connection after its handshake.
@@ -32,16 +35,21 @@ impl Transport {
         Self::Tls(Box::new(TlsTransport { stream, may_have_more: true }))
     }
 
+    pub(super) fn delegated(stream: Box<dyn Duplex>) -> Self {
+        Self::Delegated(Box::new(BufReader::new(stream)))
+    }
+
     pub(super) fn is_tls(&self) -> bool {
         matches!(self, Self::Tls(_))
     }
 
     /// Waits until a read may find something.
-    pub(super) async fn readable(&self) -> io::Result<()> {
+    pub(super) async fn readable(&mut self) -> io::Result<()> {
         match self {
             Self::Plain(stream) => stream.readable().await,
             Self::Tls(tls) if tls.may_have_more => Ok(()),
             Self::Tls(tls) => tls.stream.get_ref().0.socket().readable().await,
+            Self::Delegated(stream) => stream.fill_buf().await.map(drop).map_err(caller_left),
         }
     }
 
@@ -49,7 +57,11 @@ impl Transport {
     pub(super) async fn write_all(&mut self, responses: Vec<Response>) -> io::Result<usize> {
         match self {
             Self::Plain(stream) => response::write_all(stream, responses).await,
-            Self::Tls(tls) => tls.write_all(responses).await,
+            Self::Tls(tls) => CopyingWriter { stream: &mut tls.stream }.write_all(responses).await,
+            // Boxed, so that the tasks of other connections are no larger.
+            Self::Delegated(stream) => {
+                Box::pin(CopyingWriter { stream }.write_all(responses)).await.map_err(caller_left)
+            }
         }
     }
 
@@ -67,6 +79,7 @@ impl AsyncRead for Transport {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_read(context, into),
+            Self::Delegated(stream) => Pin::new(stream).poll_read(context, into).map_err(caller_left),
             Self::Tls(tls) => {
                 let read = Pin::new(&mut tls.stream).poll_read(context, into);
                 tls.may_have_more = read.is_ready();
@@ -80,9 +93,22 @@ impl AsyncRead for Transport {
     }
 }
 
-impl TlsTransport {
+/// A caller of the HTTP port may leave at any time, which is no reason for a warning.
+fn caller_left(error: io::Error) -> io::Error {
+    match error.kind() {
+        io::ErrorKind::UnexpectedEof | io::ErrorKind::BrokenPipe => io::ErrorKind::ConnectionReset.into(),
+        _ => error,
+    }
+}
+
+/// Writes responses to a stream that `sendfile` cannot write to.
+struct CopyingWriter<'a, S> {
+    stream: &'a mut S,
+}
+
+impl<S: AsyncWrite + Unpin> CopyingWriter<'_, S> {
     /// Collects small pieces, so that each does not become a TLS record of its own.
-    async fn write_all(&mut self, responses: Vec<Response>) -> io::Result<usize> {
+    async fn write_all(mut self, responses: Vec<Response>) -> io::Result<usize> {
         let mut written = 0;
         let mut collected: Vec<u8> = Vec::new();
         for Response { chunks, slices } in responses {

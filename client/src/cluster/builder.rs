@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use super::{Client, RETRY_BACKOFF, SILENT_BROKER, Shared};
 use crate::bootstrap::{Bootstrap, Protocol};
 use crate::connection::{Connection, Settings};
+use crate::embedded::Connector;
 use crate::error::Result;
 use crate::probe::Prober;
 use crate::property;
@@ -179,20 +180,9 @@ impl ClientBuilder {
     /// Fails if none of them is reachable; the error then lists the reason for each.
     pub async fn connect(mut self) -> Result<Client> {
         let bootstrap = self.check()?;
-        let client = Client {
-            shared: Arc::new(Shared {
-                bootstrap,
-                settings: self.settings,
-                metadata: Mutex::default(),
-                connections: Mutex::default(),
-                silent: Mutex::default(),
-                connecting: Mutex::default(),
-                unreachable: Mutex::default(),
-                creates_topics: self.creates_topics,
-                next_broker: AtomicUsize::new(0),
-            }),
-        };
-        let deadline = tokio::time::Instant::now() + self.wait;
+        let wait = self.wait;
+        let client = self.build(bootstrap, None);
+        let deadline = tokio::time::Instant::now() + wait;
         let mut has_logged = false;
         while let Err(mut error) = client.connect_to_brokers().await {
             // Where a broker has answered, others are at fault, or their advertised addresses.
@@ -205,10 +195,35 @@ impl ClientBuilder {
                 return Err(error);
             }
             if !std::mem::replace(&mut has_logged, true) {
-                tracing::info!(%error, "waiting up to {:?} for a broker", self.wait);
+                tracing::info!(%error, "waiting up to {wait:?} for a broker");
             }
             tokio::time::sleep(RETRY_BACKOFF).await;
         }
         Ok(client)
+    }
+
+    /// Asks the broker that this client runs in for the others. Uses no address, no TLS and no login.
+    #[doc(hidden)]
+    pub async fn connect_through(self, connector: Connector) -> Result<Client> {
+        let client = self.build(Vec::new(), Some(connector));
+        client.refresh_metadata(Some(&[]), false).await?;
+        Ok(client)
+    }
+
+    fn build(self, bootstrap: Vec<String>, connector: Option<Connector>) -> Client {
+        Client {
+            shared: Arc::new(Shared {
+                bootstrap,
+                connector,
+                settings: self.settings,
+                metadata: Mutex::default(),
+                connections: Mutex::default(),
+                silent: Mutex::default(),
+                connecting: Mutex::default(),
+                unreachable: Mutex::default(),
+                creates_topics: self.creates_topics,
+                next_broker: AtomicUsize::new(0),
+            }),
+        }
     }
 }

@@ -8,7 +8,7 @@ use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::marker::{Marker, TransactionMarker};
 
 /// The aborted transactions in one partition of a fetch response.
-pub(super) struct AbortedTransactions {
+pub struct AbortedTransactions {
     /// Transactions that begin in a later batch, the next one last.
     ahead: Vec<AbortedTransaction>,
     /// Producers whose aborted transaction has started and has not reached its marker.
@@ -16,13 +16,13 @@ pub(super) struct AbortedTransactions {
 }
 
 impl AbortedTransactions {
-    pub(super) fn new(mut ahead: Vec<AbortedTransaction>) -> Self {
+    pub fn new(mut ahead: Vec<AbortedTransaction>) -> Self {
         ahead.sort_unstable_by_key(|one| Reverse(one.first_offset));
         Self { ahead, producers: BTreeSet::new() }
     }
 
     /// Returns whether a batch is aborted or a marker. It must see all batches, in order.
-    pub(super) fn skips(&mut self, batch: &Batch) -> bool {
+    pub fn skips(&mut self, batch: &Batch) -> bool {
         let header = &batch.header;
         while let Some(begun) = self.ahead.pop_if(|next| next.first_offset < header.next_offset().0) {
             self.producers.insert(begun.producer_id);

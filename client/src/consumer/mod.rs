@@ -1,6 +1,6 @@
 //! The consumer: reads configured partitions, or those that its group assigns, as a stream of records.
 
-mod aborted;
+pub(crate) mod aborted;
 mod builder;
 mod fetcher;
 mod membership;

@@ -1,0 +1,98 @@
+//! `http.open`, `http.hosts` and `http.cors.origins`: who may use the routes of the HTTP port that show or change data.
+
+use super::{ClientAuth, Config, ConfigError, KafkaListener, RawConfig, address, host_name};
+
+pub(super) const OPEN: &str = "http.open";
+pub(super) const HOSTS: &str = "http.hosts";
+pub(super) const ORIGINS: &str = "http.cors.origins";
+
+/// Settings of the HTTP port.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct HttpSettings {
+    pub(crate) open: HttpOpen,
+    /// Further names of this node, in lower case, or `*`.
+    hosts: Vec<String>,
+    /// Origins of other sites whose pages may send requests, in lower case, or `*`.
+    origins: Vec<String>,
+}
+
+/// What callers on other hosts may do on a node without logins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum HttpOpen {
+    None,
+    Read,
+    All,
+}
+
+impl HttpSettings {
+    pub(super) fn read(given: &RawConfig) -> Result<Self, ConfigError> {
+        let value = |key: &str| given.own.get(key).map_or(String::new(), |value| value.trim().to_lowercase());
+        let wrong =
+            |key: &str, value: &str, wanted: &str| ConfigError::BadValue(format!("{key} {value}: write {wanted}"));
+        let list = |key: &str, parse: fn(&str) -> Option<String>, wanted: &str| {
+            let value = value(key);
+            let items = value.split(',').map(str::trim).filter(|item| !item.is_empty());
+            items.map(|item| parse(item).ok_or_else(|| wrong(key, item, wanted))).collect::<Result<Vec<_>, _>>()
+        };
+        let open = match value(OPEN).as_str() {
+            "" | "none" => HttpOpen::None,
+            "read" => HttpOpen::Read,
+            "all" => HttpOpen::All,
+            other => return Err(wrong(OPEN, other, "none, read or all")),
+        };
+        let mut hosts = list(HOSTS, |host| Some(address::split(host)?.0), "host names, as in kafka.example")?;
+        hosts.push(host_name().to_lowercase());
+        Ok(Self { open, hosts, origins: list(ORIGINS, origin, "* or origins, as in https://shop.example:8443")? })
+    }
+
+    /// Whether pages of this origin may send requests.
+    pub(crate) fn allows_origin(&self, origin: &str) -> bool {
+        self.origins.iter().any(|allowed| allowed == "*" || allowed.eq_ignore_ascii_case(origin))
+    }
+}
+
+/// Returns an origin as browsers send it.
+fn origin(text: &str) -> Option<String> {
+    if text == "*" {
+        return Some(text.to_owned());
+    }
+    let (scheme, rest) = text.trim_end_matches('/').split_once("://")?;
+    address::split(rest).filter(|(host, _)| !host.contains('*'))?;
+    let usual_port = if scheme == "https" { ":443" } else { ":80" };
+    Some(format!("{scheme}://{}", rest.strip_suffix(usual_port).unwrap_or(rest)))
+}
+
+impl KafkaListener {
+    /// Whether it rejects clients without a certificate.
+    pub(crate) fn needs_certificate(&self) -> bool {
+        self.tls.as_ref().is_some_and(|tls| tls.client_auth == ClientAuth::Required)
+    }
+}
+
+impl Config {
+    /// Whether a listener serves only clients that say who they are. The HTTP port then does the same.
+    pub(crate) fn identifies_clients(&self) -> bool {
+        self.listeners.iter().any(|listener| listener.login.is_some() || listener.needs_certificate())
+    }
+
+    /// Whether the `Host` of a request is an address, or a name that no other site can point at this node.
+    pub(crate) fn is_own_host(&self, header: &str) -> bool {
+        let Some((host, _)) = address::split(&header.to_lowercase()) else { return false };
+        let host = host.trim_end_matches('.');
+        let bound = address::split(&self.http).map(|(host, _)| host);
+        let advertised = self.listeners.iter().map(|listener| &listener.host);
+        let listed = self.nodes.iter().filter(|node| node.node_id == self.node_id).map(|node| &node.host);
+        let mut names = self.http_access.hosts.iter().chain(advertised).chain(listed).chain(&bound);
+        host.parse::<std::net::IpAddr>().is_ok()
+            || host.rsplit('.').next() == Some("localhost")
+            || names.any(|name| name == "*" || name.eq_ignore_ascii_case(host))
+    }
+
+    pub(super) fn log_http_warnings(&self) {
+        if self.http_access.open != HttpOpen::None && self.identifies_clients() {
+            tracing::warn!(
+                "ignoring http.open: a listener needs a login or a certificate, so the HTTP port needs a login"
+            );
+        }
+    }
+}

@@ -1,0 +1,220 @@
+//! Who sends a request, and a client that acts for this caller. No caller gets more than the Kafka listeners would give it.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use axum::extract::{ConnectInfo, FromRequestParts};
+use axum::http::header::{AUTHORIZATION, HOST};
+use axum::http::request::Parts;
+use highwater_client::Client;
+use highwater_client::embedded::Connector;
+use highwater_protocol::acl::{Operation, ResourceType};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
+
+use super::error::HttpError;
+use super::extract::header;
+use super::listener::Remote;
+use super::login::{Login, Secret, login_listeners};
+use super::session::BrowserSession;
+use super::{Port, browser};
+use crate::api::describe_rule;
+use crate::config::HttpOpen;
+use crate::limits::HTTP_CONNECT_TIME;
+use crate::security::{Access, Event, EventKind, Session};
+use crate::server::delegated::{Delegate, Delegation};
+use crate::shell::Shell;
+
+/// The client id of all callers, in quotas and in the audit log.
+pub(super) const CLIENT_ID: &str = "http";
+/// Headers that a proxy adds. Its address says nothing about the caller.
+const PROXY_HEADERS: [&str; 3] = ["forwarded", "x-forwarded-for", "x-real-ip"];
+
+/// A caller that may use the HTTP port with the method of its request.
+#[derive(Clone)]
+pub(crate) struct Caller {
+    pub(crate) shell: Arc<Shell>,
+    port: Port,
+    pub(super) session: Arc<Session>,
+    address: SocketAddr,
+    pub(super) login: Option<Login>,
+    pub(super) browser: Option<Arc<BrowserSession>>,
+    may_change: bool,
+}
+
+impl FromRequestParts<Port> for Caller {
+    type Rejection = HttpError;
+
+    async fn from_request_parts(request: &mut Parts, port: &Port) -> Result<Self, HttpError> {
+        let shell = port.shell()?;
+        if !shell.config.identifies_clients() {
+            let caller = Self::anonymous(port, request)?;
+            return browser::check(&shell.config, request).map(|()| caller);
+        }
+        browser::check(&shell.config, request)?;
+        let address = check_for_login(shell, request)?;
+        if let Some(header) = request.headers.get(AUTHORIZATION) {
+            let login = Login::check(port, address, Secret::parse(header.as_bytes())?).await?;
+            return Self::new(port, address, Some(login));
+        }
+        match port.sessions.of_request(shell, request)? {
+            Some(session) => Self::of_browser(port, address, session),
+            None => {
+                Err(HttpError::needs_login("log in as a user of the cluster; `highwater user create NAME` creates one"))
+            }
+        }
+    }
+}
+
+/// Checks that a request may carry a login. Returns its address.
+pub(super) fn check_for_login(shell: &Shell, request: &Parts) -> Result<SocketAddr, HttpError> {
+    let Remote { address, is_tls } = remote(request);
+    if login_listeners(shell).next().is_none() {
+        return Err(HttpError::forbidden(
+            "this node knows its clients by their certificates, which the HTTP port does not accept: add a SASL listener \
+             without ssl.client.auth=required, and log in with a password",
+        ));
+    }
+    if shell.config.tls.is_some() && !is_tls {
+        let host = header(&request.headers, &HOST).unwrap_or("HOST:PORT");
+        return Err(HttpError::forbidden(format!("this node accepts logins only over TLS: use https://{host}")));
+    }
+    Ok(address)
+}
+
+fn remote(request: &Parts) -> Remote {
+    request.extensions.get::<ConnectInfo<Remote>>().expect("the server adds it to each request").0
+}
+
+#[allow(dead_code, reason = "the routes that use them follow")]
+impl Caller {
+    pub(super) fn new(port: &Port, address: SocketAddr, login: Option<Login>) -> Result<Self, HttpError> {
+        let mut session = Session::anonymous(address.ip());
+        if let Some(login) = &login {
+            session.principal = format!("User:{}", login.user);
+        }
+        let (shell, port, session) = (Arc::clone(port.shell()?), port.clone(), Arc::new(session));
+        Ok(Self { shell, port, session, address, login, browser: None, may_change: true })
+    }
+
+    pub(super) fn of_browser(
+        port: &Port,
+        address: SocketAddr,
+        session: Arc<BrowserSession>,
+    ) -> Result<Self, HttpError> {
+        let caller = Self::new(port, address, Some(session.login.clone()))?;
+        Ok(Self { browser: Some(session), ..caller })
+    }
+
+    /// Admits a caller to a node without logins.
+    fn anonymous(port: &Port, request: &Parts) -> Result<Self, HttpError> {
+        let address = remote(request).address;
+        let is_local = address.ip().to_canonical().is_loopback()
+            && !PROXY_HEADERS.iter().any(|name| request.headers.contains_key(*name));
+        match if is_local { HttpOpen::All } else { port.shell()?.config.http_access.open } {
+            HttpOpen::All => Self::new(port, address, None),
+            HttpOpen::Read if request.method.is_safe() => {
+                Ok(Self { may_change: false, ..Self::new(port, address, None)? })
+            }
+            HttpOpen::Read => Err(HttpError::forbidden(
+                "callers on other hosts may only read: start the node with http.open=all (HIGHWATER_HTTP__OPEN=all)",
+            )),
+            HttpOpen::None => Err(HttpError::forbidden(
+                "this node has no logins, so it serves only callers on its own host, not those outside its container or \
+                 behind a proxy: start it with HIGHWATER_HTTP__OPEN=read or HIGHWATER_HTTP__OPEN=all (http.open), or with \
+                 --tls and users",
+            )),
+        }
+    }
+
+    /// Returns the name of the user, or `ANONYMOUS`.
+    pub(crate) fn name(&self) -> &str {
+        self.session.user()
+    }
+
+    /// Whether the HTTP port lets the caller change things. ACLs may still deny that.
+    pub(crate) fn may_change(&self) -> bool {
+        self.may_change
+    }
+
+    /// Returns a new client that acts for the caller on every node. It connects to other nodes when it needs them.
+    pub(crate) async fn client(&self) -> Result<Client, HttpError> {
+        let delegate = Delegate { shell: Arc::clone(&self.shell), stopping: self.port.stopping.clone() };
+        let caller = Delegation { principal: self.session.principal.clone(), address: self.address };
+        let peers = self.port.peers.clone();
+        let connector = Connector {
+            home: self.shell.node.identity().node_id,
+            user: self.name().to_owned(),
+            open: Box::new(move |node_id| Box::pin(delegate.clone().open(peers.clone(), node_id, caller.clone()))),
+        };
+        let builder = Client::builder("").client_id(CLIENT_ID).connect_timeout(HTTP_CONNECT_TIME).create_topics(false);
+        Ok(builder.connect_through(connector).await?)
+    }
+
+    /// Whether ACLs let the caller do this with something that it did not name.
+    pub(crate) fn allows(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
+        self.shell.authorizer.decide(&self.shell.image(), &self.session, operation, kind, name) == Access::Allowed
+    }
+
+    /// Checks ACLs for what is not done by [`Self::client`]. The audit log gets the same lines as for a request with `key`.
+    pub(crate) fn require(
+        &self,
+        key: ApiKey,
+        operation: Operation,
+        kind: ResourceType,
+        name: &str,
+    ) -> Result<(), HttpError> {
+        let Shell { authorizer, audit, .. } = &*self.shell;
+        let (image, session) = (self.shell.image(), &self.session);
+        let resource = format!("{}:{name}", kind.name().to_lowercase());
+        let event = |kind| {
+            let event = Event::new(kind).with("principal", &session.principal).with("address", &session.host);
+            event
+                .with("client", CLIENT_ID)
+                .with("key", key.name())
+                .with("operation", operation)
+                .with("resource", &resource)
+        };
+        if let Access::Denied(rule) = authorizer.decide_unenforced(&image, session, operation, kind, name) {
+            audit.record(event(EventKind::WouldDeny).with_some("rule", rule.as_ref().map(describe_rule)));
+        }
+        let Access::Denied(rule) = authorizer.decide(&image, session, operation, kind, name) else {
+            if audit.settings.has_access && kind == ResourceType::Topic {
+                audit.record(event(EventKind::Access));
+            }
+            return Ok(());
+        };
+        audit.record(event(EventKind::Denied).with_some("rule", rule.as_ref().map(describe_rule)));
+        let code = match kind {
+            ResourceType::Topic => ErrorCode::TopicAuthorizationFailed,
+            ResourceType::Group => ErrorCode::GroupAuthorizationFailed,
+            ResourceType::TransactionalId => ErrorCode::TransactionalIdAuthorizationFailed,
+            _ => ErrorCode::ClusterAuthorizationFailed,
+        };
+        Err(HttpError::new(code, highwater_client::embedded::explain_denial(self.name(), operation, kind, name)))
+    }
+
+    /// Completes when a stream has to end: the login is over, or the node stops.
+    pub(crate) async fn ended(&self) {
+        let logged_out = async {
+            match &self.browser {
+                Some(session) => drop(session.is_ended.subscribe().wait_for(|is_ended| *is_ended).await),
+                None => std::future::pending().await,
+            }
+        };
+        let invalid = async {
+            let Some(login) = &self.login else { return std::future::pending().await };
+            let mut changes = self.shell.notifiers.security.subscribe();
+            while login.is_valid(&self.shell) {
+                // The sender is part of the shell, so only a change or the time ends this wait.
+                drop(tokio::time::timeout(login.time_left(&self.shell), changes.changed()).await);
+            }
+        };
+        let mut stopping = self.port.stopping.clone();
+        tokio::select! {
+            () = logged_out => {}
+            () = invalid => {}
+            _ = stopping.wait_for(|is_stopping| *is_stopping) => {}
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Errors of HTTP routes: a status, Kafka's name of the error, and a message for a person.
+
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use highwater_client::Kind;
+use highwater_protocol::error_code::ErrorCode;
+use serde::ser::{Serialize, SerializeStruct, Serializer};
+
+use super::extract::Json;
+
+/// Why a request fails. As JSON it is `{"error":NAME,"message":…}`.
+#[derive(Clone, Debug)]
+pub(crate) struct HttpError {
+    pub(crate) status: StatusCode,
+    pub(crate) code: ErrorCode,
+    pub(crate) message: String,
+}
+
+impl HttpError {
+    /// An error with the status that fits the code.
+    pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+        Self { status: status(code), code, message: message.into() }
+    }
+
+    /// A mistake in the request.
+    pub(crate) fn invalid(message: impl Into<String>) -> Self {
+        Self::new(ErrorCode::InvalidRequest, message)
+    }
+
+    /// A request that the rules of the HTTP port forbid.
+    pub(super) fn forbidden(message: impl Into<String>) -> Self {
+        Self::new(ErrorCode::ClusterAuthorizationFailed, message)
+    }
+
+    /// A login that is missing, wrong or over.
+    pub(super) fn needs_login(message: impl Into<String>) -> Self {
+        Self::new(ErrorCode::SaslAuthenticationFailed, message)
+    }
+
+    /// A request that has to wait until others have ended.
+    pub(super) fn busy(message: impl Into<String>) -> Self {
+        Self::new(ErrorCode::ThrottlingQuotaExceeded, message)
+    }
+}
+
+fn status(code: ErrorCode) -> StatusCode {
+    use ErrorCode as E;
+    match code {
+        E::SaslAuthenticationFailed => StatusCode::UNAUTHORIZED,
+        E::TopicAuthorizationFailed
+        | E::GroupAuthorizationFailed
+        | E::ClusterAuthorizationFailed
+        | E::TransactionalIdAuthorizationFailed => StatusCode::FORBIDDEN,
+        E::UnknownTopicOrPartition
+        | E::UnknownTopicId
+        | E::GroupIdNotFound
+        | E::ResourceNotFound
+        | E::TransactionalIdNotFound
+        | E::BrokerIdNotRegistered => StatusCode::NOT_FOUND,
+        E::TopicAlreadyExists
+        | E::NonEmptyGroup
+        | E::GroupSubscribedToTopic
+        | E::UnknownMemberId
+        | E::RebalanceInProgress
+        | E::ReassignmentInProgress
+        | E::DuplicateResource => StatusCode::CONFLICT,
+        E::MessageTooLarge | E::RecordListTooLarge => StatusCode::PAYLOAD_TOO_LARGE,
+        E::OffsetOutOfRange => StatusCode::RANGE_NOT_SATISFIABLE,
+        E::ThrottlingQuotaExceeded => StatusCode::TOO_MANY_REQUESTS,
+        E::UnknownServerError | E::CorruptMessage => StatusCode::INTERNAL_SERVER_ERROR,
+        E::BrokerNotAvailable => StatusCode::SERVICE_UNAVAILABLE,
+        code if code.is_retriable() => StatusCode::SERVICE_UNAVAILABLE,
+        _ => StatusCode::BAD_REQUEST,
+    }
+}
+
+impl From<highwater_client::Error> for HttpError {
+    fn from(error: highwater_client::Error) -> Self {
+        let code = error.code().unwrap_or(match error.kind() {
+            Kind::Connect | Kind::Closed => ErrorCode::BrokerNotAvailable,
+            Kind::Disconnected => ErrorCode::NetworkException,
+            Kind::TimedOut => ErrorCode::RequestTimedOut,
+            Kind::Config => ErrorCode::InvalidRequest,
+            Kind::Corrupt => ErrorCode::CorruptMessage,
+            _ => ErrorCode::UnknownServerError,
+        });
+        Self::new(code, error.to_string())
+    }
+}
+
+impl Serialize for HttpError {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let mut object = to.serialize_struct("HttpError", 2)?;
+        object.serialize_field("error", self.code.name())?;
+        object.serialize_field("message", &self.message)?;
+        object.end()
+    }
+}
+
+impl IntoResponse for HttpError {
+    fn into_response(self) -> Response {
+        (self.status, Json(self)).into_response()
+    }
+}

@@ -1,0 +1,144 @@
+//! Checks passwords and tokens, as this node's Kafka listeners do.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use highwater_core::controller::security::credentials::ScramMechanism;
+use ring::digest;
+use zeroize::Zeroizing;
+
+use super::Port;
+use super::error::HttpError;
+use crate::config::{LoginSettings, SaslMechanism};
+use crate::server::handshake::attempt_login;
+use crate::server::login::log_in_at_once;
+use crate::shell::Shell;
+
+/// What a caller presents.
+pub(super) enum Secret {
+    Password { user: String, password: Zeroizing<String> },
+    Token(Zeroizing<String>),
+}
+
+impl Secret {
+    /// Reads the header `Authorization`.
+    pub(super) fn parse(header: &[u8]) -> Result<Self, HttpError> {
+        let basic = |encoded: &str| {
+            let decoded = Zeroizing::new(STANDARD.decode(encoded).ok()?);
+            let (user, password) = str::from_utf8(&decoded).ok()?.split_once(':')?;
+            Some(Self::Password { user: user.to_owned(), password: password.to_owned().into() })
+        };
+        let parsed = match str::from_utf8(header).ok().and_then(|header| header.split_once(' ')) {
+            Some((scheme, rest)) if scheme.eq_ignore_ascii_case("basic") => basic(rest.trim()),
+            Some((scheme, rest)) if scheme.eq_ignore_ascii_case("bearer") => {
+                Some(Self::Token(rest.trim().to_owned().into()))
+            }
+            _ => None,
+        };
+        let wrong = "Authorization is neither Basic with USER:PASSWORD in UTF-8 and base64, nor Bearer with a token";
+        parsed.ok_or_else(|| HttpError::needs_login(wrong))
+    }
+
+    /// Returns the SASL message that says the same.
+    fn message(&self) -> (SaslMechanism, Zeroizing<String>) {
+        match self {
+            Self::Password { user, password } => (SaslMechanism::Plain, format!("\0{user}\0{}", **password).into()),
+            Self::Token(token) => {
+                (SaslMechanism::OauthBearer, format!("n,,\x01auth=Bearer {}\x01\x01", **token).into())
+            }
+        }
+    }
+
+    /// Whether a Kafka client could log in with it at a listener.
+    fn suits(&self, shell: &Shell, listener: &LoginSettings) -> bool {
+        let Self::Password { user, .. } = self else { return listener.tokens.is_some() };
+        let image = shell.image();
+        let credentials = &image.security.credentials;
+        // An unknown user is rejected like a wrong password.
+        let has = |scram| credentials.of_user(user).is_none_or(|known| known.contains_key(&scram));
+        listener.mechanisms.iter().any(|mechanism| match mechanism {
+            SaslMechanism::Plain => true,
+            SaslMechanism::ScramSha256 => has(ScramMechanism::Sha256),
+            SaslMechanism::ScramSha512 => has(ScramMechanism::Sha512),
+            SaslMechanism::OauthBearer => false,
+        })
+    }
+}
+
+/// A user who has logged in.
+#[derive(Clone)]
+pub(super) struct Login {
+    pub(super) user: String,
+    /// See [`password_stamp`].
+    pub(super) stamp: Vec<u8>,
+    /// When it ends, in milliseconds since the Unix epoch.
+    pub(super) ends_ms: Option<i64>,
+}
+
+impl Login {
+    pub(super) async fn check(port: &Port, address: SocketAddr, secret: Secret) -> Result<Self, HttpError> {
+        let (shell, entrance) = (Arc::clone(port.shell()?), Arc::clone(&port.entrance));
+        // A task of its own: a guess must count until it is checked, even if the caller does not wait for that.
+        let attempt = tokio::spawn(async move {
+            attempt_login(&entrance, address.ip(), Self::at_any_listener(&shell, address, &secret)).await
+        });
+        let outcome = attempt.await.ok().flatten();
+        outcome.unwrap_or_else(|| Err(HttpError::busy("too many logins are in progress: try again")))
+    }
+
+    async fn at_any_listener(shell: &Shell, address: SocketAddr, secret: &Secret) -> Result<Self, HttpError> {
+        // Taken first, so that a password that changes during the check does not get the stamp of the new one.
+        let stamp = match secret {
+            Secret::Password { user, .. } => Some(password_stamp(shell, user)),
+            Secret::Token(_) => None,
+        };
+        let listeners: Vec<_> = login_listeners(shell).filter(|listener| secret.suits(shell, listener)).collect();
+        let (mechanism, message) = secret.message();
+        let Some((user, lifetime)) = log_in_at_once(shell, address, &listeners, mechanism, message.as_bytes()).await
+        else {
+            return Err(HttpError::needs_login(match secret {
+                Secret::Password { .. } => "wrong user or password",
+                Secret::Token(_) => "the token was rejected; the node's audit log says why",
+            }));
+        };
+        let login = Self { stamp: stamp.unwrap_or_else(|| password_stamp(shell, &user)), user, ends_ms: None };
+        Ok(lifetime.into_iter().fold(login, |login, lifetime| login.for_at_most(shell, lifetime)))
+    }
+
+    /// Returns this login, ending after some time at the latest.
+    pub(super) fn for_at_most(self, shell: &Shell, time: Duration) -> Self {
+        let end = shell.clock().wall.0.saturating_add(i64::try_from(time.as_millis()).unwrap_or(i64::MAX));
+        Self { ends_ms: Some(self.ends_ms.map_or(end, |known| known.min(end))), ..self }
+    }
+
+    pub(super) fn is_valid(&self, shell: &Shell) -> bool {
+        !self.time_left(shell).is_zero() && self.stamp == password_stamp(shell, &self.user)
+    }
+
+    pub(super) fn time_left(&self, shell: &Shell) -> Duration {
+        let left = |end: i64| u64::try_from(end.saturating_sub(shell.clock().wall.0)).unwrap_or(0);
+        self.ends_ms.map_or(Duration::MAX, |end| Duration::from_millis(left(end)))
+    }
+}
+
+/// Returns the listeners at which a password or a token is enough.
+pub(super) fn login_listeners(shell: &Shell) -> impl Iterator<Item = &LoginSettings> {
+    let listeners = shell.config.listeners.iter().filter(|listener| !listener.needs_certificate());
+    listeners.filter_map(|listener| listener.login.as_ref())
+}
+
+/// Returns a digest that changes when a user is deleted or gets another password.
+pub(super) fn password_stamp(shell: &Shell, user: &str) -> Vec<u8> {
+    let mut stamp = digest::Context::new(&digest::SHA256);
+    for credential in shell.image().security.credentials.of_user(user).into_iter().flat_map(|all| all.values()) {
+        stamp.update(&credential.stored_key);
+        stamp.update(&credential.since.to_be_bytes());
+    }
+    for password in login_listeners(shell).filter_map(|listener| listener.users.get(user)) {
+        stamp.update(password.text().as_bytes());
+    }
+    stamp.finish().as_ref().to_vec()
+}

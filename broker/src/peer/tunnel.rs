@@ -1,0 +1,75 @@
+//! Kafka connections between nodes, for callers of the HTTP port. The handshake names the caller, and Kafka's frames follow.
+//!
+//! A node believes the name because it trusts its peers, which could do more harm with Raft's messages.
+
+use std::io;
+
+use highwater_client::embedded::Duplex;
+use highwater_node::Lane;
+use prost::Message;
+use tokio::io::AsyncWriteExt;
+
+use super::PeerPort;
+use super::hello::{Hello, MAGIC, Welcome, read_message, write_message};
+use super::tls::{self, PeerStream, Protocol};
+use crate::server::delegated::{Delegate, Delegation};
+
+/// The part of a [`Hello`] that asks for a tunnel.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct TunnelRequest {
+    #[prost(string, tag = "1")]
+    principal: String,
+    #[prost(string, tag = "2")]
+    address: String,
+}
+
+/// What follows a [`Welcome`] without a rejection. An older release takes the connection for one with Raft's messages, and
+/// sends nothing more.
+#[derive(Clone, PartialEq, Message)]
+struct TunnelAnswer {
+    #[prost(string, tag = "1")]
+    rejection: String,
+}
+
+impl PeerPort {
+    /// Accepts tunnels from now on.
+    pub(crate) fn accept_tunnels(&self, delegate: Delegate) {
+        self.delegate.get_or_init(|| delegate);
+    }
+
+    /// Opens a connection on which another node serves a caller.
+    pub(crate) async fn open_tunnel(&self, node_id: i32, caller: &Delegation) -> io::Result<Box<dyn Duplex>> {
+        let served = self.serving_node().ok_or_else(|| io::Error::other("this node is starting"))?;
+        let to = self.nodes.iter().find(|node| node.node_id == node_id).cloned();
+        let to = to.ok_or_else(|| io::Error::other("it is not in this cluster"))?;
+        let mut hello = Hello::of(served.node.identity(), Lane::Control);
+        hello.tunnel = Some(TunnelRequest { principal: caller.principal.clone(), address: caller.address.to_string() });
+        let mut stream = tls::connect(&to, Protocol::Frames, self.tls.as_ref()).await?;
+        stream.write_all(MAGIC).await?;
+        write_message(&mut stream, &hello).await?;
+        let mut rejection = read_message::<Welcome>(&mut stream).await?.rejection;
+        if rejection.is_empty() {
+            let answer = tokio::time::timeout(super::PEER_TIMEOUT, read_message::<TunnelAnswer>(&mut stream)).await;
+            rejection =
+                answer.map_err(|_| io::Error::other("it does not answer, or runs an older release"))??.rejection;
+        }
+        if rejection.is_empty() { Ok(Box::new(stream)) } else { Err(io::Error::other(rejection)) }
+    }
+
+    /// Serves a tunnel that a peer has opened.
+    pub(super) async fn serve_tunnel(&self, mut stream: PeerStream, request: TunnelRequest) -> io::Result<()> {
+        let address = request.address.parse().map_err(io::Error::other)?;
+        let caller = Delegation { principal: request.principal, address };
+        let answer = |rejection: &str| TunnelAnswer { rejection: rejection.to_owned() };
+        let Some(delegate) = self.delegate.get() else {
+            return write_message(&mut stream, &answer("it is starting")).await;
+        };
+        let config = &delegate.shell.config;
+        if caller.session().is_anonymous() && config.identifies_clients() && !config.security.reports_only {
+            return write_message(&mut stream, &answer("it needs a login: use the HTTP port of that node")).await;
+        }
+        write_message(&mut stream, &answer("")).await?;
+        delegate.clone().serve(Box::new(stream), caller).await;
+        Ok(())
+    }
+}
