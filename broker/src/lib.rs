@@ -20,6 +20,7 @@ mod http;
 pub mod inspect;
 mod lag;
 mod limits;
+pub mod log_levels;
 mod meters;
 mod metrics;
 mod peer;

@@ -13,11 +13,11 @@ use highwater::events::{self, NodeRuntime};
 use highwater::health::{self, HealthError, Probe};
 use highwater::inspect::{self, InspectArguments};
 use highwater::recover_cluster::{self, RecoverArguments};
-use highwater::{Running, StartError, start};
+use highwater::{Running, StartError, log_levels, start};
 use tokio::signal::unix::{SignalKind, signal};
+use tracing_subscriber::Layer;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{EnvFilter, Layer};
 
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
@@ -281,7 +281,7 @@ fn print_banners(running: &[Running], json: bool, has_json_logs: bool, is_trial:
 
 /// Starts logging to standard error and to the events of the nodes, unless logging has started already.
 fn log_to_stderr(level: &str, is_json: bool) {
-    let filter = EnvFilter::try_new(level).unwrap_or_else(|_| EnvFilter::new("info"));
+    let filter = log_levels::filter(level);
     let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
     let lines = if is_json {
         lines.json().boxed()

@@ -33,6 +33,9 @@ const TIMESTAMP_NICENESS: i32 = 5;
 /// Compaction sleeps in steps of this length, and checks after each whether the node is stopping.
 const THROTTLE_SLEEP: Duration = Duration::from_millis(10);
 
+/// How often compaction looks whether its settings have changed.
+const CLEANER_SETTINGS_INTERVAL: Duration = Duration::from_millis(500);
+
 /// A partition is synced when nothing has been written to it for this long.
 const IDLE_SYNC: Duration = Duration::from_secs(5);
 
@@ -281,26 +284,43 @@ impl NodeThreads {
 
     /// Compacts logs, one at a time, within the configured rate.
     fn cleaner(&self) {
-        let mut actions = Actions::default();
+        let (mut actions, mut idle_since) = (Actions::default(), Instant::now());
         while !self.is_stopping() {
             let config = self.node.cleaner_config();
-            self.notifiers.cleaner.wait(Duration::from_millis(config.backoff_ms.max(1)));
-            let mut owed = Duration::ZERO;
-            let mut throttle = |bytes: u64| {
-                owed += Duration::try_from_secs_f64(bytes as f64 / config.bytes_per_second).unwrap_or(Duration::MAX);
-                while owed >= THROTTLE_SLEEP && !self.is_stopping() {
-                    let pause = owed.min(THROTTLE_SLEEP);
-                    std::thread::sleep(pause);
-                    owed -= pause;
-                }
-                if self.is_stopping() { Err(StorageError::Interrupted) } else { Ok(()) }
-            };
+            let pause = Duration::from_millis(config.backoff_ms.max(1)).saturating_sub(idle_since.elapsed());
+            if !pause.is_zero() {
+                self.notifiers.cleaner.wait(pause.min(CLEANER_SETTINGS_INTERVAL));
+                continue;
+            }
+            let mut throttle = self.cleaner_throttle();
             while config.is_enabled && !self.is_stopping() {
                 let cleaned = self.node.compact(self.clocks.read().wall, &mut throttle, &mut actions);
                 actions.run(&self.notifiers);
                 let Some(cleaned) = cleaned else { break };
                 self.metrics.record_compaction(&cleaned);
             }
+            idle_since = Instant::now();
+        }
+    }
+
+    /// Returns a function that sleeps as long as so many bytes may take. A new rate applies to a running compaction, too.
+    fn cleaner_throttle(&self) -> impl FnMut(u64) -> Result<(), StorageError> {
+        let step =
+            || (self.node.cleaner_config().bytes_per_second.max(0.0) * THROTTLE_SLEEP.as_secs_f64(), Instant::now());
+        let (mut owed_bytes, (mut step_bytes, mut read_at)) = (0.0, step());
+        move |bytes| {
+            owed_bytes += bytes as f64;
+            while !self.is_stopping() {
+                if read_at.elapsed() >= CLEANER_SETTINGS_INTERVAL {
+                    (step_bytes, read_at) = step();
+                }
+                if owed_bytes <= step_bytes {
+                    return Ok(());
+                }
+                std::thread::sleep(THROTTLE_SLEEP);
+                owed_bytes -= step_bytes;
+            }
+            Err(StorageError::Interrupted)
         }
     }
 }

@@ -17,6 +17,7 @@ mod http;
 mod idempotence;
 mod inspect;
 mod listeners;
+mod live_settings;
 mod login;
 mod made_for_kafka;
 mod released;

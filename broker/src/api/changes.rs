@@ -25,6 +25,7 @@ use tracing::Level;
 use super::{Answer, RequestContext, routes};
 use crate::actions::Actions;
 use crate::events::Event;
+use crate::log_levels::LOGGERS;
 use crate::security::EventKind;
 use crate::server::response::Response;
 
@@ -167,7 +168,7 @@ fn settings<'a>(all: impl Iterator<Item = (&'a String, &'a Option<String>)>) -> 
     let tables = [table::TOPIC, table::BROKER, table::GROUP, table::CLIENT_METRICS];
     let is_public = |name: &str| tables.iter().filter_map(|table| find(table, name)).any(|def| !def.sensitive);
     let text = |(name, value): (&String, &Option<String>)| match value {
-        Some(value) if is_public(name) => format!("{name}={value}"),
+        Some(value) if is_public(name) || LOGGERS.contains(&name.as_str()) => format!("{name}={value}"),
         Some(_) => format!("{name}=(hidden)"),
         None => name.clone(),
     };
@@ -179,6 +180,7 @@ fn config_resource(kind: i8, name: &str) -> String {
     let kind = match kind {
         2 => "topic",
         4 => "broker",
+        8 => "broker-logger",
         16 => "client-metrics",
         32 => "group",
         _ => "unknown",

@@ -23,6 +23,7 @@ use highwater_protocol::message::{
 };
 
 use super::authorization::{Resource, Rights, missing_right};
+use super::loggers::{self, BROKER_LOGGER};
 use super::{Answer, RequestContext, controller_error_code};
 use crate::actions::Actions;
 use crate::{broad_requests, limits};
@@ -37,7 +38,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest
 fn describe_resources(context: &RequestContext, request: &DescribeConfigsRequest) -> DescribeConfigsResponse {
     let image = context.shell.image();
     let rights = context.rights(&image);
-    let unknown = request.resources.iter().find(|one| ResourceType::from_number(one.resource_type).is_none());
+    let unknown = request.resources.iter().find(|one| !is_known(one.resource_type));
     let results = request.resources.iter().map(|resource| {
         // As in Kafka, one unknown resource type rejects the whole request.
         let described = unknown
@@ -59,6 +60,10 @@ fn describe_resources(context: &RequestContext, request: &DescribeConfigsRequest
         result
     });
     DescribeConfigsResponse { results: results.collect(), ..DescribeConfigsResponse::default() }
+}
+
+fn is_known(kind: i8) -> bool {
+    kind == BROKER_LOGGER || ResourceType::from_number(kind).is_some()
 }
 
 /// Returns what ACLs protect the settings with.
@@ -85,6 +90,9 @@ fn entries(
     resource: &DescribeConfigsResource,
     request: &DescribeConfigsRequest,
 ) -> Result<Vec<DescribeConfigsResourceResult>, (ErrorCode, String)> {
+    if resource.resource_type == BROKER_LOGGER {
+        return loggers::describe(rights, resource);
+    }
     let Rights { context, image } = rights;
     let name = &resource.resource_name;
     let node_id = context.shell.node.identity().node_id;
@@ -179,21 +187,30 @@ fn denial(rights: &Rights<'_>, kind: i8, name: &str) -> Option<(ErrorCode, Strin
     check_rights(rights, Operation::AlterConfigs, ResourceType::from_number(kind)?, name).err()
 }
 
-/// Two API keys that differ only in the types of their messages.
+/// Two API keys that differ in the types of their messages, and in the resources that this node changes on its `$own`.
 macro_rules! change_settings {
-    ($function:ident, $variant:ident, $request:ident, $response:ident, $result:ident) => {
+    ($function:ident, $variant:ident, $request:ident, $response:ident, $result:ident, $own:expr) => {
         pub(crate) fn $function(context: &RequestContext, mut request: $request, actions: &mut Actions) -> Answer {
             let shell = &context.shell;
             let image = shell.image();
             let rights = context.rights(&image);
-            let mut denied = Vec::new();
+            let mut answered = Vec::new();
             request.resources.retain(|resource| {
                 let (resource_type, resource_name) = (resource.resource_type, resource.resource_name.clone());
-                let Some((code, message)) = denial(&rights, resource_type, &resource_name) else { return true };
-                let (error_code, error_message) = (code.number(), Some(message));
-                denied.push($result { error_code, error_message, resource_type, resource_name });
+                let denied = denial(&rights, resource_type, &resource_name).map(Err);
+                let (error_code, error_message) =
+                    match denied.or_else(|| $own(&rights, resource, request.validate_only)) {
+                        Some(Err((code, message))) => (code.number(), Some(message)),
+                        Some(Ok(())) => (0, None),
+                        None => return true,
+                    };
+                answered.push($result { error_code, error_message, resource_type, resource_name });
                 false
             });
+            // The level of the log can change while there is no controller.
+            if request.resources.is_empty() {
+                return context.respond(&$response { responses: answered, ..$response::default() });
+            }
             let resources = request.resources.iter();
             let named: Vec<_> = resources.map(|one| (one.resource_type, one.resource_name.clone())).collect();
             let reply = shell.ask_controller(Request::$variant(request), limits::CONTROLLER_WAIT, actions);
@@ -216,20 +233,28 @@ macro_rules! change_settings {
                         $response { responses: named.into_iter().map(response).collect(), ..$response::default() }
                     }
                 };
-                response.responses.extend(denied);
+                response.responses.extend(answered);
                 response
             })
         }
     };
 }
 
-change_settings!(alter, AlterConfigs, AlterConfigsRequest, AlterConfigsResponse, AlterConfigsResourceResponse);
+change_settings!(
+    alter,
+    AlterConfigs,
+    AlterConfigsRequest,
+    AlterConfigsResponse,
+    AlterConfigsResourceResponse,
+    |_, _, _| None
+);
 change_settings!(
     incremental,
     IncrementalAlterConfigs,
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
-    IncrementalResponse
+    IncrementalResponse,
+    loggers::alter
 );
 
 pub(crate) fn list(context: &RequestContext, request: &ListConfigResourcesRequest) -> Answer {
@@ -238,27 +263,30 @@ pub(crate) fn list(context: &RequestContext, request: &ListConfigResourcesReques
         return context.respond(&ListConfigResourcesResponse { error_code, ..ListConfigResourcesResponse::default() });
     }
     let image = context.shell.image();
-    let client_metrics = ResourceType::ClientMetrics;
-    if request.resource_types.iter().any(|kind| ResourceType::from_number(*kind).is_none()) {
+    let client_metrics = ResourceType::ClientMetrics.number();
+    if request.resource_types.iter().any(|kind| !is_known(*kind)) {
         let error_code = ErrorCode::UnsupportedVersion.number();
         return context.respond(&ListConfigResourcesResponse { error_code, ..ListConfigResourcesResponse::default() });
     }
     let kinds: BTreeSet<i8> = request.resource_types.iter().copied().collect();
-    let wanted: Vec<ResourceType> = if context.version == 0 {
+    let wanted: Vec<i8> = if context.version == 0 {
         vec![client_metrics]
     } else if request.resource_types.is_empty() {
-        vec![ResourceType::Topic, ResourceType::Broker, client_metrics, ResourceType::Group]
+        let [topic, broker, group] =
+            [ResourceType::Topic, ResourceType::Broker, ResourceType::Group].map(ResourceType::number);
+        vec![topic, broker, BROKER_LOGGER, client_metrics, group]
     } else {
-        kinds.into_iter().filter_map(ResourceType::from_number).collect()
+        kinds.into_iter().collect()
     };
     let mut config_resources = Vec::new();
     for kind in wanted {
-        let names: Vec<String> = match kind {
-            ResourceType::Topic => image.topics().map(|topic| topic.name.clone()).collect(),
-            ResourceType::Broker => image.brokers.keys().map(ToString::to_string).collect(),
-            kind => image.configured_resources(kind).map(str::to_owned).collect(),
+        let names: Vec<String> = match ResourceType::from_number(kind) {
+            Some(ResourceType::Topic) => image.topics().map(|topic| topic.name.clone()).collect(),
+            // Each broker has loggers.
+            Some(ResourceType::Broker) | None => image.brokers.keys().map(ToString::to_string).collect(),
+            Some(kind) => image.configured_resources(kind).map(str::to_owned).collect(),
         };
-        let resource = |resource_name| ConfigResource { resource_name, resource_type: kind.number() };
+        let resource = |resource_name| ConfigResource { resource_name, resource_type: kind };
         config_resources.extend(names.into_iter().map(resource));
     }
     context.respond(&ListConfigResourcesResponse { config_resources, ..ListConfigResourcesResponse::default() })

@@ -18,6 +18,7 @@ mod groups;
 pub(crate) mod leaderless;
 mod leadership;
 mod list_offsets;
+mod loggers;
 mod metadata;
 mod offset_for_leader_epoch;
 mod produce;

@@ -137,10 +137,6 @@ pub struct Config {
     pub log_level: String,
     /// Kafka's settings, by name.
     pub kafka_settings: Settings,
-    /// `max.connections`
-    pub max_connections: usize,
-    /// `max.connections.per.ip`
-    pub max_connections_per_ip: usize,
     /// `connections.max.idle.ms`
     pub max_idle: Duration,
     /// `socket.request.max.bytes`
@@ -340,8 +336,6 @@ impl Config {
             rack: own("node.rack").or_else(|| given.kafka.get("broker.rack").cloned()),
             json_logs: own("log.format").map_or(Ok(false), |format| logging::is_json(&format))?,
             log_level: logging::checked_level(&own("log.level").unwrap_or_else(|| "info".to_owned()))?,
-            max_connections: size("max.connections"),
-            max_connections_per_ip: size("max.connections.per.ip"),
             max_idle: Duration::from_millis(long("connections.max.idle.ms").min(u64::from(u32::MAX))),
             max_request_bytes: size("socket.request.max.bytes"),
             request_memory_bytes,

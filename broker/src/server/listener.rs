@@ -118,17 +118,19 @@ struct ConnectionSlot {
 impl ConnectionSlot {
     fn take(shell: &Arc<Shell>, address: IpAddr) -> Result<Self, ConnectionLimit> {
         let address = counted_as(address);
+        let limit = |name| shell.setting(name).trim().parse().unwrap_or(usize::MAX);
+        let (total_limit, address_limit) = (limit("max.connections"), limit("max.connections.per.ip"));
         // Hold the lock while counting, so that two listeners cannot both accept the last connection.
         let mut per_address = shell.per_address.lock();
         let open = usize::try_from(shell.metrics.connections.load(Ordering::Relaxed)).unwrap_or(0);
-        if open >= shell.config.max_connections {
+        if open >= total_limit {
             return Err(ConnectionLimit::Total(open));
         }
         if open >= shell.descriptors.connections() {
             return Err(ConnectionLimit::OpenFiles { open, limit: shell.descriptors.limit() });
         }
         let count = per_address.entry(address).or_default();
-        if *count >= shell.config.max_connections_per_ip {
+        if *count >= address_limit {
             return Err(ConnectionLimit::PerAddress(*count));
         }
         *count += 1;

@@ -11,6 +11,9 @@ use super::topics::missing_result;
 use crate::denial::Needs;
 use crate::error::{Result, check_code};
 
+/// The resource type of the levels of a broker's log.
+const BROKER_LOGGER: i8 = 8;
+
 /// A topic or broker with settings.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConfigResource {
@@ -144,6 +147,25 @@ impl Admin {
         let result = response.responses.into_iter().next().ok_or_else(missing_result)?;
         check_code(result.error_code, || format!("changing settings of {resource}"), result.error_message.as_deref())
             .needs(&self.client, Operation::AlterConfigs, &resource.parts().1)
+    }
+
+    /// Sets the level of a broker's log until it restarts, such as `DEBUG`. With `None`, Highwater returns to its configured level.
+    pub async fn set_log_level(&self, broker: i32, level: Option<&str>, validate_only: bool) -> Result<()> {
+        let root = "root".to_owned();
+        let change = match level {
+            Some(level) => ConfigChange::Set(root, level.to_uppercase()),
+            None => ConfigChange::Unset(root),
+        };
+        let (resource_name, configs) = (broker.to_string(), vec![change.alterable()]);
+        let resources = vec![AlterConfigsResource { resource_type: BROKER_LOGGER, resource_name, configs }];
+        let response = self.client.call(broker, &IncrementalAlterConfigsRequest { resources, validate_only }).await?;
+        let result = response.responses.into_iter().next().ok_or_else(missing_result)?;
+        let what = || format!("changing the log level of broker {broker}");
+        check_code(result.error_code, what, result.error_message.as_deref()).needs(
+            &self.client,
+            Operation::AlterConfigs,
+            "",
+        )
     }
 }
 

@@ -123,7 +123,6 @@ const HEADER: &str =
     "Highwater checks the header and the CRC of a batch, and its records only if a topic setting needs them.";
 const ELR: &str = "Kafka's eligible leader replicas set min.insync.replicas for the cluster, and forbid changing it \
     for one broker.";
-const LOGGERS: &str = "Highwater has no Java loggers.";
 
 /// All of them.
 pub const ACCEPTED: &[Accepted] = &[
@@ -262,6 +261,14 @@ pub const ACCEPTED: &[Accepted] = &[
     stays(
         Some(ApiKey::DescribeConfigs),
         "brokers/*",
+        "results[*].configs[*.replication.throttled.rate]",
+        ("absent", "{*"),
+        Reason::Design,
+        "Kafka accepts these settings, but does not list them.",
+    ),
+    stays(
+        Some(ApiKey::DescribeConfigs),
+        "brokers/*",
         "results[*].configs[log.flush.mode]",
         ("absent", "{*"),
         Reason::Design,
@@ -350,31 +357,6 @@ pub const ACCEPTED: &[Accepted] = &[
         Reason::Defect,
         INSIDE,
     ),
-    stays(
-        Some(ApiKey::IncrementalAlterConfigs),
-        "others/logger*",
-        "responses[*].error_code",
-        ("*", "InvalidRequest"),
-        Reason::Absent,
-        LOGGERS,
-    ),
-    stays(
-        Some(ApiKey::ListConfigResources),
-        "list/all",
-        "config_resources[*]",
-        ("{resource_name: \"1\", resource_type: 8}", "absent"),
-        Reason::Absent,
-        LOGGERS,
-    ),
-    stays(
-        Some(ApiKey::ListConfigResources),
-        "malformed/*",
-        "config_resources[*]",
-        ("{resource_name: \"1\", resource_type: 8}", "absent"),
-        Reason::Absent,
-        LOGGERS,
-    ),
-    stays(Some(ApiKey::ListConfigResources), "list/type-8", "*", ("*", "*"), Reason::Absent, LOGGERS),
     stays(
         Some(ApiKey::IncrementalAlterConfigs),
         "others/broker-min-isr-of-one",

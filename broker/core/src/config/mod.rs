@@ -162,6 +162,7 @@ fn minimum(name: &str) -> Option<i64> {
         "max.connections" | "max.connections.per.ip" => 0,
         "segment.ms" | "min.insync.replicas" | "flush.messages" | "log.roll.ms" | "num.partitions" => 1,
         "max.compaction.lag.ms" | "default.replication.factor" => 1,
+        "follower.replication.throttled.rate" | "leader.replication.throttled.rate" => 0,
         "retention.ms" => -1,
         "segment.index.bytes" => 4,
         "max.message.bytes" | "message.max.bytes" | "segment.jitter.ms" | "flush.ms" | "index.interval.bytes" => 0,

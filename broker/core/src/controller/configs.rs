@@ -20,6 +20,9 @@ use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, t
 /// Length limit of a value.
 const VALUE_BYTES: usize = 32_767;
 
+/// An admin client keeps the connection to its bootstrap server while it opens the next one.
+const LEAST_CONNECTIONS: i64 = 2;
+
 const SET: i8 = 0;
 const DELETE: i8 = 1;
 const APPEND: i8 = 2;
@@ -238,6 +241,12 @@ fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), R
                 format!("{value} is not one of earliest, latest and by_duration:<duration>"),
             ))
         }
+        (ResourceType::Broker, name @ ("max.connections" | "max.connections.per.ip"))
+            if value.trim().parse().is_ok_and(|limit: i64| limit < LEAST_CONNECTIONS) =>
+        {
+            let why = "no client could connect to change it again";
+            Err((code, format!("{name} must be at least {LEAST_CONNECTIONS} while brokers run: with {value}, {why}")))
+        }
         (ResourceType::Group, name) => check_group_value(name, value),
         (ResourceType::ClientMetrics, "interval.ms")
             if !value.trim().parse::<i64>().is_ok_and(|ms| (100..=3_600_000).contains(&ms)) =>
@@ -298,7 +307,7 @@ fn has_balanced_brackets(pattern: &str) -> bool {
 /// Whether a setting opens ports, reads files or names addresses. Only a node's own configuration may do that.
 fn belongs_to_node(name: &str) -> bool {
     ["ssl.", "sasl.", "listener.name.", "audit.", "tls."].iter().any(|start| name.starts_with(start))
-        || ["listeners", "principal.builder.class"].contains(&name)
+        || ["listeners", "listener.security.protocol.map", "principal.builder.class"].contains(&name)
 }
 
 fn check_resource_name(kind: ResourceType, name: &str) -> Result<(), Rejection> {

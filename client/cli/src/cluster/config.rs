@@ -1,8 +1,9 @@
-//! `cluster config`: shows the settings of brokers.
+//! `cluster config`: shows the settings of brokers, or changes them.
 
 use highwater_client::admin::ConfigResource;
 use serde_json::{Value, json};
 
+use super::reconfigure::{Brokers, Changes};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{output, settings, silence, units};
@@ -12,13 +13,18 @@ use crate::{output, settings, silence, units};
 pub struct ConfigArguments {
     #[command(flatten)]
     connect: Connect,
-    /// Show only the brokers with these ids (default: all).
+    /// Show or change only the brokers with these ids (default: all).
     #[arg(value_name = "BROKER", value_parser = units::number::<i32>(0))]
     brokers: Vec<i32>,
     /// Show defaults too.
     #[arg(short, long)]
     all: bool,
-    /// Print JSON, one object per broker.
+    #[command(flatten)]
+    changes: Changes,
+    /// Check the changes without making them.
+    #[arg(long, requires = "changes")]
+    dry_run: bool,
+    /// Print JSON: one object per broker, or one for the changes.
     #[arg(long)]
     json: bool,
 }
@@ -33,13 +39,18 @@ pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
         let all = output::numbers(&all);
         return Err(Failure::NotFound(format!("broker {unknown} does not exist: the cluster has {all}")));
     }
-    let wanted = if arguments.brokers.is_empty() {
+    let are_named = !arguments.brokers.is_empty();
+    let wanted = if !are_named {
         let silent = silence::silent_brokers(&client, &cluster).await;
         silent.iter().for_each(|(id, reason)| eprintln!("broker {id} is silent: {reason}"));
         all.into_iter().filter(|id| !silent.contains_key(id)).collect()
     } else {
         arguments.brokers
     };
+    if !arguments.changes.is_empty() {
+        let brokers = Brokers { ids: &wanted, are_named };
+        return arguments.changes.apply(&admin, brokers, arguments.dry_run, arguments.json).await;
+    }
     let mut rows = Vec::new();
     for broker in wanted {
         let mut configs = admin.describe_configs(&ConfigResource::Broker(broker), None, false).await?;

@@ -6,6 +6,7 @@ mod health;
 mod info;
 mod nodes;
 mod quorum;
+mod reconfigure;
 mod unregister;
 mod upgrade;
 
@@ -19,7 +20,7 @@ pub enum Cluster {
     Info(ClusterArguments),
     /// Check the cluster's health; the exit status is 4 if there are problems.
     Health(health::HealthArguments),
-    /// Show the settings of brokers.
+    /// Show the settings of brokers, or change them without a restart.
     Config(config::ConfigArguments),
     /// Show what happened: elections, nodes that joined or were silent, and changes with their authors.
     Events(events::EventsArguments),

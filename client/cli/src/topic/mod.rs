@@ -53,7 +53,7 @@ pub(crate) async fn run(topic: Topic) -> Result<(), Failure> {
 }
 
 /// Parses `key=value` of a setting. The value may have a unit.
-fn setting(text: &str) -> Result<(String, String), String> {
+pub(crate) fn setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = pair(text)?;
     let value = units::setting(&key, &value)?;
     Ok((key, value))

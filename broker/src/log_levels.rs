@@ -1,0 +1,72 @@
+//! The levels of the log, which clients may change while the process runs. A restart returns to `log.level`.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use parking_lot::Mutex;
+use tracing::Level;
+use tracing::level_filters::LevelFilter;
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::{EnvFilter, Registry, reload};
+
+/// The logger for all lines without a level of their own.
+const ROOT: &str = "root";
+/// The names whose level can be changed. All but the first are beginnings of the targets of lines.
+pub(crate) const LOGGERS: &[&str] = &[ROOT, "highwater", "highwater_node", "raft"];
+
+static LEVELS: OnceLock<Levels> = OnceLock::new();
+
+struct Levels {
+    /// `log.level`
+    configured: String,
+    changed: Mutex<BTreeMap<&'static str, LevelFilter>>,
+    filter: reload::Handle<EnvFilter, Registry>,
+}
+
+/// Returns the filter of the process's log, which starts with the value of `log.level`.
+pub fn filter(configured: &str) -> reload::Layer<EnvFilter, Registry> {
+    let (layer, filter) = reload::Layer::new(parsed(configured));
+    LEVELS.get_or_init(|| Levels { configured: configured.to_owned(), changed: Mutex::default(), filter });
+    layer
+}
+
+/// Returns the level of a logger.
+pub(crate) fn get(logger: &str) -> LevelFilter {
+    LEVELS.get().map_or(LevelFilter::OFF, |levels| level_in(&levels.text(&levels.changed.lock()), logger))
+}
+
+/// Sets the level of a logger. With `None`, `log.level` decides again.
+pub(crate) fn set(logger: &'static str, level: Option<LevelFilter>) {
+    let Some(levels) = LEVELS.get() else { return };
+    let mut changed = levels.changed.lock();
+    match level {
+        Some(level) => changed.insert(logger, level),
+        None => changed.remove(logger),
+    };
+    // This fails only if the filter is not in use.
+    drop(levels.filter.reload(parsed(&levels.text(&changed))));
+}
+
+impl Levels {
+    /// Returns a filter as in `RUST_LOG`, in which the last level of a target counts. No client can silence the audit log.
+    fn text(&self, changed: &BTreeMap<&'static str, LevelFilter>) -> String {
+        let part = |(logger, level): (&&str, &LevelFilter)| match *logger {
+            ROOT => format!(",{level}"),
+            target => format!(",{target}={level}"),
+        };
+        let changed: String = changed.iter().map(part).collect();
+        format!("{}{changed},audit={}", self.configured, level_in(&self.configured, "audit"))
+    }
+}
+
+fn parsed(filter: &str) -> EnvFilter {
+    EnvFilter::try_new(filter).unwrap_or_else(|_| EnvFilter::new("info"))
+}
+
+/// Returns the most detailed level that a filter lets pass for a logger.
+fn level_in(filter: &str, logger: &str) -> LevelFilter {
+    let of_targets: Vec<&str> = filter.split(',').map(str::trim).filter(|part| !part.contains(['[', ']'])).collect();
+    let targets: Targets = of_targets.join(",").parse().unwrap_or_default();
+    let levels = [Level::TRACE, Level::DEBUG, Level::INFO, Level::WARN, Level::ERROR];
+    levels.into_iter().find(|level| targets.would_enable(logger, level)).into()
+}
