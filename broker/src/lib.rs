@@ -23,6 +23,7 @@ mod limits;
 pub mod log_levels;
 mod meters;
 mod metrics;
+mod operations;
 mod peer;
 pub mod recover_cluster;
 mod security;

@@ -42,6 +42,12 @@ pub(crate) const IMAGE_CHECK: Duration = Duration::from_millis(1);
 pub(crate) const NEW_LEADER_WAIT: Duration = Duration::from_millis(200);
 /// How long a change may wait for the controller, if the request has no timeout of its own.
 pub(crate) const CONTROLLER_WAIT: Duration = Duration::from_secs(10);
+/// How long another node may take to say what is on its disk.
+pub(crate) const USAGE_WAIT: Duration = Duration::from_secs(2);
+/// How often a node checks whether a balance is due.
+pub(crate) const AUTO_BALANCE_CHECK: Duration = Duration::from_secs(1);
+/// How often a node checks whether the cluster has removed it.
+pub(crate) const REMOVAL_CHECK: Duration = Duration::from_millis(250);
 /// How long a start waits for the configured topics.
 pub(crate) const FIRST_TOPICS_WAIT: Duration = Duration::from_secs(5);
 /// How long a configured topic waits for enough brokers for its replicas, and how often its creation is retried.

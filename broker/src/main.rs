@@ -15,6 +15,7 @@ use highwater::inspect::{self, InspectArguments};
 use highwater::recover_cluster::{self, RecoverArguments};
 use highwater::{Running, StartError, log_levels, start};
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
@@ -218,15 +219,28 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
         if is_for_kafka {
             running.iter().for_each(|node| node.banner().print_kafka_started_lines(*is_json));
         }
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = interrupt.recv() => {}
-        }
-        let stops = runtimes.iter().zip(running).map(|(runtime, node)| runtime.run(node.stop()));
+        let (signalled, stopping) = watch::channel(false);
+        let stops = runtimes.iter().zip(running).map(async |(runtime, node)| {
+            let mut stopping = stopping.clone();
+            tokio::select! {
+                _ = stopping.changed() => {}
+                () = node.removed() => {}
+            }
+            runtime.run(node.stop()).await
+        });
+        // The second signal ends the process at once.
+        let signals = async {
+            for _ in 0..2 {
+                tokio::select! {
+                    _ = terminate.recv() => {}
+                    _ = interrupt.recv() => {}
+                }
+                signalled.send_replace(true);
+            }
+        };
         tokio::select! {
             stopped = try_join_all(stops) => Ok(stopped.map(drop)?),
-            _ = terminate.recv() => Ok(()),
-            _ = interrupt.recv() => Ok(()),
+            () = signals => Ok(()),
         }
     })
 }

@@ -40,7 +40,7 @@ use crate::server::listener::accept;
 use crate::server::memory::MemoryBudget;
 use crate::shell::Shell;
 use crate::threads::{Clocks, NodeThreads, Notifiers};
-use crate::{first_topics, first_users, http, limits};
+use crate::{first_topics, first_users, http, limits, operations};
 
 /// Why a broker failed to start.
 #[derive(Debug, thiserror::Error)]
@@ -113,30 +113,28 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let http_listener = listen(&config.http).await?;
     let http_address = local_address(&http_listener);
     check_ports(&config, &kafka, http_address)?;
-    let (peers, mut listeners) = match &config.peer {
-        Some(address) => {
-            let (port, listening) =
-                PeerPort::open(listen(address).await?, config.nodes.clone(), config.node_id, peer_tls);
-            (Some(port), vec![listening])
-        }
-        None => (None, Vec::new()),
-    };
+    let peers =
+        (config.peer.is_some() || config.future_peer.is_some()).then(|| PeerPort::new(config.node_id, peer_tls));
+    let mut listeners = Vec::new();
+    if let (Some(port), Some(address)) = (&peers, &config.peer) {
+        listeners.push(port.listen(listen(address).await?));
+    }
     let (stopping, stopped) = watch::channel(false);
     let started = http::StartedShell::default();
     let http_port = http::Port::new(Arc::clone(&started), peers.clone(), stopped.clone());
     listeners.push(tokio::spawn(http::serve(http_listener, of_directory, http_port)));
-    let options = node_options(&config, settings_in_use(&config, &kafka, &advertised), &advertised);
+    let mut options = node_options(&config, settings_in_use(&config, &kafka, &advertised), &advertised);
     let clocks = Clocks::new();
     let forming = Formation::open(Arc::new(OsDisk), &options, &mut random)?;
     if let (Some(port), Some(forming)) = (&peers, forming) {
-        port.form(forming, clocks).await?;
+        options.nodes = port.form(forming, clocks).await?;
     }
     let mut actions = Actions::default();
     let node = Node::open(Arc::new(OsDisk), options, clocks.read(), Box::new(random), &mut actions)?;
     let notifiers = Arc::new(Notifiers::default());
     let served = ServingNode { node: Arc::clone(&node), notifiers: Arc::clone(&notifiers), clocks };
     match &peers {
-        Some(port) => listeners.extend(port.connect(served)),
+        Some(port) => listeners.extend(port.connect(served, config.future_peer.clone().map(|(_, bind)| bind))),
         None => listeners.push(connect_alone(served)),
     }
     actions.run(&notifiers);
@@ -171,13 +169,18 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
              release and `highwater cluster upgrade finish` was run"
         );
     }
+    let nodes = node.node_addresses();
     let banner = Banner {
         kafka: joined(&advertised[0].host, advertised[0].port),
         listeners: advertised
             .into_iter()
             .map(|one| AdvertisedListener { address: joined(&one.host, one.port), name: one.name })
             .collect(),
-        nodes: config.nodes.iter().map(ToString::to_string).collect(),
+        nodes: nodes
+            .iter()
+            .filter(|_| nodes.len() > 1)
+            .map(|(node_id, address)| format!("{node_id}={address}"))
+            .collect(),
         has_peer_tls: config.peer_tls.is_some() && !config.security.reports_only,
         http: http_address.to_string(),
         node_id: config.node_id,
@@ -227,6 +230,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     listeners.push(tokio::spawn(async move { notifiers.fetch_wakeups.run().await }));
     listeners.push(tokio::spawn(certificates.clone().reload_when_changed()));
     listeners.extend(shell.tokens.start());
+    listeners.push(tokio::spawn(operations::balance_automatically(Arc::clone(&shell))));
     if shell.config.security.reports_only {
         listeners.push(tokio::spawn(warn_without_enforcement()));
     }
@@ -249,6 +253,17 @@ impl Running {
     /// Returns the node's addresses and identity.
     pub fn banner(&self) -> &Banner {
         &self.banner
+    }
+
+    /// Completes when the cluster has removed this node. It has to stop then, because it would give clients stale answers.
+    pub async fn removed(&self) {
+        while !self.drivers.node.is_removed() {
+            tokio::time::sleep(limits::REMOVAL_CHECK).await;
+        }
+        tracing::info!(
+            node_id = self.banner.node_id,
+            "the cluster has removed this node; its data directory is no longer needed"
+        );
     }
 
     /// Transfers leadership, stops accepting requests, finishes pending ones, and makes everything durable.
@@ -398,9 +413,10 @@ fn settings_in_use(config: &Config, sockets: &[TcpSocket], advertised: &[Listene
 }
 
 fn node_options(config: &Config, settings: Settings, advertised: &[Listener]) -> NodeOptions {
+    let alone = config.future_peer.as_ref().map(|(node, _)| node);
     NodeOptions {
         node_id: config.node_id,
-        nodes: config.nodes.iter().map(|node| node.node_id).collect(),
+        nodes: config.nodes.iter().chain(alone).map(|node| (node.node_id, node.address())).collect(),
         data_dir: config.dir.clone(),
         storage: Options {
             journal_file_bytes: config.journal_file_bytes,

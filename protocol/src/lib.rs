@@ -11,6 +11,7 @@ pub mod error_code;
 pub mod frame;
 pub mod ids;
 pub mod message;
+pub mod node_operation;
 mod planted;
 pub mod records;
 pub mod scram;

@@ -45,6 +45,10 @@ pub struct Cluster {
     programs: Vec<PathBuf>,
     /// Further arguments of each node.
     arguments: Vec<Vec<String>>,
+    /// The nodes that `--nodes` of a node names, if not all.
+    lists: BTreeMap<usize, Vec<usize>>,
+    /// The nodes that the cluster has removed.
+    removed: Vec<usize>,
     /// The certificates with which operators connect, if they need any.
     operator: Option<String>,
     addresses: Vec<IpAddr>,
@@ -90,6 +94,8 @@ impl Cluster {
             setup,
             programs: vec![binary(); setup.nodes],
             arguments: vec![Vec::new(); setup.nodes],
+            lists: BTreeMap::new(),
+            removed: Vec::new(),
             operator: None,
             addresses: (0..setup.nodes).map(address).collect(),
             storages: (0..setup.nodes).map(storage).collect(),
@@ -128,6 +134,16 @@ impl Cluster {
         SocketAddr::new(self.addresses[node], PEER_PORT)
     }
 
+    /// Returns a node as `--nodes` and `cluster add` name it.
+    pub fn entry(&self, node: usize) -> String {
+        format!("{}={}", node + 1, self.peer(node))
+    }
+
+    /// Sets the nodes that `--nodes` of a node names, from its next start on.
+    pub fn set_list(&mut self, node: usize, nodes: &[usize]) {
+        self.lists.insert(node, nodes.to_vec());
+    }
+
     fn running(&self) -> Vec<usize> {
         (0..self.setup.nodes).filter(|node| self.processes[*node].is_some()).collect()
     }
@@ -139,7 +155,8 @@ impl Cluster {
 
     /// Starts all stopped nodes at the same time, since each may wait for the others.
     pub fn start_missing(&mut self) {
-        let missing: Vec<usize> = (0..self.setup.nodes).filter(|node| self.processes[*node].is_none()).collect();
+        let is_missing = |node: &usize| self.processes[*node].is_none() && !self.removed.contains(node);
+        let missing: Vec<usize> = (0..self.setup.nodes).filter(is_missing).collect();
         // All on this thread: a process ends with the thread that started it.
         let starting: Vec<(usize, Starting)> = missing.into_iter().map(|node| (node, self.begin(node))).collect();
         for (node, starting) in starting {
@@ -152,8 +169,9 @@ impl Cluster {
         let mut arguments =
             process::arguments(&self.directory(node), self.kafka(node), SocketAddr::new(address, HTTP_PORT));
         arguments.extend(["--id".to_owned(), (node + 1).to_string()]);
-        if self.setup.nodes > 1 {
-            let peers = self.addresses.iter().zip(1..).map(|(address, id)| format!("{id}={address}:{PEER_PORT}"));
+        if self.setup.nodes > 1 || self.lists.contains_key(&node) {
+            let listed = self.lists.get(&node).cloned().unwrap_or_else(|| (0..self.setup.nodes).collect());
+            let peers = listed.into_iter().map(|other| self.entry(other));
             arguments.extend(["--nodes".to_owned(), peers.collect::<Vec<_>>().join(",")]);
             // By default a node listens on all addresses, which on the loopback belong to other nodes.
             arguments.extend(["--peer".to_owned(), format!("{address}:{PEER_PORT}")]);
@@ -225,19 +243,24 @@ impl Cluster {
     }
 
     /// Runs an operator command until it succeeds: replicas may have to catch up first.
-    pub fn operate(&self, verb: &[&str]) {
+    pub fn operate(&self, verb: &[&str]) -> String {
         let deadline = Instant::now() + LEADER_DEADLINE;
         loop {
-            let mut command = Command::new(binary());
-            command.args(verb).env("HIGHWATER_BOOTSTRAP", self.bootstrap());
-            command.envs(self.operator.iter().map(|tls| ("HIGHWATER_TLS", tls)));
-            let Output { status, stdout, stderr } = command.output().expect("the binary runs");
-            if status.success() {
-                return;
+            match self.try_operate(verb) {
+                Ok(text) => return text,
+                Err(text) => assert!(Instant::now() < deadline, "{verb:?} fails with {text}"),
             }
-            let (out, error) = (String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
-            assert!(Instant::now() < deadline, "{verb:?} prints {out} and fails with {error}");
         }
+    }
+
+    /// Runs an operator command once. Returns all that it prints, as an error if it fails.
+    pub fn try_operate(&self, verb: &[&str]) -> Result<String, String> {
+        let mut command = Command::new(binary());
+        command.args(verb).env("HIGHWATER_BOOTSTRAP", self.bootstrap());
+        command.envs(self.operator.iter().map(|tls| ("HIGHWATER_TLS", tls)));
+        let Output { status, stdout, stderr } = command.output().expect("the binary runs");
+        let text = String::from_utf8_lossy(&[stdout, stderr].concat()).into_owned();
+        if status.success() { Ok(text) } else { Err(text) }
     }
 
     /// Waits until every node is available and every replica has caught up.
@@ -254,15 +277,40 @@ impl Cluster {
     /// Restarts the nodes as a larger cluster with new nodes, all on the loopback and with directories.
     pub fn grow(&mut self, nodes: usize) {
         self.kill(&self.running());
-        for _ in self.setup.nodes..nodes {
-            let IpAddr::V4(last) = self.addresses[self.addresses.len() - 1] else { panic!("the loopback is IPv4") };
-            self.addresses.push(Ipv4Addr::from_bits(last.to_bits() + 1).into());
-            self.storages.push(Storage::Directory(tempfile::tempdir().expect("a directory")));
-            self.processes.push(None);
-            self.programs.push(binary());
-            self.arguments.push(Vec::new());
+        while self.setup.nodes < nodes {
+            self.add_host();
         }
-        self.setup.nodes = nodes;
+        self.start_missing();
+    }
+
+    /// Picks an address and a directory for one more node, on the loopback, and starts nothing yet.
+    pub fn add_host(&mut self) -> usize {
+        let IpAddr::V4(last) = self.addresses[self.addresses.len() - 1] else { panic!("the loopback is IPv4") };
+        self.addresses.push(Ipv4Addr::from_bits(last.to_bits() + 1).into());
+        self.storages.push(Storage::Directory(tempfile::tempdir().expect("a directory")));
+        self.processes.push(None);
+        self.programs.push(binary());
+        self.arguments.push(Vec::new());
+        self.setup.nodes += 1;
+        self.setup.nodes - 1
+    }
+
+    /// Waits until a node that the cluster has removed has stopped by itself, if it runs. It is not started again.
+    pub fn forget(&mut self, node: usize) {
+        self.removed.push(node);
+        if self.processes[node].is_some() {
+            self.end(node, |process| {
+                assert!(
+                    process.wait(LEADER_DEADLINE).is_some_and(|status| status.success()),
+                    "a removed node stops cleanly"
+                )
+            });
+        }
+    }
+
+    /// Starts a node that was forgotten.
+    pub fn start_again(&mut self, node: usize) {
+        self.removed.retain(|other| *other != node);
         self.start_missing();
     }
 

@@ -39,6 +39,7 @@ use highwater_protocol::message::txn_offset_commit_request::{
 use highwater_protocol::message::update_features_request::FeatureUpdateKey;
 use highwater_protocol::message::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use highwater_protocol::message::*;
+use highwater_protocol::node_operation::NodeOperation;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
@@ -399,6 +400,10 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
             let partitions = vec![describe_quorum_request::PartitionData { partition_index: 0 }];
             let topic = describe_quorum_request::TopicData { topic_name: "__cluster_metadata".to_owned(), partitions };
             to.ask(&DescribeQuorumRequest { topics: vec![topic] });
+        }),
+        question(ApiKey::DescribeNodes, &[DESCRIBE_CLUSTER], |to, _| to.ask(&DescribeNodesRequest::default())),
+        question(ApiKey::AlterNodes, &[ALTER_CLUSTER], |to, _| {
+            to.ask(&AlterNodesRequest { operation: NodeOperation::Undrain.number(), node_id: 1, ..Default::default() });
         }),
         question(ApiKey::DescribeEvents, &[DESCRIBE_CLUSTER], |to, _| {
             to.ask(&DescribeEventsRequest { max_events: 1, ..Default::default() });

@@ -7,6 +7,7 @@ mod migration;
 mod new_certificates;
 mod operating;
 mod recovery;
+mod resizing;
 mod rolling_restart;
 mod tls_between_nodes;
 mod upgrade;

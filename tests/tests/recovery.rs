@@ -67,7 +67,7 @@ fn a_node_with_an_old_copy_of_its_data_exits_and_says_what_to_do() {
     cluster.kill(&[2]);
     copy(&dir, &old);
     cluster.start_missing();
-    (0..5).for_each(|number| cluster.operate(&["topic", "create", &format!("t{number}"), "-r", "3"]));
+    (0..5).for_each(|number| drop(cluster.operate(&["topic", "create", &format!("t{number}"), "-r", "3"])));
     cluster.wait_until_healthy(WHOLE_WITHIN);
     // Only the leader of the controller remembers what a node has acknowledged, so another node must lead.
     while controller(&cluster) == 2 {

@@ -75,7 +75,7 @@ fn upgrade(commit: &str, level: i16) {
         }
     }
     let (_, text) = run(&cluster, &["cluster", "upgrade", "status", "--json"]);
-    assert!(text.contains(&format!(r#""highest":3,"level":{level}"#)), "{text}");
+    assert!(text.contains(&format!(r#""highest":4,"level":{level}"#)), "{text}");
     cluster.operate(&["cluster", "upgrade", "finish", "--yes"]);
     for change in CHANGES {
         let (is_made, text) = run(&cluster, change);
@@ -88,7 +88,7 @@ fn upgrade(commit: &str, level: i16) {
     cluster.stop(2);
     cluster.set_program(2, &previous);
     cluster.set_arguments(2, &[]);
-    cluster.start_rejected(2, "highwater.version at level 3");
+    cluster.start_rejected(2, "highwater.version at level 4");
     cluster.set_program(2, &binary());
     cluster.set_arguments(2, &WITH_ACLS);
     cluster.start_missing();

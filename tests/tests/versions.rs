@@ -68,6 +68,8 @@ const EXPECTED: &[(i16, i16, i16)] = &[
     (74, 0, 1),
     (75, 0, 0),
     // Only Highwater has these.
+    (32000, 0, 0),
+    (32001, 0, 0),
     (32002, 0, 0),
 ];
 
@@ -95,11 +97,11 @@ fn the_keys_and_versions_are_those_of_kafka() {
         assert_eq!(found, EXPECTED, "in version {version}");
         let supported = answer.supported_features.iter().map(|of| (of.name.as_str(), of.min_version, of.max_version));
         // Level 0 was not read by older clients (KAFKA-17011).
-        let expected = vec![("group.version", 0, 1), ("highwater.version", 1, 3), ("transaction.version", 0, 2)];
+        let expected = vec![("group.version", 0, 1), ("highwater.version", 1, 4), ("transaction.version", 0, 2)];
         let expected = if version >= 4 { expected } else { Vec::new() };
         assert_eq!(supported.collect::<Vec<_>>(), expected, "in version {version}");
         let finalized = answer.finalized_features.iter().map(|of| (of.name.as_str(), of.max_version_level));
-        let expected = vec![("group.version", 1), ("highwater.version", 3), ("transaction.version", 2)];
+        let expected = vec![("group.version", 1), ("highwater.version", 4), ("transaction.version", 2)];
         let expected = if version >= 3 { expected } else { Vec::new() };
         assert_eq!(finalized.collect::<Vec<_>>(), expected, "in version {version}");
     }
@@ -218,6 +220,8 @@ fn every_version_of_every_key_is_answered() {
     ask!(wire, asked, UnregisterBrokerRequest::default());
     ask!(wire, asked, ListConfigResourcesRequest::default());
     ask!(wire, asked, DescribeTopicPartitionsRequest { response_partition_limit: 10, ..Default::default() });
+    ask!(wire, asked, DescribeNodesRequest::default());
+    ask!(wire, asked, AlterNodesRequest::default());
     ask!(wire, asked, DescribeEventsRequest::default());
     let keys: Vec<i16> = EXPECTED.iter().map(|(key, _, _)| *key).collect();
     assert_eq!(asked.keys().copied().collect::<Vec<_>>(), keys, "all that is advertised was asked");

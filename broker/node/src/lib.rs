@@ -58,11 +58,14 @@ pub use node::Node;
 pub use node::compaction::CompactionPass;
 pub use node::courier::coordinator_partition;
 pub use node::lag::Lag;
+pub use node::peer_list::NodeAddresses;
 pub use node::producer_ids::ProducerIds;
 pub use node::recover_cluster::StoppedNode;
 pub use peer::frame as peer_frame;
 pub use peer::messages as calls;
-pub use peer::messages::{Founder, Introduction, LeaderTransfer, PartitionLag, PartitionOffset, Quorum, QuorumMember};
+pub use peer::messages::{
+    Founder, Introduction, LeaderTransfer, NodeUsage, PartitionLag, PartitionOffset, Quorum, QuorumMember,
+};
 pub use peer::queue::{Lane, PeerQueue};
 pub use replica::membership::Membership;
 pub use replica::partition::Partition;

@@ -42,6 +42,19 @@ pub const HEARTBEAT_MS: u64 = 100;
 /// A node that sent no heartbeat for this long counts as lost.
 pub const SILENCE_MS: u64 = 600;
 
+/// Heartbeats that a node sends in each `HEARTBEAT_MS`. With more peers than this, half of them go to its watchers, and the other
+/// peers share the rest.
+pub const HEARTBEATS_AT_A_TIME: usize = 8;
+
+/// Longest time between two heartbeats to the same node. Beyond some 85 nodes, this costs more heartbeats than the limit above.
+pub const SLOWEST_HEARTBEAT_MS: u64 = 2000;
+
+/// A node that one of its watchers reports as silent counts as lost if it does not answer for this long.
+pub const PROBE_MS: u64 = 300;
+
+/// How often a node without a controller asks the others which nodes there are.
+pub const ASK_FOR_NODES_MS: u64 = 1000;
+
 /// For a node that was silent for this long, retention and compaction no longer keep old segments. When it comes back,
 /// it gets the segment files instead.
 pub const ABANDONED_MS: u64 = 600_000;
@@ -128,3 +141,5 @@ const _: () =
     assert!(NEW_SEGMENT_BYTES <= ROLL_FREE_BYTES, "a new segment must fit into the free space that a roll requires");
 
 const _: () = assert!(HEARTBEAT_TICKS * 3 <= ELECTION_TICKS, "one or two lost heartbeats must not start an election");
+
+const _: () = assert!(3 * SLOWEST_HEARTBEAT_MS < FENCE_MS, "a late heartbeat must not get a broker fenced");

@@ -13,12 +13,13 @@ use highwater_protocol::frame::{LENGTH_BYTES, concatenated, response_header};
 use highwater_protocol::message::alter_client_quotas_request::{EntityData, OpData};
 use highwater_protocol::message::create_topics_response::CreatableTopicResult;
 use highwater_protocol::message::{
-    AlterClientQuotasRequest, AlterConfigsRequest, AlterPartitionReassignmentsRequest,
+    AlterClientQuotasRequest, AlterConfigsRequest, AlterNodesRequest, AlterPartitionReassignmentsRequest,
     AlterUserScramCredentialsRequest, CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest,
     DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest, ElectLeadersRequest,
     IncrementalAlterConfigsRequest, Message, OffsetDeleteRequest, Request, UnregisterBrokerRequest,
     UpdateFeaturesRequest, WriteTxnMarkersRequest,
 };
+use highwater_protocol::node_operation::NodeOperation;
 use highwater_protocol::wire::Reader;
 use tracing::Level;
 
@@ -419,6 +420,21 @@ impl ChangeRequest for UnregisterBrokerRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let code = response.map(|response| response.error_code);
         vec![change(format!("broker:{}", self.broker_id), "unregister", code)]
+    }
+}
+
+impl ChangeRequest for AlterNodesRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let (code, broker) = (response.map(|response| response.error_code), format!("broker:{}", self.node_id));
+        vec![match NodeOperation::from_number(self.operation).filter(|_| !self.validate_only) {
+            Some(NodeOperation::Add) => change(broker, format!("add at {}", self.peer_address), code),
+            Some(NodeOperation::Drain) => change(broker, "drain", code),
+            Some(NodeOperation::Undrain) => change(broker, "undrain", code),
+            Some(NodeOperation::Remove) => change(broker, "remove", code),
+            Some(NodeOperation::Balance) => change("cluster", "balance", code),
+            Some(NodeOperation::Cancel) => change("cluster", "cancel planned moves", code),
+            None => return Vec::new(),
+        }]
     }
 }
 

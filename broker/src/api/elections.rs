@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::controller::image::{Image, ReplicaId};
+use highwater_core::controller::operations::Mode;
 use highwater_core::controller::{Reply, Request};
 use highwater_node::{LeaderTransfer, Node};
 use highwater_protocol::acl::Operation;
@@ -39,6 +40,8 @@ const UNKNOWN: ElectionError = (ErrorCode::UnknownTopicOrPartition, "unknown top
 const NOT_NEEDED: ElectionError = (ErrorCode::ElectionNotNeeded, "the partition already has the requested leader");
 const PREFERRED_OFFLINE: ElectionError =
     (ErrorCode::PreferredLeaderNotAvailable, "the broker of the preferred replica is offline");
+const PREFERRED_DRAINED: ElectionError =
+    (ErrorCode::PreferredLeaderNotAvailable, "the broker of the preferred replica is drained, or being removed");
 const PREFERRED_BEHIND: ElectionError =
     (ErrorCode::PreferredLeaderNotAvailable, "the preferred replica has not caught up yet");
 const NO_LIVE_REPLICA: ElectionError =
@@ -163,6 +166,9 @@ fn choose_leader(
     }
     if !shell.node.is_alive(first.node_id) {
         return Err(PREFERRED_OFFLINE);
+    }
+    if image.operations.mode(first.node_id) != Mode::Active {
+        return Err(PREFERRED_DRAINED);
     }
     if partition.joining.contains(&first.raft_id) {
         return Err(PREFERRED_BEHIND);

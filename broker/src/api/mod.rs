@@ -20,6 +20,7 @@ mod leadership;
 mod list_offsets;
 mod loggers;
 mod metadata;
+mod nodes;
 mod offset_for_leader_epoch;
 mod produce;
 mod producers;

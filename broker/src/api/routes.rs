@@ -7,8 +7,8 @@ use highwater_protocol::wire::Reader;
 
 use super::{
     Answer, RequestContext, acls, admin, api_versions, changes, cluster, configs, describe, elections, events, fetch,
-    groups, list_offsets, metadata, offset_for_leader_epoch, produce, producers, quorum, quotas, reassignments, sasl,
-    transactions, users,
+    groups, list_offsets, metadata, nodes, offset_for_leader_epoch, produce, producers, quorum, quotas, reassignments,
+    sasl, transactions, users,
 };
 use crate::actions::Actions;
 
@@ -109,6 +109,10 @@ const ROUTES: &[(ApiKey, Handler)] = &[
     (ApiKey::ListConfigResources, |context, reader, _| Ok(configs::list(context, &body(context, reader)?))),
     (ApiKey::DescribeTopicPartitions, |context, reader, _| {
         Ok(describe::topic_partitions(context, &body(context, reader)?))
+    }),
+    (ApiKey::DescribeNodes, |context, reader, _| Ok(nodes::describe(context, &body(context, reader)?))),
+    (ApiKey::AlterNodes, |context, reader, actions| {
+        changes::report(context, reader, actions, |context, request, _| nodes::alter(context, request))
     }),
     (ApiKey::DescribeEvents, |context, reader, _| Ok(events::describe(context, &body(context, reader)?))),
 ];

@@ -107,6 +107,8 @@ pub struct Config {
     pub has_list: bool,
     /// HOST:PORT to listen on for peers. `None` without peers.
     pub peer: Option<String>,
+    /// For a single node that `cluster.nodes` names: its address for peers, and where it listens once a node is added.
+    pub future_peer: Option<(PeerAddress, String)>,
     /// The certificates in `tls.dir`, if it is set.
     pub tls: Option<TlsSettings>,
     /// How nodes connect to each other, if that is with TLS.
@@ -314,17 +316,19 @@ impl Config {
         let kafkas_id = ["node.id", "broker.id"].into_iter().find(is_set);
         let id = own("node.id").or_else(|| kafkas_id.map(setting)).map(|id| parse_node_id(&id)).transpose()?;
         check_roles(&setting("process.roles"))?;
-        let NodeAddresses { node_id, nodes, peer, listeners } = node_addresses(&given, id.filter(|id| *id >= 0))?;
+        let NodeAddresses { node_id, nodes, peer, future_peer, listeners } =
+            node_addresses(&given, id.filter(|id| *id >= 0))?;
         let (dir, unused_volume) = data_dir(&given);
         let request_memory_bytes =
             if number("queued.max.request.bytes") < 0 { 256 << 20 } else { size("queued.max.request.bytes") };
         Ok(Self {
             node_id,
             tls: tls::of_directory(&given)?,
-            peer_tls: if nodes.is_empty() { None } else { tls::for_peers(&given)? },
+            peer_tls: if nodes.is_empty() { tls::of_directory(&given)? } else { tls::for_peers(&given)? },
             nodes,
             has_list: given.own.contains_key("cluster.nodes"),
             peer,
+            future_peer,
             dir,
             unused_volume,
             first_topics: first_topics::parse_first_topics(&own("cluster.topics").unwrap_or_default())?,
@@ -424,6 +428,7 @@ struct NodeAddresses {
     node_id: i32,
     nodes: Vec<PeerAddress>,
     peer: Option<String>,
+    future_peer: Option<(PeerAddress, String)>,
     listeners: Vec<KafkaListener>,
 }
 
@@ -436,20 +441,24 @@ fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, C
     let is_alone = nodes.len() < 2;
     let listeners = listeners::for_clients(given, &ThisHost { name, is_alone })?;
     let node_id = this.as_ref().map(|node| node.node_id).or(id).unwrap_or(1);
-    if is_alone {
-        return Ok(NodeAddresses { node_id, nodes: Vec::new(), peer: None, listeners });
-    }
     let peer = match given.own.get("node.peer") {
-        Some(peer) => Some(peer.clone()),
-        None => listeners::for_peers(given)?.or_else(|| this.as_ref().map(PeerAddress::bind)),
+        Some(peer) => Ok(Some(peer.clone())),
+        None => listeners::for_peers(given).map(|bind| bind.or_else(|| this.as_ref().map(PeerAddress::bind))),
     };
+    if is_alone {
+        // Kafka's settings for TLS between nodes are only read for a list of several nodes, and the port must not open without them.
+        let is_usable = tls::for_peers(given).ok() == tls::of_directory(given).ok();
+        let future_peer = this.zip(peer.ok().flatten()).filter(|_| is_usable);
+        return Ok(NodeAddresses { node_id, nodes: Vec::new(), peer: None, future_peer, listeners });
+    }
+    let peer = peer?;
     if let Some(taken) = listeners.iter().find(|one| !one.bind.ends_with(":0") && peer.as_ref() == Some(&one.bind)) {
         return Err(ConfigError::BadValue(format!(
             "{} is used for clients ({}) and for other nodes: set another port in cluster.nodes, on all nodes",
             taken.bind, taken.name
         )));
     }
-    Ok(NodeAddresses { node_id, nodes, peer, listeners })
+    Ok(NodeAddresses { node_id, nodes, peer, future_peer: None, listeners })
 }
 
 fn http_address(given: Option<String>) -> Result<String, ConfigError> {

@@ -1,4 +1,4 @@
-//! Parses `cluster.nodes`, the list of all nodes of a cluster. It is the same on each node.
+//! Parses `cluster.nodes`, the nodes that form a cluster, or a new node and some of the cluster that it joins.
 
 use std::net::IpAddr;
 
@@ -89,6 +89,28 @@ fn is_name_of(listed: &str, host: &str) -> bool {
 }
 
 impl PeerAddress {
+    /// Parses HOST or HOST:PORT from a client or another node. Other nodes put it into URLs and log lines, so the host must be a
+    /// plain name or address.
+    pub(crate) fn parse(node_id: i32, address: &str) -> Result<Self, String> {
+        let is_name = |host: &str| {
+            host.len() <= 253 && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte))
+        };
+        let is_host = |host: &str| host.parse::<IpAddr>().map_or_else(|_| is_name(host), |ip| !ip.is_unspecified());
+        match split(address.trim()).filter(|(host, port)| is_host(host) && *port != Some(0)) {
+            _ if node_id < 0 => Err(format!("{node_id} is not a node's id")),
+            Some((host, port)) => Ok(Self { node_id, host, port: port.unwrap_or(PEER_PORT) }),
+            None => Err(format!(
+                "{:?} is no address that other nodes can connect to: write HOST:PORT, as in host4:9093",
+                &address[..address.floor_char_boundary(300)]
+            )),
+        }
+    }
+
+    /// Returns HOST:PORT.
+    pub(crate) fn address(&self) -> String {
+        super::address::joined(&self.host, self.port)
+    }
+
     /// Returns the default address to listen on for peers: the listed IP address, or all addresses if the list has a
     /// name, because in a container a name can resolve to any of them.
     pub(super) fn bind(&self) -> String {
@@ -102,7 +124,7 @@ impl PeerAddress {
 
 impl std::fmt::Display for PeerAddress {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}={}", self.node_id, super::address::joined(&self.host, self.port))
+        write!(f, "{}={}", self.node_id, self.address())
     }
 }
 

@@ -3,6 +3,7 @@
 use std::io;
 
 use bytes::{BufMut, BytesMut};
+use highwater_core::controller::operations::Mode;
 use highwater_node::{Identity, Lane};
 use prost::Message;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -61,8 +62,11 @@ impl Hello {
                 "node {} belongs to cluster {cluster}, but this is cluster {}: check its list of nodes and its data directory",
                 self.node_id, identity.cluster_id
             ))
-        } else if self.node_id == port.own || !port.nodes.iter().any(|node| node.node_id == self.node_id) {
-            Some(format!("node {} is not listed as a peer in cluster.nodes of node {}", self.node_id, port.own))
+        } else if self.node_id == port.own || !served.node.node_addresses().contains_key(&self.node_id) {
+            Some(match served.node.image().operations.mode(self.node_id) {
+                Mode::Removed => format!("node {} was removed from the cluster: stop it", self.node_id),
+                _ => format!("node {} is not listed as a peer in cluster.nodes of node {}", self.node_id, port.own),
+            })
         } else if !sender.contain(self.node_id) {
             Some(format!("the certificate does not name the host of node {} in cluster.nodes", self.node_id))
         } else if known.is_some_and(|known| known != directory) && served.node.is_alive(self.node_id) {

@@ -114,7 +114,8 @@ async fn receive_frames(mut stream: PeerStream, port: &PeerPort) -> io::Result<(
     let mut buffer = BytesMut::new();
     let mut actions = Actions::default();
     loop {
-        if stream.read_buf(&mut buffer).await? == 0 {
+        // The other node may have been removed meanwhile.
+        if stream.read_buf(&mut buffer).await? == 0 || served.node.peer_queue(hello.node_id).is_none() {
             return Ok(());
         }
         let wanted = receive_whole_frames(&mut buffer, hello.node_id, &served, &mut actions);

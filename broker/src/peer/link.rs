@@ -141,6 +141,15 @@ impl Links {
         link
     }
 
+    pub(super) fn close(&self, node_id: i32) {
+        self.0.write().remove(&node_id);
+    }
+
+    /// Whether the connections to a node take their frames from this queue. A node that is added again has a new one.
+    pub(super) fn uses(&self, node_id: i32, queue: &Arc<PeerQueue>) -> bool {
+        self.0.read().get(&node_id).into_iter().flatten().any(|link| Arc::ptr_eq(&link.queue, queue))
+    }
+
     /// Writes the frames that are queued for a node.
     pub(crate) fn write(&self, node_id: i32) {
         for link in self.0.read().get(&node_id).into_iter().flatten() {

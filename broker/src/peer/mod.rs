@@ -3,6 +3,7 @@
 //! Each node opens two connections to every other node, one for entries and one for all other Raft messages, and only
 //! writes to them. Requests with an answer use gRPC.
 
+mod connections;
 mod hello;
 pub(crate) mod identity;
 mod incoming;
@@ -12,18 +13,19 @@ mod rpc;
 pub(crate) mod tls;
 mod tunnel;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_node::{Formation, Lane, Node, NodeError};
+use highwater_node::{Formation, Node, NodeError};
 use parking_lot::RwLock;
 use rustix::net::sockopt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use self::hello::Hello;
+use self::connections::Connections;
 use self::rpc::PeerClients;
 use self::tls::PeerTls;
 use crate::config::PeerAddress;
@@ -67,7 +69,6 @@ pub(crate) struct ServingNode {
 #[derive(Clone)]
 pub(crate) struct PeerPort {
     state: Arc<RwLock<Option<PortState>>>,
-    nodes: Arc<Vec<PeerAddress>>,
     own: i32,
     peers: Arc<PeerClients>,
     tls: Option<PeerTls>,
@@ -77,36 +78,51 @@ pub(crate) struct PeerPort {
 
 /// Carries requests of a node without peers, which it answers itself.
 pub(crate) fn connect_alone(served: ServingNode) -> JoinHandle<()> {
-    tokio::spawn(rpc::send_calls(Arc::new(PeerClients::new(Arc::default(), None)), served))
+    tokio::spawn(rpc::send_calls(Arc::new(PeerClients::new(None)), None, served))
 }
 
 impl PeerPort {
-    /// Accepts connections of other nodes. They are answered once this node has state to share.
-    pub(crate) fn open(
-        socket: TcpListener,
-        nodes: Vec<PeerAddress>,
-        own: i32,
-        tls: Option<PeerTls>,
-    ) -> (Self, JoinHandle<()>) {
-        let nodes = Arc::new(nodes);
-        let peers = Arc::new(PeerClients::new(Arc::clone(&nodes), tls.clone()));
-        let port = Self { state: Arc::default(), nodes, own, peers, tls, delegate: Arc::default() };
-        let listening = tokio::spawn(incoming::listen(socket, port.clone()));
-        (port, listening)
+    pub(crate) fn new(own: i32, tls: Option<PeerTls>) -> Self {
+        Self {
+            state: Arc::default(),
+            own,
+            peers: Arc::new(PeerClients::new(tls.clone())),
+            tls,
+            delegate: Arc::default(),
+        }
     }
 
-    /// Waits until the nodes have formed a cluster, or this one has joined theirs.
-    pub(crate) async fn form(&self, formation: Formation, clocks: Clocks) -> Result<(), NodeError> {
+    /// Accepts connections of other nodes. They are answered once this node has state to share.
+    pub(crate) fn listen(&self, socket: TcpListener) -> JoinHandle<()> {
+        tokio::spawn(incoming::listen(socket, self.clone()))
+    }
+
+    /// Sets the nodes that requests go to, and whose certificates count.
+    fn set_nodes(&self, listed: &BTreeMap<i32, String>) -> Vec<PeerAddress> {
+        let parsed = |(node_id, address): (&i32, &String)| {
+            let (host, port) = crate::config::address::split(address)?;
+            Some(PeerAddress { node_id: *node_id, host, port: port? })
+        };
+        let nodes: Vec<PeerAddress> = listed.iter().filter_map(parsed).collect();
+        self.peers.set_nodes(&nodes);
+        self.tls.iter().for_each(|tls| tls.certificate.set_nodes(&nodes));
+        nodes
+    }
+
+    /// Waits until the nodes have formed a cluster, or this one has joined theirs. Returns the nodes that it knows then.
+    pub(crate) async fn form(&self, formation: Formation, clocks: Clocks) -> Result<BTreeMap<i32, String>, NodeError> {
         let others: Vec<i32> = formation.others().collect();
+        let mut nodes = formation.node_addresses().clone();
         *self.state.write() = Some(PortState::Forming(Box::new(formation)));
         tracing::info!(?others, "waiting for the other nodes to form a cluster");
         let mut last_logged = Instant::now();
         loop {
             let mut silent = Vec::new();
-            for other in &others {
+            self.set_nodes(&nodes);
+            for other in nodes.clone().keys().filter(|other| **other != self.own) {
                 let question = match self.state.read().as_ref() {
                     Some(PortState::Forming(formation)) => formation.request(),
-                    _ => return Ok(()),
+                    _ => return Ok(nodes),
                 };
                 let answer = match self.peers.call(*other, question).await {
                     Ok(answer) => answer,
@@ -124,9 +140,11 @@ impl PeerPort {
                     continue;
                 }
                 let mut here = self.state.write();
-                let Some(PortState::Forming(formation)) = here.as_mut() else { return Ok(()) };
-                if formation.receive_response(answer, clocks.read().now, &mut crate::start::random)? {
-                    return Ok(());
+                let Some(PortState::Forming(formation)) = here.as_mut() else { return Ok(nodes) };
+                let has_joined = formation.receive_response(answer, clocks.read().now, &mut crate::start::random)?;
+                nodes.clone_from(formation.node_addresses());
+                if has_joined {
+                    return Ok(nodes);
                 }
             }
             if last_logged.elapsed() >= FORMATION_LOG_INTERVAL {
@@ -143,26 +161,13 @@ impl PeerPort {
         }
     }
 
-    /// Connects a running node with its peers.
-    pub(crate) fn connect(&self, served: ServingNode) -> Vec<JoinHandle<()>> {
+    /// Connects a running node with its peers. A single node listens at `unbound` once it has one.
+    pub(crate) fn connect(&self, served: ServingNode, unbound: Option<String>) -> [JoinHandle<()>; 2] {
+        let mut connections = Connections::new(self.clone(), unbound);
+        connections.update(&served);
         *self.state.write() = Some(PortState::Node(served.clone()));
-        let mut tasks = Vec::new();
-        for other in self.nodes.iter().filter(|other| other.node_id != self.own) {
-            for lane in [Lane::Control, Lane::Appends] {
-                let link = served.notifiers.links.open(other.node_id, lane, served.node.peer_queue(other.node_id));
-                let hello = Hello::of(served.node.identity(), lane);
-                tasks.push(tokio::spawn(outgoing::maintain_connection(
-                    link,
-                    other.clone(),
-                    hello,
-                    self.tls.clone(),
-                    served.clone(),
-                )));
-            }
-        }
-        tasks.push(tokio::spawn(Arc::clone(&self.peers).renew()));
-        tasks.push(tokio::spawn(rpc::send_calls(Arc::clone(&self.peers), served)));
-        tasks
+        let calls = rpc::send_calls(Arc::clone(&self.peers), Some(connections), served);
+        [tokio::spawn(Arc::clone(&self.peers).renew()), tokio::spawn(calls)]
     }
 
     fn serving_node(&self) -> Option<ServingNode> {

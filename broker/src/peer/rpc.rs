@@ -21,6 +21,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Response, Status};
 use tonic_prost::ProstCodec;
 
+use super::connections::Connections;
 use super::tls::{self, PeerStream, PeerTls, Protocol, SenderIds};
 use super::{PEER_TIMEOUT, PeerPort, PortState, ServingNode};
 use crate::actions::Actions;
@@ -34,28 +35,43 @@ type BoxedFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// gRPC clients for all other nodes.
 pub(super) struct PeerClients {
-    nodes: Arc<Vec<PeerAddress>>,
     tls: Option<PeerTls>,
-    channels: RwLock<BTreeMap<i32, Channel>>,
+    channels: RwLock<BTreeMap<i32, (PeerAddress, Channel)>>,
 }
 
 impl PeerClients {
-    pub(super) fn new(nodes: Arc<Vec<PeerAddress>>, tls: Option<PeerTls>) -> Self {
-        let channels = RwLock::new(channels(&nodes, tls.as_ref()));
-        Self { nodes, tls, channels }
+    pub(super) fn new(tls: Option<PeerTls>) -> Self {
+        Self { tls, channels: RwLock::default() }
+    }
+
+    /// Keeps a client for each of these nodes, and no other.
+    pub(super) fn set_nodes(&self, nodes: &[PeerAddress]) {
+        let mut channels = self.channels.write();
+        channels.retain(|_, (node, _)| nodes.contains(node));
+        for node in nodes {
+            if !channels.contains_key(&node.node_id) {
+                channels.extend(channel(node, self.tls.as_ref()));
+            }
+        }
+    }
+
+    /// Returns the address of a node.
+    pub(super) fn address(&self, node_id: i32) -> Option<PeerAddress> {
+        self.channels.read().get(&node_id).map(|(node, _)| node.clone())
     }
 
     /// Connects again whenever this node has a new certificate.
     pub(super) async fn renew(self: Arc<Self>) {
         let Some(mut renewals) = self.tls.as_ref().map(|tls| tls.certificate.renewals()) else { return };
         while renewals.changed().await.is_ok() {
-            *self.channels.write() = channels(&self.nodes, self.tls.as_ref());
+            let mut channels = self.channels.write();
+            *channels = channels.values().filter_map(|(node, _)| channel(node, self.tls.as_ref())).collect();
         }
     }
 
     /// Sends a request to a node. The error says why no answer came.
     pub(super) async fn call(&self, node_id: i32, request: Bytes) -> Result<Bytes, String> {
-        let channel = self.channels.read().get(&node_id).cloned().ok_or("it is not in cluster.nodes")?;
+        let (_, channel) = self.channels.read().get(&node_id).cloned().ok_or("it is not in the list of nodes")?;
         let mut client = tonic::client::Grpc::new(channel).max_decoding_message_size(PEER_FRAME_BYTES);
         client.ready().await.map_err(|error| first_cause(&error))?;
         let codec = ProstCodec::<Bytes, Bytes>::default();
@@ -75,18 +91,15 @@ fn first_cause(mut error: &dyn Error) -> String {
     error.to_string()
 }
 
-fn channels(nodes: &[PeerAddress], tls: Option<&PeerTls>) -> BTreeMap<i32, Channel> {
-    let channel = |node: &PeerAddress| {
-        let address = crate::config::address::joined(&node.host, node.port);
-        let endpoint = Endpoint::from_shared(format!("http://{address}"))
-            .expect("a checked host and port form a valid address")
-            .connect_timeout(CALL_TIMEOUT / 5)
-            .timeout(CALL_TIMEOUT)
-            .http2_keep_alive_interval(PEER_TIMEOUT)
-            .keep_alive_timeout(PEER_TIMEOUT);
-        (node.node_id, endpoint.connect_with_connector_lazy(Connector { to: node.clone(), tls: tls.cloned() }))
-    };
-    nodes.iter().map(channel).collect()
+fn channel(node: &PeerAddress, tls: Option<&PeerTls>) -> Option<(i32, (PeerAddress, Channel))> {
+    let endpoint = Endpoint::from_shared(format!("http://{}", node.address()))
+        .ok()?
+        .connect_timeout(CALL_TIMEOUT / 5)
+        .timeout(CALL_TIMEOUT)
+        .http2_keep_alive_interval(PEER_TIMEOUT)
+        .keep_alive_timeout(PEER_TIMEOUT);
+    let channel = endpoint.connect_with_connector_lazy(Connector { to: node.clone(), tls: tls.cloned() });
+    Some((node.node_id, (node.clone(), channel)))
 }
 
 /// Connects to a node for gRPC.
@@ -110,11 +123,13 @@ impl Service<http::Uri> for Connector {
     }
 }
 
-/// Sends queued requests to other nodes, all of them concurrently. This node answers its own.
-pub(super) async fn send_calls(peers: Arc<PeerClients>, served: ServingNode) {
+/// Sends queued requests to other nodes, all of them concurrently. This node answers its own. The node also wakes this task
+/// when its list of nodes has changed.
+pub(super) async fn send_calls(peers: Arc<PeerClients>, mut connections: Option<Connections>, served: ServingNode) {
     let own = served.node.identity().node_id;
     loop {
         served.notifiers.calls.notified().await;
+        connections.iter_mut().for_each(|connections| connections.update(&served));
         let mut actions = Actions::default();
         let calls = served.node.take_requests(served.clocks.read(), &mut actions);
         actions.run(&served.notifiers);

@@ -40,8 +40,7 @@ impl PeerPort {
     /// Opens a connection on which another node serves a caller.
     pub(crate) async fn open_tunnel(&self, node_id: i32, caller: &Delegation) -> io::Result<Box<dyn Duplex>> {
         let served = self.serving_node().ok_or_else(|| io::Error::other("this node is starting"))?;
-        let to = self.nodes.iter().find(|node| node.node_id == node_id).cloned();
-        let to = to.ok_or_else(|| io::Error::other("it is not in this cluster"))?;
+        let to = self.peers.address(node_id).ok_or_else(|| io::Error::other("it is not in this cluster"))?;
         let mut hello = Hello::of(served.node.identity(), Lane::Control);
         hello.tunnel = Some(TunnelRequest { principal: caller.principal.clone(), address: caller.address.to_string() });
         let mut stream = tls::connect(&to, Protocol::Frames, self.tls.as_ref()).await?;

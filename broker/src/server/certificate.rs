@@ -64,7 +64,7 @@ pub(crate) struct Certificate {
 
 /// The nodes of the cluster, and which of them is this one.
 struct NodeList {
-    nodes: Vec<PeerAddress>,
+    nodes: Mutex<Vec<PeerAddress>>,
     own: i32,
 }
 
@@ -137,7 +137,7 @@ impl Certificate {
         let users = config.listeners.iter().filter(|listener| listener.tls.as_ref() == Some(settings));
         let listeners: Vec<_> = users.map(|listener| (listener.name.clone(), listener.host.clone())).collect();
         let is_for_nodes = [&config.peer_tls, &config.tls].contains(&&Some(settings.clone()));
-        let nodes = is_for_nodes.then(|| NodeList { nodes: config.nodes.clone(), own: config.node_id });
+        let nodes = is_for_nodes.then(|| NodeList { nodes: Mutex::new(config.nodes.clone()), own: config.node_id });
         let user =
             listeners.first().map_or("the port for other nodes".to_owned(), |(name, _)| format!("listener {name}"));
         let named = |reason: String| format!("{user} has no usable certificate: {reason}");
@@ -179,7 +179,12 @@ impl Certificate {
 
     /// Returns which nodes of the cluster a verified certificate belongs to.
     pub(crate) fn nodes_named_by(&self, presented: &CertificateDer<'_>) -> Vec<i32> {
-        self.nodes.as_ref().map_or(Vec::new(), |list| nodes_named_by(presented, &list.nodes))
+        self.nodes.as_ref().map_or(Vec::new(), |list| nodes_named_by(presented, &list.nodes.lock()))
+    }
+
+    /// Sets the nodes of the cluster.
+    pub(crate) fn set_nodes(&self, nodes: &[PeerAddress]) {
+        self.nodes.iter().for_each(|list| *list.nodes.lock() = nodes.to_vec());
     }
 
     /// Whether a verified certificate is one of a node, which makes its holder an administrator: the port for nodes would let the holder
@@ -323,8 +328,9 @@ fn check_for_nodes(
 ) -> Result<(), String> {
     let (leaf, intermediates) = chain.split_first().ok_or("there is no certificate in it")?;
     verifier.verify(leaf, intermediates, UnixTime::now()).map_err(|error| explain(&error))?;
-    match list.nodes.iter().find(|node| node.node_id == list.own) {
-        Some(own) if !nodes_named_by(leaf, &list.nodes).contains(&own.node_id) => Err(format!(
+    let nodes = list.nodes.lock();
+    match nodes.iter().find(|node| node.node_id == list.own) {
+        Some(own) if !nodes_named_by(leaf, &nodes).contains(&own.node_id) => Err(format!(
             "it does not name {}, the host of this node in cluster.nodes, so other nodes would reject it; create one with \
              `highwater certificates DIR --nodes {}`",
             own.host, own.host

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 /// How often the line is rewritten.
 const EVERY: Duration = Duration::from_millis(500);
 /// Returns to the first column and clears the line.
-const CLEAR: &str = "\r\x1b[K";
+pub(crate) const CLEAR: &str = "\r\x1b[K";
 
 /// Counts finished items.
 #[derive(Clone, Default)]

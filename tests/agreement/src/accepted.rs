@@ -143,6 +143,14 @@ pub const ACCEPTED: &[Accepted] = &[
     stays(
         Some(ApiKey::ApiVersions),
         "*",
+        "api_keys[*]",
+        ("absent", "{*"),
+        Reason::Design,
+        "Highwater has requests of its own for nodes and events, with keys from 32000 on.",
+    ),
+    stays(
+        Some(ApiKey::ApiVersions),
+        "*",
         "api_keys[*].min_version",
         ("*", "0"),
         Reason::OldVersion,
@@ -265,6 +273,14 @@ pub const ACCEPTED: &[Accepted] = &[
         ("absent", "{*"),
         Reason::Design,
         "Kafka accepts these settings, but does not list them.",
+    ),
+    stays(
+        Some(ApiKey::DescribeConfigs),
+        "brokers/*",
+        "results[*].configs[cluster.balance]",
+        ("absent", "{*"),
+        Reason::Design,
+        "Only Highwater has this setting.",
     ),
     stays(
         Some(ApiKey::DescribeConfigs),

@@ -132,6 +132,14 @@ pub struct Host {
     pub skew_ms: i64,
     /// The feature levels that its software supports.
     pub release: Supported,
+    /// Its rack.
+    pub rack: Option<String>,
+    /// The nodes that its configuration names, if not all.
+    pub configured: Option<Vec<i32>>,
+    /// It is switched off, and does not start.
+    pub is_off: bool,
+    /// Number of frames that its nodes have sent.
+    pub frames: u64,
     /// Size of the disk.
     capacity: u64,
 }
@@ -153,6 +161,10 @@ impl Host {
             drift: 0,
             skew_ms: 0,
             release: Supported::default(),
+            rack: None,
+            configured: None,
+            is_off: false,
+            frames: 0,
             capacity: u64::MAX,
         }
     }
@@ -229,7 +241,13 @@ impl Host {
         let listener = Listener { name: "PLAINTEXT".to_owned(), host: format!("host{}", self.node_id), port: 9092 };
         NodeOptions {
             node_id: self.node_id,
-            nodes: nodes.to_vec(),
+            nodes: self
+                .configured
+                .as_deref()
+                .unwrap_or(nodes)
+                .iter()
+                .map(|id| (*id, format!("host{id}:9093")))
+                .collect(),
             data_dir: DATA.into(),
             storage: Options {
                 journal_file_bytes: 1 << 20,
@@ -243,6 +261,7 @@ impl Host {
             static_config: Arc::new(coordinator_topics()),
             registration: Registration {
                 listeners: vec![listener],
+                rack: self.rack.clone(),
                 supported: self.release.clone(),
                 ..Registration::default()
             },

@@ -60,10 +60,16 @@ pub enum Fault {
     Move,
     /// A client asks for another leader.
     OtherLeader,
+    /// An operator balances the cluster.
+    Balance,
+    /// An operator drains a node, and undrains it later.
+    Drain,
+    /// An operator removes a node, and later adds a new one with its id.
+    Remove,
 }
 
 /// All faults.
-pub const MENU: [Fault; 26] = [
+pub const MENU: [Fault; 29] = [
     Fault::Kill,
     Fault::PowerCut,
     Fault::Blackout,
@@ -90,6 +96,9 @@ pub const MENU: [Fault; 26] = [
     Fault::LostDisk,
     Fault::Move,
     Fault::OtherLeader,
+    Fault::Balance,
+    Fault::Drain,
+    Fault::Remove,
 ];
 
 /// Chooses the faults of a run.

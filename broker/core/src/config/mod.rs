@@ -176,6 +176,7 @@ fn minimum(name: &str) -> Option<i64> {
 fn allowed(name: &str) -> Option<&'static [&'static str]> {
     Some(match name {
         "cleanup.policy" | "log.cleanup.policy" => &["compact", "delete"],
+        "cluster.balance" => &["manual", "auto"],
         "compression.type" => &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"],
         "message.timestamp.type" | "log.message.timestamp.type" => &["CreateTime", "LogAppendTime"],
         "flush.mode" | "log.flush.mode" => &["fsync", "os"],

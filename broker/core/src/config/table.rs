@@ -66,6 +66,7 @@ pub const BROKER: &[ConfigDef] = &[
     ConfigDef { name: "broker.rack", kind: Text, default: None, read_only: true, sensitive: false, doc: "The rack of this broker, for rack-aware placement." },
     ConfigDef { name: "broker.session.timeout.ms", kind: Int, default: Some("9000"), read_only: true, sensitive: false, doc: "Has no effect: the controller is replicated like any partition, without settings of its own." },
     ConfigDef { name: "client.quota.callback.class", kind: Class, default: None, read_only: true, sensitive: false, doc: "Has no effect: metrics are scraped from the HTTP port." },
+    ConfigDef { name: "cluster.balance", kind: Text, default: Some("manual"), read_only: false, sensitive: false, doc: "With auto, the cluster balances its replicas after a node has joined; with manual, only on command." },
     ConfigDef { name: "compression.gzip.level", kind: Int, default: Some("-1"), read_only: false, sensitive: false, doc: "Default for the topic setting compression.gzip.level." },
     ConfigDef { name: "compression.lz4.level", kind: Int, default: Some("9"), read_only: false, sensitive: false, doc: "Has no effect: the LZ4 encoder has only one level." },
     ConfigDef { name: "compression.type", kind: Text, default: Some("producer"), read_only: false, sensitive: false, doc: "Default for the topic setting compression.type." },

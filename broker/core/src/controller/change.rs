@@ -6,6 +6,7 @@ use std::fmt;
 use prost::{Message, Oneof};
 
 use super::image::ResourceType;
+use super::operations::{Move, NodeEntry};
 
 /// Changes that take effect together.
 #[derive(Clone, PartialEq, Message)]
@@ -17,7 +18,10 @@ pub(super) struct Command {
 /// One change.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Change {
-    #[prost(oneof = "Kind", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19")]
+    #[prost(
+        oneof = "Kind",
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25"
+    )]
     pub(super) kind: Option<Kind>,
 }
 
@@ -50,7 +54,7 @@ pub(super) enum Kind {
     Partition(ChangedPartition),
     #[prost(int32, tag = "12")]
     BrokerRemoved(i32),
-    /// A new or changed credential of a user. This and all below need `highwater.version` 2.
+    /// A new or changed credential of a user. This and all below need `highwater.version` 2 or more.
     #[prost(message, tag = "13")]
     Credential(CredentialChange),
     #[prost(message, tag = "14")]
@@ -66,6 +70,27 @@ pub(super) enum Kind {
     SecurityEpoch(u64),
     #[prost(message, tag = "19")]
     ClusterSecret(SecretChange),
+    /// A new or changed node in the list of nodes. This and all below need `highwater.version` 4.
+    #[prost(message, tag = "20")]
+    Node(NodeEntry),
+    #[prost(int32, tag = "21")]
+    NodeForgotten(i32),
+    /// The nodes that vote in the controller's Raft group; none for all.
+    #[prost(message, tag = "22")]
+    Voters(NodeIds),
+    #[prost(message, tag = "23")]
+    Move(Move),
+    /// Only topic and partition count.
+    #[prost(message, tag = "24")]
+    MoveEnded(Move),
+    #[prost(bool, tag = "25")]
+    WantsBalance(bool),
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct NodeIds {
+    #[prost(int32, repeated, tag = "1")]
+    pub(super) node_ids: Vec<i32>,
 }
 
 /// A quota of a user, a client id, both, or an address. Without a value it is removed.
@@ -299,6 +324,12 @@ pub(super) struct FeatureChange {
 impl From<Kind> for Change {
     fn from(kind: Kind) -> Self {
         Self { kind: Some(kind) }
+    }
+}
+
+impl Kind {
+    pub(super) fn voters(node_ids: impl IntoIterator<Item = i32>) -> Self {
+        Self::Voters(NodeIds { node_ids: node_ids.into_iter().collect() })
     }
 }
 

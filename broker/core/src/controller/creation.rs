@@ -189,7 +189,7 @@ fn partition_and_replica_counts(
 ) -> Result<(usize, usize), Rejection> {
     let broker = BrokerSettings { broker: &Settings::new(), default_broker: &Settings::new(), fixed };
     let replication_factor =
-        requested_replicas(topic, fixed).unwrap_or(DEFAULT_REPLICAS.min(image.brokers.len()).max(1));
+        requested_replicas(topic, fixed).unwrap_or(DEFAULT_REPLICAS.min(image.staying_brokers().count()).max(1));
     if replication_factor == 0 {
         let message = "Replication factor must be larger than 0, or -1 to use the default value.".to_owned();
         return Err((ErrorCode::InvalidReplicationFactor, message));

@@ -19,10 +19,13 @@ pub(super) const FORMATS: &str = "highwater.version";
 pub(super) const SECURITY_LEVEL: i16 = 2;
 /// The level from which on transactions are possible. Older releases would take their records for plain ones.
 pub(super) const TRANSACTIONS_LEVEL: i16 = 3;
+/// The level from which on the controller keeps the list of nodes, and only some of them vote. Older releases would make all of them
+/// voters again.
+pub(super) const OPERATIONS_LEVEL: i16 = 4;
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=TRANSACTIONS_LEVEL), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=OPERATIONS_LEVEL), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;

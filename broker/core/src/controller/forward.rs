@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 use super::change::{BrokerChange, CredentialChange, LogEndChange, PartitionChange, SecretChange};
 use super::image::{Broker, LogEnd, Partition, uuid_of};
+use super::operations::Operation;
 use super::registration::Registration;
 use super::security::ClusterSecret;
 use super::security::credentials::{Credential, CredentialEdit};
@@ -42,7 +43,7 @@ pub enum ForwardError {
 struct ForwardedRequest {
     #[prost(
         oneof = "RequestKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23"
     )]
     kind: Option<RequestKind>,
 }
@@ -93,6 +94,14 @@ enum RequestKind {
     AlterQuotas(Vec<u8>),
     #[prost(message, tag = "22")]
     CreateTransactionsTopic(()),
+    #[prost(message, tag = "23")]
+    Operate(ForwardedOperation),
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct ForwardedOperation {
+    #[prost(oneof = "Operation", tags = "1, 2, 3, 4, 5, 6, 7")]
+    operation: Option<Operation>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -122,6 +131,8 @@ struct BrokerRegistration {
     cluster_id: Vec<u8>,
     #[prost(uint64, repeated, tag = "3")]
     founders: Vec<u64>,
+    #[prost(string, tag = "4")]
+    peer_address: String,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -247,6 +258,7 @@ pub fn encode(request: &Request) -> Vec<u8> {
             broker: registration.broker().as_change(),
             cluster_id: registration.cluster_id.as_bytes().to_vec(),
             founders: registration.founders.clone(),
+            peer_address: registration.peer_address.clone(),
         }),
         Request::Fence { node_id, directory_id } => {
             RequestKind::Fence(SilentBroker { node_id: *node_id, directory_id: directory_id.as_bytes().to_vec() })
@@ -294,6 +306,7 @@ pub fn encode(request: &Request) -> Vec<u8> {
         }
         Request::AlterQuotas(request) => RequestKind::AlterQuotas(written(request)),
         Request::CreateSecret(secret) => RequestKind::CreateSecret(secret.as_change()),
+        Request::Operate(operation) => RequestKind::Operate(ForwardedOperation { operation: Some(operation.clone()) }),
     };
     ForwardedRequest { kind: Some(kind) }.encode_to_vec()
 }
@@ -313,6 +326,7 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
                 cluster_id,
                 rack,
                 listeners,
+                peer_address: registration.peer_address,
                 founders,
                 supported,
             })
@@ -367,6 +381,7 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
             Request::AlterCredentials(edits.into_iter().map(received_edit).collect())
         }
         RequestKind::AlterQuotas(bytes) => Request::AlterQuotas(read(&bytes)?),
+        RequestKind::Operate(forwarded) => Request::Operate(forwarded.operation.ok_or(ForwardError::Unknown)?),
         RequestKind::CreateSecret(change) => {
             Request::CreateSecret(ClusterSecret::from_change(&change).ok_or(ForwardError::Unknown)?)
         }
@@ -540,6 +555,7 @@ mod tests {
             cluster_id: uuid(chance),
             rack: (chance.below(2) == 0).then(|| "rack".to_owned()),
             listeners: (0..chance.below(3)).map(listener).collect(),
+            peer_address: "here:9093".to_owned(),
             founders: numbers(chance),
             supported: Supported([("a".to_owned(), 0..=3), ("b".to_owned(), 2..=2)].into()),
         }
@@ -591,6 +607,8 @@ mod tests {
             Request::AlterCredentials((0..chance.below(3)).map(|_| edit(chance)).collect()),
             Request::AlterQuotas(sample(chance)),
             Request::CreateSecret(ClusterSecret([7; SECRET_BYTES])),
+            Request::Operate(Operation::Drain(node(chance))),
+            Request::Operate(Operation::Cancel(())),
         ]
     }
 

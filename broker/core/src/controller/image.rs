@@ -11,7 +11,8 @@ use super::change::{
     BrokerChange, Change, ChangedPartition, ConfigChange, FeatureChange, Kind, ListenerChange, LogEndChange,
     PartitionChange, SoleVoterChange, TopicChange,
 };
-use super::features::{FORMATS, SECURITY_LEVEL, Supported, TRANSACTIONS_LEVEL};
+use super::features::{FORMATS, OPERATIONS_LEVEL, SECURITY_LEVEL, Supported, TRANSACTIONS_LEVEL};
+use super::operations::{Mode, Operations};
 use super::security::Security;
 use crate::config::describe::{BrokerSettings, broker_value, topic_values};
 use crate::config::topic::TopicConfig;
@@ -171,6 +172,8 @@ pub struct Image {
     configs: BTreeMap<(ResourceType, String), Settings>,
     /// Users and ACLs.
     pub security: Arc<Security>,
+    /// The list of nodes, and planned moves.
+    pub operations: Arc<Operations>,
 }
 
 impl ResourceType {
@@ -330,9 +333,19 @@ impl Image {
             || planted!(TransactionsBeforeUpgrade)
     }
 
-    /// Returns the number of brokers that are not fenced.
+    /// Whether all brokers know the list of nodes, planned moves and `delete.protection`.
+    pub fn has_operations(&self) -> bool {
+        self.features.get(FORMATS).is_some_and(|level| *level >= OPERATIONS_LEVEL)
+    }
+
+    /// Returns the brokers that are not being removed.
+    pub(super) fn staying_brokers(&self) -> impl Iterator<Item = &Broker> {
+        self.brokers.values().filter(|broker| self.operations.mode(broker.node_id) != Mode::Leaving)
+    }
+
+    /// Returns how many of them are not fenced.
     pub(super) fn alive_brokers(&self) -> usize {
-        self.brokers.values().filter(|broker| !broker.is_fenced).count()
+        self.staying_brokers().filter(|broker| !broker.is_fenced).count()
     }
 
     /// Returns the settings of a resource.
@@ -397,6 +410,14 @@ impl Image {
                 self.features_epoch += 1;
             }
             Some(Kind::FeaturesEpoch(epoch)) => self.features_epoch = epoch,
+            Some(
+                change @ (Kind::Node(_)
+                | Kind::NodeForgotten(_)
+                | Kind::Voters(_)
+                | Kind::Move(_)
+                | Kind::MoveEnded(_)
+                | Kind::WantsBalance(_)),
+            ) => Arc::make_mut(&mut self.operations).fold(change),
             Some(security) => Arc::make_mut(&mut self.security).fold(security),
             None => {}
         }
@@ -430,6 +451,7 @@ impl Image {
         );
         changes.push(Kind::FeaturesEpoch(self.features_epoch).into());
         changes.extend(self.security.as_changes());
+        changes.extend(self.operations.as_changes());
         changes
     }
 

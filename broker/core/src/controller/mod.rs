@@ -15,6 +15,7 @@ pub mod image;
 mod membership_reported;
 mod missing_replicas;
 mod moving;
+pub mod operations;
 mod page_cache_loss;
 mod placement;
 pub mod reassignment;
@@ -42,6 +43,7 @@ use uuid::Uuid;
 
 use self::change::{Change, Command};
 use self::image::{Image, LogEnd, Partition};
+use self::operations::Operation;
 use self::registration::Registration;
 use self::security::ClusterSecret;
 use self::security::credentials::CredentialEdit;
@@ -69,7 +71,8 @@ pub enum Request {
         /// The data directory that it had registered with.
         directory_id: Uuid,
     },
-    /// The leader of a partition reports the voters of its Raft group, once they are the assigned replicas.
+    /// The leader of a partition reports the voters of its Raft group, once they are the assigned replicas. In the
+    /// controller's own group, the learners that are not meant to vote count, too.
     MembershipReported {
         /// Topic id; the nil id stands for the controller's own Raft group.
         topic_id: Uuid,
@@ -155,6 +158,8 @@ pub enum Request {
     AlterQuotas(AlterClientQuotasRequest),
     /// Keep this as the cluster's secret, unless it has one.
     CreateSecret(ClusterSecret),
+    /// Add, drain or remove a node, or move replicas as planned.
+    Operate(Operation),
 }
 
 /// The controller's answer.
@@ -253,6 +258,10 @@ impl Machine for ControllerMachine {
             Request::AlterCredentials(edits) => security::credentials::alter(image, &edits),
             Request::AlterQuotas(request) => security::quotas::alter(image, &request),
             Request::CreateSecret(secret) => security::create_secret(image, &secret),
+            Request::Operate(operation) => match operation.changes(image) {
+                Ok(changes) => (changes, Reply::Accepted),
+                Err((code, message)) => (Vec::new(), Reply::Rejected { code, message }),
+            },
             Request::AllocateProducerIds => {
                 let first = image.next_producer_id;
                 (vec![Change::next_producer_id(first + PRODUCER_ID_BLOCK)], Reply::ProducerIds(first))

@@ -7,6 +7,7 @@ use highwater_protocol::error_code::ErrorCode;
 use super::Rejection;
 use super::change::PartitionChange;
 use super::image::{Broker, Image, Partition, ReplicaId};
+use super::operations::Mode;
 
 /// Limit of new partitions per request.
 const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
@@ -17,7 +18,7 @@ const MAX_REPLICAS_PER_BROKER: usize = 50_000;
 ///
 /// It balances the preferred leaders and the replicas of each topic, and then those of all topics. It puts the replicas of
 /// a partition into different racks, if there are enough. A fenced broker gets a replica only if there are too few others,
-/// and is never the preferred leader.
+/// and is never the preferred leader. A drained one comes just before it. A broker that is being removed gets none.
 pub(super) struct Placement<'a> {
     brokers: Vec<BrokerLoad<'a>>,
     capacity: Capacity,
@@ -29,6 +30,7 @@ struct BrokerLoad<'a> {
     node_id: i32,
     rack: Option<&'a str>,
     is_fenced: bool,
+    is_drained: bool,
     of_topic: ReplicaCounts,
     of_all: ReplicaCounts,
 }
@@ -51,10 +53,11 @@ impl<'a> Placement<'a> {
             node_id: broker.node_id,
             rack: broker.rack.as_deref(),
             is_fenced: broker.is_fenced,
+            is_drained: image.operations.mode(broker.node_id) == Mode::Drained,
             of_topic: ReplicaCounts::default(),
             of_all: ReplicaCounts::default(),
         };
-        let places: Vec<BrokerLoad<'a>> = image.brokers.values().map(place).collect();
+        let places: Vec<BrokerLoad<'a>> = image.staying_brokers().map(place).collect();
         let room = Capacity {
             partitions: MAX_PARTITIONS_PER_REQUEST,
             replicas: MAX_REPLICAS_PER_BROKER.saturating_mul(places.len()),
@@ -146,7 +149,14 @@ impl<'a> Placement<'a> {
         let least = self.brokers.iter().filter(|place| !is_chosen(place)).min_by_key(|place| {
             let in_rack = racks.iter().filter(|rack| **rack == place.rack).count();
             let leaders = if chosen.is_empty() { (place.of_topic.leaders, place.of_all.leaders) } else { (0, 0) };
-            (place.is_fenced, in_rack, leaders, place.of_topic.replicas, place.of_all.replicas, place.node_id)
+            (
+                (place.is_fenced, place.is_drained),
+                in_rack,
+                leaders,
+                place.of_topic.replicas,
+                place.of_all.replicas,
+                place.node_id,
+            )
         });
         least.map(|place| place.node_id)
     }
@@ -194,6 +204,9 @@ pub(super) fn check_nodes(image: &Image, nodes: &[i32]) -> Result<(), Rejection>
         return invalid(format!(
             "The manual partition assignment includes broker {unknown}, but no such broker is registered."
         ));
+    }
+    if let Some(leaving) = nodes.iter().find(|node_id| image.operations.mode(**node_id) == Mode::Leaving) {
+        return invalid(format!("The manual partition assignment includes broker {leaving}, which is being removed."));
     }
     let mut seen = BTreeSet::new();
     match nodes.iter().find(|node_id| !seen.insert(**node_id)) {

@@ -146,7 +146,7 @@ fn reassign(
 
 impl Partition {
     /// Returns the partition on other nodes. The former nodes are kept until the reassignment is finished or reverted.
-    fn reassigned(&self, nodes: &[i32], next_replica: &mut u32) -> Self {
+    pub(super) fn reassigned(&self, nodes: &[i32], next_replica: &mut u32) -> Self {
         let mut moved = self.moved_to(nodes, next_replica);
         if moved.reassigned_from.is_empty() {
             moved.reassigned_from = self.nodes().collect();

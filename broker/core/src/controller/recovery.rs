@@ -50,11 +50,12 @@ impl Image {
         let founders = self.controllers.as_ref().map(|group| group.founders.clone()).unwrap_or_default();
         let group = super::change::PartitionChange { founders, ..initial_partition(vec![alone.raft_id]) };
         let producer_ids = i64::from(SKIPPED_IDS).saturating_mul(super::PRODUCER_ID_BLOCK);
-        let changes = vec![
+        let mut changes = vec![
             Kind::Controllers(group).into(),
             Kind::NextReplica(alone.number()).into(),
             Kind::NextProducerId(self.next_producer_id.saturating_add(producer_ids)).into(),
         ];
+        changes.extend((!self.operations.voters.is_empty()).then(|| Kind::voters([]).into()));
         Command { changes }.encode_to_vec()
     }
 }

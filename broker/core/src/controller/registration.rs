@@ -7,7 +7,7 @@ use super::change::{Change, Kind};
 use super::features::Supported;
 use super::image::{Broker, Image, Listener, Partition, ReplicaId};
 use super::placement::initial_partition;
-use super::{Rejection, Reply, missing_replicas};
+use super::{Rejection, Reply, missing_replicas, operations};
 
 /// Replica number of all initial voters of the controller's Raft group.
 pub const FOUNDERS_NUMBER: u32 = 1;
@@ -27,6 +27,8 @@ pub struct Registration {
     pub rack: Option<String>,
     /// Addresses for clients.
     pub listeners: Vec<Listener>,
+    /// HOST:PORT for other nodes; empty for a single node without one.
+    pub peer_address: String,
     /// Raft ids of the nodes that formed the cluster. Those that the first broker reports become the controller's Raft
     /// group.
     pub founders: Vec<u64>,
@@ -79,10 +81,13 @@ pub(super) fn register(image: &Image, registration: &Registration) -> (Vec<Chang
     if image.brokers.is_empty() {
         changes.extend(registration.supported.initial_levels());
     }
+    let mut joined = image.clone();
+    changes.iter().cloned().for_each(|change| joined.fold(change));
     if known.is_none_or(|known| known.is_fenced) {
-        let mut joined = image.clone();
-        changes.iter().cloned().for_each(|change| joined.fold(change));
         changes.extend(missing_replicas::changes(&joined));
+    }
+    if joined.has_operations() {
+        changes.extend(operations::registered(&joined, registration, known.is_none()));
     }
     (changes, Reply::Registered { cluster_id, controllers })
 }
@@ -98,6 +103,7 @@ fn check(image: &Image, registration: &Registration) -> Result<(), Rejection> {
         );
         return Err((ErrorCode::InconsistentClusterId, message));
     }
+    operations::check_registration(image, node_id)?;
     let known = image.brokers.get(&node_id);
     // The replicas in this data directory were replaced or removed.
     let is_replaced = match known {

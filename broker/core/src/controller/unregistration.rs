@@ -17,6 +17,7 @@ pub(super) fn unregister(image: &Image, request: &UnregisterBrokerRequest) -> (V
         return (Vec::new(), Reply::UnregisterBroker(response));
     }
     let mut changes = vec![Kind::BrokerRemoved(node_id).into()];
+    changes.extend(image.operations.nodes.contains_key(&node_id).then(|| Kind::NodeForgotten(node_id).into()));
     if let Some(group) = image.controllers.as_ref().filter(|group| group.has_replica_on(node_id)) {
         let others: Vec<i32> = group.nodes().filter(|other| *other != node_id).collect();
         // No replica joins, so no number is used.
@@ -47,7 +48,7 @@ fn check(image: &Image, node_id: i32) -> Result<(), Rejection> {
         count => {
             let partitions = if count == 1 { "1 partition".to_owned() } else { format!("{count} partitions") };
             invalid(format!(
-                "broker {node_id} has replicas of {partitions}: move them to other brokers first, with `highwater partition move`"
+                "broker {node_id} has replicas of {partitions}: move them to other brokers first, or let `highwater cluster remove {node_id}` do that"
             ))
         }
     }

@@ -20,14 +20,35 @@ const LEVEL_2: &[&str] = &[
     "secret 7",
 ];
 
+/// What the snapshot of level 4 contains.
+const LEVEL_4: &[&str] = &[
+    "register 1 group.version=0-1 highwater.version=1-4",
+    "register 2 group.version=0-1 highwater.version=1-4",
+    "register 3 group.version=0-1 highwater.version=1-4",
+    "create t partitions=2 replicas=3",
+    "add 4 old:9093",
+    "register 4 group.version=0-1 highwater.version=1-4",
+    "remove 3",
+    "continue",
+];
+
 #[test]
-#[expect(clippy::disallowed_methods, reason = "a test reads and writes its own files")]
 fn a_snapshot_of_level_2_is_read() {
+    check(LEVEL_2, "controller_level_2.snapshot");
+}
+
+#[test]
+fn a_snapshot_of_level_4_is_read() {
+    check(LEVEL_4, "controller_level_4.snapshot");
+}
+
+#[expect(clippy::disallowed_methods, reason = "a test reads and writes its own files")]
+fn check(lines: &[&str], name: &str) {
     let mut bench = TestController::new();
-    for line in LEVEL_2 {
+    for line in lines {
         bench.run(&Command::parse(line));
     }
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/controller_level_2.snapshot");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden").join(name);
     if !file.exists() && std::env::var_os("REWRITE").is_some() {
         std::fs::write(&file, saved(&bench.machine)).expect("writes");
     }

@@ -2,6 +2,7 @@
 
 mod acl_model;
 mod golden;
+mod operations;
 mod parse;
 mod print;
 mod properties;
@@ -171,6 +172,7 @@ impl Script for TestController {
                     ),
                     rack: command.value("rack").map(str::to_owned),
                     listeners: vec![Listener { name: "PLAIN".to_owned(), host: format!("host{node_id}"), port: 9092 }],
+                    peer_address: format!("host{node_id}:9093"),
                     supported: supported(&parts[0]),
                     founders: command.value("founders").unwrap_or("1/1,2/1,3/1").split(',').map(raft_id).collect(),
                 };
@@ -301,7 +303,9 @@ impl Script for TestController {
                 self.machine = ControllerMachine::load(&saved(&self.machine)).expect("loads");
                 String::new()
             }
-            other => security::run(self, command, &parts).unwrap_or_else(|| panic!("no command {other}")),
+            other => operations::run(self, command)
+                .or_else(|| security::run(self, command, &parts))
+                .unwrap_or_else(|| panic!("no command {other}")),
         }
     }
 }

@@ -37,6 +37,8 @@ fn line() -> impl Strategy<Value = String> {
             format!("reassign t{name} {index}={}", nodes.join(","))
         }),
         2 => (0..3_u8, 0..2_u8).prop_map(|(name, index)| format!("reassign t{name} {index}=cancel")),
+        2 => (0..4_usize, 1..5_u8).prop_map(|(verb, id)| format!("{} {id}", ["drain", "undrain", "remove", "remove"][verb])),
+        4 => proptest::sample::select(&["balance", "cancel", "continue", "continue", "continue silent=1,2,3,4"][..]).prop_map(str::to_owned),
         1 => Just("offsets-topic".to_owned()),
         2 => acl().prop_map(|acl| format!("acl {acl}")),
         1 => acl().prop_map(|acl| {

@@ -1,5 +1,6 @@
 //! The options of a node.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -11,8 +12,9 @@ use highwater_storage::store::Options;
 pub struct NodeOptions {
     /// Kafka's `node.id`.
     pub node_id: i32,
-    /// Ids of the nodes that form the cluster, including this one. May be empty for a single node.
-    pub nodes: Vec<i32>,
+    /// HOST:PORT of this node and of others, by id: those that form the cluster, or some of a cluster to join. May be empty for a
+    /// single node, which then cannot get peers.
+    pub nodes: BTreeMap<i32, String>,
     /// The data directory.
     pub data_dir: PathBuf,
     /// Options of the store.

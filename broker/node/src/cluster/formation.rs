@@ -1,7 +1,7 @@
 //! Forms a cluster of empty nodes, or joins an existing one.
 //!
 //! The node with the lowest id forms the cluster, once all configured nodes have answered that they are empty. If a
-//! cluster exists, an empty node joins it: as a new node, or as one that lost its disk.
+//! cluster exists, an empty node joins it: as a new node, or as one that lost its disk. It needs to know only one of its nodes.
 //!
 //! Every node asks all others repeatedly and adopts what they answer, so lost messages and crashes do no harm.
 
@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use highwater_core::controller::operations::peer_addresses;
 use highwater_core::controller::registration::Registration;
 use highwater_core::controller::{Reply, Request, forward};
 use highwater_protocol::error_code::ErrorCode;
@@ -24,6 +25,9 @@ use crate::error::NodeError;
 use crate::limits::DUPLICATE_ID_MS;
 use crate::peer::messages::{Founder, Introduction, PeerRequest, PeerResponse, RequestEnvelope, ResponseEnvelope};
 
+/// After this many answers of nodes that do not lead the controller, a node asks again which nodes there are.
+const UNANSWERED_LIMIT: u32 = 100;
+
 /// A node whose directory does not belong to a cluster yet.
 pub struct Formation {
     disk: Arc<dyn Disk>,
@@ -31,8 +35,10 @@ pub struct Formation {
     identity: Identity,
     /// How this broker registers with the controller.
     registration: Registration,
-    /// All configured nodes, including this one.
-    nodes: Vec<i32>,
+    /// The configured nodes, including this one, and those of the cluster that they have named.
+    nodes: BTreeMap<i32, String>,
+    /// Number of requests to join that have not reached the controller's leader.
+    unanswered: u32,
     introductions: BTreeMap<i32, Introduction>,
     /// The founders of an existing cluster that this node is joining.
     joining: Option<Vec<Founder>>,
@@ -48,11 +54,11 @@ impl Formation {
         random: &mut dyn FnMut() -> u64,
     ) -> Result<Option<Self>, NodeError> {
         let (root, nodes) = (options.data_dir.clone(), options.nodes.clone());
-        if nodes.iter().all(|other| *other == options.node_id) {
+        if nodes.keys().all(|other| *other == options.node_id) {
             return Ok(None);
         }
         let identity = Identity::open(disk.as_ref(), &root, options.node_id, random)?;
-        let registration = identity.registration(&options.registration, random());
+        let registration = identity.registration(options, random());
         let is_empty = identity.cluster_id.is_nil();
         let heard = BTreeMap::new();
         Ok(is_empty.then(|| Self {
@@ -61,6 +67,7 @@ impl Formation {
             identity,
             registration,
             nodes,
+            unanswered: 0,
             introductions: heard,
             joining: None,
             rejected_since: None,
@@ -75,12 +82,17 @@ impl Formation {
 
     /// The nodes to ask.
     pub fn others(&self) -> impl Iterator<Item = i32> {
-        self.nodes.iter().copied().filter(|node_id| *node_id != self.identity.node_id)
+        self.nodes.keys().copied().filter(|node_id| *node_id != self.identity.node_id)
+    }
+
+    /// HOST:PORT of these nodes and of this one, by id.
+    pub fn node_addresses(&self) -> &BTreeMap<i32, String> {
+        &self.nodes
     }
 
     /// Returns the request to send to them: who they are or, once one has named a cluster, to join it.
     pub fn request(&self) -> Bytes {
-        let request = match &self.joining {
+        let request = match self.joining.as_ref().filter(|_| self.unanswered < UNANSWERED_LIMIT) {
             None => PeerRequest::Introduction(true),
             Some(_) => {
                 PeerRequest::Controller(forward::encode(&Request::RegisterBroker(self.registration.clone())).into())
@@ -106,13 +118,27 @@ impl Formation {
     ) -> Result<bool, NodeError> {
         match ResponseEnvelope::decode(answer).ok().and_then(|response| response.response) {
             Some(PeerResponse::Introduction(said)) if self.joining.is_none() => self.receive_introduction(said, random),
+            Some(PeerResponse::Introduction(said)) if self.unanswered >= UNANSWERED_LIMIT => {
+                self.learn_nodes(&said);
+                Ok(false)
+            }
             // Only the controller's leader answers this request.
             Some(PeerResponse::Controller(controlled)) => match forward::decode_reply(&controlled.reply) {
                 Ok(reply) => self.receive_registration(reply, now),
                 Err(error) => Err(NodeError::Identity(error.to_string())),
             },
-            _ => Ok(false),
+            _ => {
+                self.unanswered += 1;
+                Ok(false)
+            }
         }
+    }
+
+    /// Adds the nodes that a node of the cluster knows, because only the controller's leader can admit this one.
+    fn learn_nodes(&mut self, said: &Introduction) {
+        let others = said.nodes.iter().filter(|node| node.node_id != self.identity.node_id && !node.is_removed());
+        self.nodes = peer_addresses(others, &self.nodes);
+        self.unanswered = 0;
     }
 
     fn receive_introduction(&mut self, said: Introduction, random: &mut dyn FnMut() -> u64) -> Result<bool, NodeError> {
@@ -125,6 +151,7 @@ impl Formation {
                 return Ok(true);
             }
             tracing::info!(%cluster_id, "joining the existing cluster");
+            self.learn_nodes(&said);
             self.joining = Some(said.founders);
             return Ok(false);
         }
@@ -132,7 +159,7 @@ impl Formation {
             return Ok(false);
         }
         self.introductions.insert(said.node_id, said);
-        let is_lowest = self.nodes.iter().min() == Some(&self.identity.node_id);
+        let is_lowest = self.nodes.keys().min() == Some(&self.identity.node_id);
         let has_heard_all =
             self.others().all(|other| self.introductions.contains_key(&other)) || planted!(FormedTooEarly);
         if !is_lowest || !has_heard_all {
@@ -193,7 +220,7 @@ mod tests {
         disk.create_dir(Path::new("/data")).ok();
         let options = NodeOptions {
             node_id,
-            nodes: vec![1, 2, 3],
+            nodes: (1..=3).map(|node_id| (node_id, format!("host{node_id}:9093"))).collect(),
             data_dir: "/data".into(),
             storage: Options::default(),
             boot: None,

@@ -1,16 +1,30 @@
 //! Heartbeats between nodes. Sending and receiving them takes no replica's lock. When a node falls silent, the
 //! partitions that it led look for new leaders.
+//!
+//! In a large cluster, a node sends frequent heartbeats only to a few *watchers*, and rare ones to all others. A watcher that misses them
+//! tells everyone, and each node then asks the silent one itself. So the cost of an idle node does not grow with the cluster.
 
 use std::collections::BTreeMap;
 
 use highwater_protocol::ids::Monotonic;
 use parking_lot::Mutex;
 
-use crate::limits::{ABANDONED_MS, HEARTBEAT_MS, SILENCE_MS, STABLE_MS};
+use crate::limits::{
+    ABANDONED_MS, HEARTBEAT_MS, HEARTBEATS_AT_A_TIME, PROBE_MS, SILENCE_MS, SLOWEST_HEARTBEAT_MS, STABLE_MS,
+};
 use crate::peer::frame::Heartbeat;
 
+#[derive(Default)]
 struct PeerState {
     last_heard: Monotonic,
+    /// When the node counts as silent, unless a heartbeat comes.
+    silent_at: Monotonic,
+    /// The node sends only rare heartbeats to this one.
+    is_rarely_heard: bool,
+    /// The node is one of this node's watchers.
+    is_watcher: bool,
+    /// When the node gets its next heartbeat.
+    next_heartbeat: Monotonic,
     /// Since when the node has been alive without interruption.
     alive_since: Monotonic,
     incarnation: u64,
@@ -28,6 +42,15 @@ pub(crate) struct HeartbeatNews {
     pub(crate) has_restarted: bool,
 }
 
+/// A node that has fallen silent.
+pub(crate) struct SilentNode {
+    pub(crate) node_id: i32,
+    /// It had announced that it would stop.
+    pub(crate) is_expected: bool,
+    /// Other nodes may not notice it for a while, and should be told.
+    pub(crate) is_news: bool,
+}
+
 impl PeerState {
     fn can_lead(&self) -> bool {
         self.is_alive && !self.is_stopping
@@ -38,6 +61,12 @@ impl PeerState {
 struct State {
     peers: BTreeMap<i32, PeerState>,
     next_heartbeat: Monotonic,
+}
+
+impl State {
+    fn is_large(&self) -> bool {
+        self.peers.len() > HEARTBEATS_AT_A_TIME
+    }
 }
 
 /// What this node knows about which other nodes are alive.
@@ -52,37 +81,52 @@ impl Heartbeats {
         Self { incarnation, state: Mutex::default() }
     }
 
-    /// Adds a node whose heartbeats are expected from now on.
-    pub(crate) fn add_peer(&self, node_id: i32, now: Monotonic) {
-        let heard = PeerState {
-            last_heard: now,
-            alive_since: now,
-            incarnation: 0,
-            is_alive: false,
-            is_stopping: false,
-            is_abandoned: false,
-        };
-        self.state.lock().peers.entry(node_id).or_insert(heard);
+    /// Sets the nodes whose heartbeats are expected from now on, in the order of their ids.
+    pub(crate) fn set_peers(&self, own: i32, others: &[i32], now: Monotonic) {
+        let peers = &mut self.state.lock().peers;
+        peers.retain(|node_id, _| others.contains(node_id));
+        let (next, count) = (others.partition_point(|other| *other < own), others.len());
+        for (position, node_id) in others.iter().enumerate() {
+            let new = || PeerState { last_heard: now, alive_since: now, ..PeerState::default() };
+            // Near and far ids, so that some watchers are in other racks, whether racks have every third id or a block of them.
+            let distance = (position + count - next) % count;
+            peers.entry(*node_id).or_insert_with(new).is_watcher =
+                [0, 1, count / 3 + 1, count * 2 / 3].contains(&distance);
+        }
     }
 
-    /// Records a heartbeat and returns what it changes.
-    pub(crate) fn receive(&self, from: i32, heartbeat: Heartbeat, now: Monotonic) -> HeartbeatNews {
+    /// Records a heartbeat and returns what it changes; `None` if the sender is no peer.
+    pub(crate) fn receive(&self, from: i32, heartbeat: Heartbeat, now: Monotonic) -> Option<HeartbeatNews> {
         let mut state = self.state.lock();
-        let Heartbeat { incarnation, is_stopping: is_leaving, .. } = heartbeat;
-        let known = state.peers.get(&from).filter(|known| known.is_alive && known.incarnation == incarnation);
-        let since = known.map_or(now, |known| known.alive_since);
-        let heard = PeerState {
+        let peer = state.peers.get_mut(&from)?;
+        let is_new_process = peer.incarnation != heartbeat.incarnation;
+        let news = HeartbeatNews { is_back: !peer.is_alive, has_restarted: is_new_process && peer.incarnation != 0 };
+        let next_in_ms = heartbeat.next_in_ms.min(SLOWEST_HEARTBEAT_MS);
+        *peer = PeerState {
             last_heard: now,
-            alive_since: since,
-            incarnation,
+            silent_at: now.after_ms(next_in_ms + SILENCE_MS),
+            is_rarely_heard: next_in_ms > 0,
+            // A node that is back should not wait long to hear from this one.
+            next_heartbeat: if news.is_back || is_new_process { now } else { peer.next_heartbeat },
+            alive_since: if news.is_back || is_new_process { now } else { peer.alive_since },
+            incarnation: heartbeat.incarnation,
             is_alive: true,
-            is_stopping: is_leaving,
+            is_stopping: heartbeat.is_stopping,
             is_abandoned: false,
+            ..*peer
         };
-        let before = state.peers.insert(from, heard);
-        let has_restarted =
-            before.as_ref().is_some_and(|before| before.incarnation != 0 && before.incarnation != incarnation);
-        HeartbeatNews { is_back: before.is_none_or(|before| !before.is_alive), has_restarted }
+        Some(news)
+    }
+
+    /// Notes that a watcher misses a node. Returns whether to ask that node for a heartbeat.
+    pub(crate) fn suspect(&self, node_id: i32, now: Monotonic) -> bool {
+        let mut state = self.state.lock();
+        let deadline = now.after_ms(PROBE_MS);
+        let peer = state
+            .peers
+            .get_mut(&node_id)
+            .filter(|peer| peer.is_alive && peer.is_rarely_heard && peer.silent_at > deadline);
+        peer.map(|peer| peer.silent_at = deadline).is_some()
     }
 
     /// Marks a node as lost, because its connection broke and nobody listens on its address. Returns `None` if that was
@@ -127,29 +171,46 @@ impl Heartbeats {
         self.state.lock().peers.get(&node_id).map_or(Monotonic(0), |heard| heard.last_heard)
     }
 
-    /// Whether this node has to send a heartbeat now.
-    pub(crate) fn is_heartbeat_due(&self, now: Monotonic) -> bool {
+    /// Returns the nodes that get a heartbeat now, each with the time until its next one, or 0 for the usual time. `may_be_rare` says
+    /// whether they understand rare heartbeats.
+    pub(crate) fn due(&self, now: Monotonic, may_be_rare: impl FnOnce() -> bool) -> Vec<(i32, u64)> {
         let mut state = self.state.lock();
-        let is_due = state.next_heartbeat <= now;
-        if is_due {
-            state.next_heartbeat = now.after_ms(HEARTBEAT_MS);
+        if state.next_heartbeat > now {
+            return Vec::new();
         }
-        is_due
+        state.next_heartbeat = now.after_ms(HEARTBEAT_MS);
+        let mut rare_ms = 0;
+        if state.is_large() && may_be_rare() {
+            let others = state.peers.values().filter(|peer| !peer.is_watcher).count();
+            rare_ms = (others.div_ceil(HEARTBEATS_AT_A_TIME / 2) as u64 * HEARTBEAT_MS).min(SLOWEST_HEARTBEAT_MS);
+        }
+        let due = state.peers.iter_mut().filter(|(_, peer)| peer.next_heartbeat <= now || rare_ms == 0);
+        let send = |(node_id, peer): (&i32, &mut PeerState)| {
+            let next_in_ms = if peer.is_watcher { 0 } else { rare_ms };
+            peer.next_heartbeat = now.after_ms(next_in_ms);
+            (*node_id, next_in_ms)
+        };
+        due.map(send).collect()
     }
 
-    /// The nodes that fell silent since the last call, each with whether it had announced that it would stop.
-    pub(crate) fn newly_silent(&self, now: Monotonic) -> Vec<(i32, bool)> {
+    /// Returns the time until a node gets its next heartbeat, or 0 for the usual time.
+    pub(crate) fn next_in_ms(&self, node_id: i32, now: Monotonic) -> u64 {
+        self.state.lock().peers.get(&node_id).map_or(0, |peer| peer.next_heartbeat.0.saturating_sub(now.0))
+    }
+
+    /// The nodes that fell silent since the last call.
+    pub(crate) fn newly_silent(&self, now: Monotonic) -> Vec<SilentNode> {
         let mut state = self.state.lock();
-        for heard in state.peers.values_mut() {
-            heard.is_abandoned = heard.last_heard.after_ms(ABANDONED_MS) <= now;
+        let is_large = state.is_large();
+        let mut silent = Vec::new();
+        for (node_id, peer) in &mut state.peers {
+            peer.is_abandoned = peer.last_heard.after_ms(ABANDONED_MS) <= now;
+            if peer.is_alive && peer.silent_at <= now {
+                peer.is_alive = false;
+                let is_news = is_large && !peer.is_rarely_heard;
+                silent.push(SilentNode { node_id: *node_id, is_expected: peer.is_stopping, is_news });
+            }
         }
-        let silent =
-            state.peers.iter_mut().filter(|(_, heard)| heard.is_alive && heard.last_heard.after_ms(SILENCE_MS) <= now);
         silent
-            .map(|(node_id, heard)| {
-                heard.is_alive = false;
-                (*node_id, heard.is_stopping)
-            })
-            .collect()
     }
 }

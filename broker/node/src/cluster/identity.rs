@@ -10,6 +10,7 @@ use prost::Message;
 use uuid::Uuid;
 
 use crate::base::ids::is_log_name;
+use crate::base::options::NodeOptions;
 use crate::error::NodeError;
 use crate::peer::messages::{Founder, Introduction};
 
@@ -20,6 +21,7 @@ impl Introduction {
             directory_id: identity.directory_id.as_bytes().to_vec(),
             cluster_id: identity.cluster_id.as_bytes().to_vec(),
             founders: identity.founders.clone(),
+            ..Self::default()
         }
     }
 }
@@ -113,14 +115,15 @@ impl Identity {
     }
 
     /// The registration that this broker sends to the controller.
-    pub(crate) fn registration(&self, broker: &Registration, incarnation: u64) -> Registration {
+    pub(crate) fn registration(&self, options: &NodeOptions, incarnation: u64) -> Registration {
         Registration {
             node_id: self.node_id,
             directory_id: self.directory_id,
             incarnation,
             cluster_id: self.cluster_id,
+            peer_address: options.nodes.get(&self.node_id).cloned().unwrap_or_default(),
             founders: self.first_voters(),
-            ..broker.clone()
+            ..options.registration.clone()
         }
     }
 

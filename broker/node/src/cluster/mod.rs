@@ -6,3 +6,4 @@ pub(crate) mod heartbeats;
 pub(crate) mod identity;
 pub(crate) mod leader_watchers;
 pub(crate) mod leaders;
+pub(crate) mod node_events;

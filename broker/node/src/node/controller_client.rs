@@ -19,7 +19,7 @@ use crate::cluster::leaders::Leader;
 use crate::error::Rejection;
 use crate::node::Node;
 use crate::node::courier::PendingResponse;
-use crate::peer::messages::{self, Introduction, PeerRequest, PeerResponse, RequestEnvelope, ResponseEnvelope};
+use crate::peer::messages::{self, PeerRequest, PeerResponse, RequestEnvelope, ResponseEnvelope};
 use crate::replica::replies::Reply;
 
 /// The state of this node's registration, which it repeats until the image contains it.
@@ -95,11 +95,13 @@ impl Node {
         let rejected =
             |message| Reply::ready(Ok(Controlled::Rejected { code: ErrorCode::InvalidRegistration, message }));
         match forward::decode(request, &mut || self.random_id(), self.static_config()) {
-            Ok(Request::RegisterBroker(Registration { node_id, .. }))
-                if !self.context.peers.nodes().contains(&node_id) =>
-            {
+            // Only the leader knows the newest list of nodes.
+            Ok(Request::RegisterBroker(_)) if self.controller().serving().is_none() => {
+                Reply::rejected(Rejection::NotLeader { epoch: self.controller().state().epoch })
+            }
+            Ok(Request::RegisterBroker(Registration { node_id, peer_address, .. })) if !self.is_listed(node_id) => {
                 rejected(format!(
-                    "broker {node_id} is not in cluster.nodes of broker {}: add it to that list on every node, and restart them one by one",
+                    "broker {node_id} is not in cluster.nodes of broker {}, and the cluster does not list it: run `highwater cluster add {node_id}={peer_address}`, and start it again",
                     self.identity.node_id
                 ))
             }
@@ -114,6 +116,13 @@ impl Node {
                 Reply::rejected(Rejection::Closing)
             }
         }
+    }
+
+    /// Whether the configuration or the image names another node. The controller rejects those that were removed.
+    fn is_listed(&self, node_id: i32) -> bool {
+        let is_named =
+            self.options.nodes.contains_key(&node_id) || self.image().operations.nodes.contains_key(&node_id);
+        is_named && node_id != self.identity.node_id
     }
 
     /// Handles the response to one of them; `None` if there is none.
@@ -140,9 +149,8 @@ impl Node {
             Some(PeerRequest::Quorum(_)) => response = self.local_quorum(clock).ok().map(PeerResponse::Quorum),
             Some(PeerRequest::Handovers(wanted)) => self.transfer_leaders(wanted, outbox),
             Some(PeerRequest::Lags(positions)) => response = Some(PeerResponse::Lags(self.local_lags(positions))),
-            Some(PeerRequest::Introduction(_)) => {
-                response = Some(PeerResponse::Introduction(Introduction::of(&self.identity)))
-            }
+            Some(PeerRequest::Introduction(_)) => response = Some(PeerResponse::Introduction(self.introduction())),
+            Some(PeerRequest::Usage(of_all)) => response = Some(PeerResponse::Usage(self.local_usage(*of_all))),
             Some(PeerRequest::Enrol(request)) => pending = Some(self.enrol(request, clock, outbox)),
             Some(PeerRequest::Mark(request)) => pending = Some(self.mark(request, clock, outbox)),
             Some(PeerRequest::Known(request)) => pending = Some(self.known_transactions(request, clock, outbox)),
@@ -178,7 +186,7 @@ impl Node {
         }
         *reply = (!self.is_registered()).then(|| {
             let incarnation = self.context.heartbeats.incarnation;
-            let registration = self.identity.registration(&self.options.registration, incarnation);
+            let registration = self.identity.registration(&self.options, incarnation);
             self.ask_controller(Request::RegisterBroker(registration), clock, outbox)
         });
     }
@@ -187,7 +195,11 @@ impl Node {
     fn is_registered(&self) -> bool {
         let image = self.image();
         let is_fenced = image.brokers.get(&self.identity.node_id).is_some_and(|broker| broker.is_fenced);
-        self.is_registered_in(&image) && (!is_fenced || planted!(FencedForGood))
+        // A registration from before the upgrade has no address.
+        let listed = image.operations.nodes.get(&self.identity.node_id).map(|own| &own.address);
+        let lacks_address = image.has_operations()
+            && self.options.nodes.get(&self.identity.node_id).is_some_and(|address| Some(address) != listed);
+        self.is_removed() || self.is_registered_in(&image) && !lacks_address && (!is_fenced || planted!(FencedForGood))
     }
 
     /// Whether the image contains this process's registration, and so is not from before this start.

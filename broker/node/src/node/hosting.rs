@@ -26,6 +26,7 @@ use crate::base::ids::{CONTROLLER, PartitionId, ReplicaKey, controller_log_name,
 use crate::base::outbox::Outbox;
 use crate::cluster::events::log_topic_changes;
 use crate::cluster::identity::Identity;
+use crate::cluster::node_events::log_node_changes;
 use crate::context::NodeContext;
 use crate::error::{NodeError, Rejection};
 use crate::limits::{EARLY_MESSAGES, EARLY_PARTITIONS, REPLICA_RETRY_MS};
@@ -294,6 +295,7 @@ impl Hosting {
         }
         if let Some(before) = &before {
             log_topic_changes(before, &image);
+            log_node_changes(before, &image);
         }
         let orphaned = self.remove_orphans(node, found);
         *before = Some(Arc::clone(&image));

@@ -11,6 +11,7 @@ pub(crate) mod lag;
 pub(crate) mod leader_transfer;
 pub(crate) mod maintenance;
 pub(crate) mod peer_input;
+pub(crate) mod peer_list;
 pub(crate) mod periodic;
 pub(crate) mod producer_ids;
 pub(crate) mod quorum;
@@ -18,6 +19,7 @@ pub(crate) mod recover_cluster;
 pub(crate) mod retention;
 pub(crate) mod transfer;
 pub(crate) mod trim;
+pub(crate) mod usage;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,6 +27,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use highwater_core::config::Settings;
 use highwater_core::controller::ControllerMachine;
 use highwater_core::controller::image::Image;
+use highwater_core::controller::operations::Mode;
 use highwater_core::data::DataMachine;
 use highwater_core::group::GroupMachine;
 use highwater_core::txn::TxnMachine;
@@ -48,6 +51,8 @@ use crate::node::controller_client::RegistrationState;
 use crate::node::deleted_topics::DeletedTopics;
 use crate::node::hanging::HangingCheck;
 use crate::node::hosting::{Hosting, RecoveredLogs};
+use crate::node::peer_list::PeerList;
+use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
 use crate::peer::frame::PeerMessage;
 use crate::peer::queue::PeerQueue;
@@ -69,6 +74,8 @@ pub struct Node {
     pub(crate) next_tasks: Mutex<Monotonic>,
     /// State of the registration with the controller.
     pub(crate) registration: Mutex<RegistrationState>,
+    pub(crate) peer_list: Arc<Mutex<PeerList>>,
+    pub(crate) pending_work: Mutex<PendingWork>,
     /// When leadership next moves back to preferred replicas.
     pub(crate) next_leader_balance: Mutex<Monotonic>,
     /// The node is about to stop: it transfers its leaderships and accepts none.
@@ -97,18 +104,7 @@ impl Node {
             tracing::warn!(folder, "ignoring a folder that is not a log; move it out of the data directory");
         }
         let identity = open_identity(disk.as_ref(), &options, &mut *random)?;
-        if identity.founders.len() > 1 && options.nodes.iter().all(|other| *other == identity.node_id) {
-            let founders: Vec<i32> = identity.founders.iter().map(|founder| founder.node_id).collect();
-            tracing::warn!(
-                ?founders,
-                "the data directory belongs to a cluster of several nodes, but --nodes lists only this one. If the others still exist, list them; otherwise this node waits for them forever"
-            );
-        }
         let context = NodeContext::new(&options, &mut *random);
-        for other in options.nodes.iter().filter(|other| **other != identity.node_id) {
-            context.peers.queue_to(*other);
-            context.heartbeats.add_peer(*other, clock.now);
-        }
         let logs = opened.logs.into_iter().map(|opened| (opened.log.name().to_owned(), opened)).collect();
         let found = RecoveredLogs { logs, lost: opened.missing };
         let hosting = Hosting::open(&opened.store, &context, &identity, found)?;
@@ -122,6 +118,8 @@ impl Node {
             last_scrub: Mutex::new(clock.now),
             next_tasks: Mutex::new(clock.now),
             registration: Mutex::default(),
+            peer_list: Arc::default(),
+            pending_work: Mutex::default(),
             next_leader_balance: Mutex::new(clock.now.after_ms(LEADER_BALANCE_MS)),
             is_stopping: AtomicBool::new(false),
             is_known_full: AtomicBool::new(false),
@@ -129,7 +127,16 @@ impl Node {
             hanging: Mutex::default(),
             deleted_topics: DeletedTopics::default(),
         });
+        node.update_peers(clock.now, outbox);
         node.start_controller(clock, outbox)?;
+        node.update_peers(clock.now, outbox);
+        if node.identity.founders.len() > 1 && node.peers_count() == 0 && node.image().brokers.len() != 1 {
+            let founders: Vec<i32> = node.identity.founders.iter().map(|founder| founder.node_id).collect();
+            tracing::warn!(
+                ?founders,
+                "the data directory belongs to a cluster of several nodes, but --nodes lists only this one. If the others still exist, list them; otherwise this node waits for them forever"
+            );
+        }
         Ok(node)
     }
 
@@ -193,6 +200,11 @@ impl Node {
         self.is_stopping.load(Ordering::Acquire)
     }
 
+    /// Whether a node has been alive for so long that clients have connected to it. This node counts as stable.
+    pub fn is_stable(&self, node_id: i32) -> bool {
+        node_id == self.identity.node_id || self.context.heartbeats.is_stable(node_id)
+    }
+
     /// Whether a node has sent a heartbeat recently. This node counts as alive.
     pub fn is_alive(&self, node_id: i32) -> bool {
         node_id == self.identity.node_id || self.context.heartbeats.is_alive(node_id)
@@ -205,8 +217,8 @@ impl Node {
         leaving
     }
 
-    /// The frames to send to another node, in order.
-    pub fn peer_queue(&self, node_id: i32) -> Arc<PeerQueue> {
+    /// The frames to send to another node, in order; `None` if that node is no peer.
+    pub fn peer_queue(&self, node_id: i32) -> Option<Arc<PeerQueue>> {
         self.context.peers.queue_to(node_id)
     }
 
@@ -317,8 +329,10 @@ impl Node {
             self.context.peers.broadcast(&PeerMessage::Heartbeat(self.heartbeat()), outbox);
         }
         let liveness = &self.context.heartbeats;
+        let image = self.image();
+        let is_best = |node_id| liveness.is_stable(node_id) && image.operations.mode(node_id) == Mode::Active;
         let led = self.hosting.raft_replicas().into_iter().filter(|member| {
-            Arc::clone(member).transfer_leadership(&|node_id| liveness.is_stable(node_id), outbox)
+            Arc::clone(member).transfer_leadership(&is_best, outbox)
                 || Arc::clone(member).transfer_leadership(&|node_id| liveness.can_lead(node_id), outbox)
         });
         led.count() > 0
@@ -332,6 +346,12 @@ impl Node {
     /// Returns why this node can never become ready, if so: the cluster continues without its directory, or its replica
     /// of the controller's log is offline.
     pub fn start_failure(&self) -> Option<NodeError> {
+        if self.is_removed() {
+            return Some(NodeError::Identity(format!(
+                "node {} was removed from its cluster, and its data directory is no longer needed. To use the node again, add it with `highwater cluster add`, and start it with an empty data directory",
+                self.identity.node_id
+            )));
+        }
         if let Some(reason) = self.registration.lock().exclusion() {
             return Some(NodeError::Identity(reason.to_owned()));
         }
@@ -395,7 +415,7 @@ fn open_identity(
 ) -> Result<Identity, NodeError> {
     let mut identity = Identity::open(disk, &options.data_dir, options.node_id, random)?;
     if identity.cluster_id.is_nil() {
-        if options.nodes.iter().any(|other| *other != options.node_id) {
+        if options.nodes.keys().any(|other| *other != options.node_id) {
             return Err(NodeError::Identity(
                 "the directory does not belong to a cluster yet; its nodes have to form one first".to_owned(),
             ));

@@ -5,6 +5,7 @@ use uuid::Uuid;
 
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
+use crate::cluster::heartbeats::SilentNode;
 use crate::node::Node;
 use crate::peer::frame::{Heartbeat, PeerFrameError, PeerMessage};
 
@@ -54,16 +55,35 @@ impl Node {
 
     /// Sends a heartbeat if one is due. This takes no replica's lock, so a busy node still counts as alive.
     pub fn send_heartbeat(&self, clock: Clock, outbox: &mut dyn Outbox) {
-        if self.context.heartbeats.is_heartbeat_due(clock.now) {
-            self.context.peers.broadcast(&PeerMessage::Heartbeat(self.heartbeat()), outbox);
+        let may_be_rare = || !self.is_stopping() && self.image().has_operations();
+        for (node_id, next_in_ms) in self.context.heartbeats.due(clock.now, may_be_rare) {
+            self.context.peers.send(
+                node_id,
+                &PeerMessage::Heartbeat(Heartbeat { next_in_ms, ..self.heartbeat() }),
+                outbox,
+            );
         }
+    }
+
+    /// Sends a heartbeat out of turn.
+    fn send_extra_heartbeat(&self, to: i32, heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
+        let next_in_ms = self.context.heartbeats.next_in_ms(to, clock.now);
+        self.context.peers.send(to, &PeerMessage::Heartbeat(Heartbeat { next_in_ms, ..heartbeat }), outbox);
     }
 
     /// Sends heartbeats and handles nodes that have fallen silent.
     pub(crate) fn check_peers(&self, clock: Clock, outbox: &mut dyn Outbox) {
         self.send_heartbeat(clock, outbox);
-        for (node_id, is_expected) in self.context.heartbeats.newly_silent(clock.now) {
+        for SilentNode { node_id, is_expected, is_news } in self.context.heartbeats.newly_silent(clock.now) {
             log_loss(node_id, is_expected);
+            for other in self.context.peers.nodes().into_iter().filter(|other| is_news && *other != node_id) {
+                self.send_extra_heartbeat(
+                    other,
+                    Heartbeat { silent_node: Some(node_id), ..self.heartbeat() },
+                    clock,
+                    outbox,
+                );
+            }
             self.node_lost(node_id, clock, outbox);
         }
         // A silent leader of the controller may still respond, unless another node has followed it.
@@ -76,14 +96,14 @@ impl Node {
         Heartbeat {
             incarnation: self.context.heartbeats.incarnation,
             announcements: self.context.leaders.announcements(),
-            asks_for_leaders: false,
             is_stopping: self.is_stopping(),
+            ..Heartbeat::default()
         }
     }
 
     fn receive_heartbeat(&self, from: i32, heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
         let leaders = &self.context.leaders;
-        let news = self.context.heartbeats.receive(from, heartbeat, clock.now);
+        let Some(news) = self.context.heartbeats.receive(from, heartbeat, clock.now) else { return };
         if news.is_back {
             tracing::info!(node_id = from, "node is alive");
         }
@@ -94,9 +114,18 @@ impl Node {
         if heartbeat.asks_for_leaders {
             leaders.send_all(from, &self.context.peers, outbox);
         }
-        if leaders.has_missed_announcement(from, heartbeat.announcements) {
-            let ask = Heartbeat { asks_for_leaders: true, ..self.heartbeat() };
-            self.context.peers.send(from, &PeerMessage::Heartbeat(ask), outbox);
+        let asks_for_leaders = leaders.has_missed_announcement(from, heartbeat.announcements);
+        if asks_for_leaders || heartbeat.asks_for_heartbeat {
+            self.send_extra_heartbeat(from, Heartbeat { asks_for_leaders, ..self.heartbeat() }, clock, outbox);
+        }
+        if let Some(silent) = heartbeat.silent_node.filter(|silent| self.context.heartbeats.suspect(*silent, clock.now))
+        {
+            self.send_extra_heartbeat(
+                silent,
+                Heartbeat { asks_for_heartbeat: true, ..self.heartbeat() },
+                clock,
+                outbox,
+            );
         }
     }
 

@@ -1,19 +1,34 @@
-//! Periodic tasks for the cluster: register, fence silent brokers, change memberships, replace offline replicas, and
-//! move leadership back to preferred replicas.
+//! Periodic tasks for the cluster: register, fence silent brokers, change memberships, replace offline replicas,
+//! continue operations, and move leadership off drained nodes and back to preferred replicas.
 
 use std::sync::Arc;
 
 use highwater_core::controller::Request;
 use highwater_core::controller::image::{Image, Partition};
+use highwater_core::controller::operations::{Mode, Observation, Operation};
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
+use crate::base::ids::{PartitionId, node_of};
 use crate::base::outbox::Outbox;
 use crate::context::OfflineReplica;
 use crate::limits::{
     FENCE_MS, LEADER_BALANCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS, REPORT_OFFLINE_MS,
 };
 use crate::node::Node;
+use crate::replica::conf_change::WantedMembers;
+use crate::replica::raft_step::RaftReplica;
+
+/// What the newest image leaves to do. It is worked out once for each image, so that an idle node does not look at every partition of
+/// the cluster ten times a second.
+#[derive(Default)]
+pub(crate) struct PendingWork {
+    image: Arc<Image>,
+    /// The partitions with replicas to add or remove that have one on this node.
+    changing: Vec<PartitionId>,
+    /// With this, operations have no next step.
+    idle_with: Option<Operation>,
+}
 
 impl Node {
     /// Runs the tasks that are due.
@@ -27,18 +42,29 @@ impl Node {
         }
         self.context.leaders.log_new(clock.now);
         self.context.problems.log_due(clock.now);
+        self.update_peers(clock.now, outbox);
+        self.ask_for_nodes(clock, outbox);
         self.register(clock, outbox);
         self.check_hanging_transactions(clock, outbox);
         let image = self.image();
         // The only node left of several may still have partitions to recover.
-        if self.peers_count() == 0 && image.brokers.len() < 2 {
+        let is_alone = |group: &Partition| group.replicas.len() + group.leaving.len() == 1;
+        if self.peers_count() == 0 && image.brokers.len() < 2 && image.controllers.as_ref().is_none_or(is_alone) {
             return;
         }
         self.fence_silent_brokers(&image, clock, outbox);
-        self.change_memberships(&image, clock, outbox);
+        let work = &mut *self.pending_work.lock();
+        if !Arc::ptr_eq(&work.image, &image) {
+            let changing = partitions_to_change(&image, self.identity.node_id);
+            *work = PendingWork { image: Arc::clone(&image), changing, idle_with: None };
+        }
+        self.change_memberships(work, clock, outbox);
+        self.lead_controller(work, clock, outbox);
         self.replace_offline_replicas(&image, clock, outbox);
         let mut next = self.next_leader_balance.lock();
-        if *next <= clock.now {
+        if image.operations.mode(self.identity.node_id) != Mode::Active {
+            self.shed_leaderships(&image, outbox);
+        } else if *next <= clock.now {
             *next = clock.now.after_ms(LEADER_BALANCE_MS);
             self.balance_leaders(&image, outbox);
         }
@@ -60,13 +86,39 @@ impl Node {
     }
 
     /// Changes the membership of partitions that are led here, and reports completed changes to the controller.
-    fn change_memberships(&self, image: &Image, clock: Clock, outbox: &mut dyn Outbox) {
-        for (topic_id, partition) in partitions_to_change(image) {
-            let Some(member) = self.hosting.raft_replica((topic_id, partition.index)) else { continue };
-            let wanted: Vec<u64> = partition.replicas.iter().map(|replica| replica.raft_id).collect();
-            if let Some(voters) = member.change_membership(&wanted, outbox) {
-                let partition = partition.index;
-                drop(self.ask_controller(Request::MembershipReported { topic_id, partition, voters }, clock, outbox));
+    fn change_memberships(&self, work: &PendingWork, clock: Clock, outbox: &mut dyn Outbox) {
+        for &(topic_id, partition) in &work.changing {
+            let Some(member) = self.hosting.raft_replica((topic_id, partition)) else { continue };
+            let replicas = work.image.partition(topic_id, partition).into_iter().flat_map(|one| &one.replicas);
+            let wanted =
+                WantedMembers { voters: replicas.map(|replica| replica.raft_id).collect(), learners: Vec::new() };
+            if member.change_membership(&wanted, outbox) {
+                let request = Request::MembershipReported { topic_id, partition, voters: wanted.voters };
+                drop(self.ask_controller(request, clock, outbox));
+            }
+        }
+    }
+
+    /// Does the same for the controller's Raft group if this node leads it, and takes the next steps of operations.
+    fn lead_controller(&self, work: &mut PendingWork, clock: Clock, outbox: &mut dyn Outbox) {
+        let image = &work.image;
+        let Some(group) = image.controllers.as_ref().filter(|_| self.controller().serving().is_some()) else { return };
+        let (chosen, all) = (image.controller_voters(), group.replicas.iter().map(|replica| replica.raft_id));
+        let (voters, learners) = all.clone().partition(|raft_id| chosen.contains(&node_of(*raft_id)));
+        let is_done = Arc::clone(self.controller()).change_membership(&WantedMembers { voters, learners }, outbox);
+        if is_done && !(group.joining.is_empty() && group.leaving.is_empty()) {
+            let request = Request::MembershipReported { topic_id: Uuid::nil(), partition: 0, voters: all.collect() };
+            drop(self.ask_controller(request, clock, outbox));
+        }
+        let operation = Operation::Continue(Observation {
+            voters: chosen.into_iter().filter(|_| is_done).collect(),
+            silent: image.operations.nodes.keys().copied().filter(|node_id| !self.is_alive(*node_id)).collect(),
+        });
+        if work.idle_with.as_ref() != Some(&operation) {
+            if operation.check(image) == Ok(true) {
+                drop(self.controller().submit(Request::Operate(operation), clock, outbox));
+            } else {
+                work.idle_with = Some(operation);
             }
         }
     }
@@ -102,32 +154,50 @@ impl Node {
 
     /// Transfers leadership to preferred replicas that are alive and stable.
     fn balance_leaders(&self, image: &Image, outbox: &mut dyn Outbox) {
-        let own = self.identity.node_id;
-        let mut given = 0;
-        for topic in image.topics() {
-            for partition in &topic.partitions {
-                let Some(first) = partition.replicas.first().filter(|first| first.node_id != own) else { continue };
-                let leads = self.leader(topic.id, partition.index).is_some_and(|leader| leader.node_id == own);
-                let is_fenced = image.brokers.get(&first.node_id).is_none_or(|broker| broker.is_fenced);
-                if !leads || is_fenced || !self.context.heartbeats.is_stable(first.node_id) {
-                    continue;
-                }
-                if let Some(member) = self.hosting.raft_replica((topic.id, partition.index))
-                    && Arc::clone(&member).transfer_leadership_to(first.raft_id, outbox)
-                {
-                    given += 1;
-                }
-                if given >= LEADERS_MOVED_AT_A_TIME {
-                    return;
-                }
-            }
+        let is_able = |node_id| takes_leaderships(image, node_id) && self.context.heartbeats.is_stable(node_id);
+        let transfers = self.led_partitions(image).filter(|(member, partition)| {
+            let first = partition.replicas.first().filter(|first| is_able(first.node_id));
+            first.is_some_and(|first| Arc::clone(member).transfer_leadership_to(first.raft_id, outbox))
+        });
+        transfers.take(LEADERS_MOVED_AT_A_TIME).for_each(drop);
+    }
+
+    /// Transfers the leaderships of a node that is drained or leaving, each to the first replica that can take it.
+    fn shed_leaderships(&self, image: &Image, outbox: &mut dyn Outbox) {
+        let is_able = |node_id| takes_leaderships(image, node_id) && self.context.heartbeats.can_lead(node_id);
+        if self.controller().serving().is_some() {
+            Arc::clone(self.controller()).transfer_leadership(&is_able, outbox);
         }
+        let transfers = self.led_partitions(image).filter(|(member, partition)| {
+            let mut able: Vec<_> = partition.replicas.iter().filter(|replica| is_able(replica.node_id)).collect();
+            // The second replica of all partitions that a node leads is often on the same node.
+            let turn = usize::try_from(partition.index).unwrap_or(0) % able.len().max(1);
+            if partition.nodes().next() == Some(self.identity.node_id) {
+                able.rotate_left(turn);
+            }
+            able.into_iter().any(|next| Arc::clone(member).transfer_leadership_to(next.raft_id, outbox))
+        });
+        transfers.take(LEADERS_MOVED_AT_A_TIME).for_each(drop);
+    }
+
+    /// Returns the replicas that lead on this node, with their partitions.
+    fn led_partitions<'a>(&self, image: &'a Image) -> impl Iterator<Item = (Arc<dyn RaftReplica>, &'a Partition)> {
+        self.partitions().into_iter().filter(|replica| replica.serving().is_some()).filter_map(|replica| {
+            let id = replica.key().partition_id();
+            self.hosting.raft_replica(id).zip(image.partition(id.0, id.1))
+        })
     }
 }
 
-/// The partitions with replicas to add or remove, including the controller's.
-fn partitions_to_change(image: &Image) -> impl Iterator<Item = (Uuid, &Partition)> {
-    let controllers = image.controllers.iter().map(|partition| (Uuid::nil(), partition));
+fn takes_leaderships(image: &Image, node_id: i32) -> bool {
+    image.brokers.get(&node_id).is_some_and(|broker| !broker.is_fenced)
+        && image.operations.mode(node_id) == Mode::Active
+}
+
+/// The partitions with replicas to add or remove that have one on a node.
+fn partitions_to_change(image: &Image, node_id: i32) -> Vec<PartitionId> {
     let all = image.topics().flat_map(|topic| topic.partitions.iter().map(|partition| (topic.id, partition)));
-    controllers.chain(all).filter(|(_, partition)| !partition.joining.is_empty() || !partition.leaving.is_empty())
+    let changes =
+        |one: &Partition| !(one.joining.is_empty() && one.leaving.is_empty()) && one.raft_id_on(node_id).is_some();
+    all.filter(|(_, partition)| changes(partition)).map(|(topic_id, partition)| (topic_id, partition.index)).collect()
 }

@@ -30,7 +30,8 @@ impl Node {
         if state.receiving.contains_key(&partition_id) || state.receiving.len() >= TRANSFERS {
             return;
         }
-        let receiving = Incoming { from, shipment: 0, delivery: None, response: None, last_activity: clock.now };
+        let receiving =
+            Incoming { from, shipment: 0, delivery: None, received_bytes: 0, response: None, last_activity: clock.now };
         state.receiving.insert(partition_id, receiving);
         drop(state);
         tracing::info!(topic_id = %partition_id.0, partition = partition_id.1, from, "replica is too far behind; copying the segment files from its leader");
@@ -115,6 +116,7 @@ impl Node {
             }
             (Some(mut delivery), Some(PeerResponse::Piece(piece))) => {
                 delivery.receive(&piece.bytes)?;
+                receiving.received_bytes += piece.bytes.len() as u64;
                 self.throttle_transfers(piece.bytes.len() as u64, clock.now);
                 delivery
             }

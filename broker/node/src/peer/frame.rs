@@ -141,6 +141,15 @@ pub struct Heartbeat {
     /// The sender is about to stop: other nodes take over its leaderships and transfer none to it.
     #[prost(bool, tag = "4")]
     pub is_stopping: bool,
+    /// Time until the next heartbeat to this receiver, if it is longer than usual. This and all below need `highwater.version` 4.
+    #[prost(uint64, tag = "5")]
+    pub next_in_ms: u64,
+    /// A node that the sender watches has fallen silent. The receiver checks that for itself.
+    #[prost(int32, optional, tag = "6")]
+    pub silent_node: Option<i32>,
+    /// The sender wants a heartbeat at once.
+    #[prost(bool, tag = "7")]
+    pub asks_for_heartbeat: bool,
 }
 
 /// Partitions that the sender leads.

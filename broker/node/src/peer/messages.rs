@@ -1,6 +1,7 @@
 //! Requests between nodes and their responses.
 
 use bytes::Bytes;
+use highwater_core::controller::operations::NodeEntry;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 use highwater_storage::log::Snapshot;
 use highwater_storage::transfer::{Manifest, TransferFile};
@@ -12,7 +13,7 @@ pub use super::transactions::{EnrolRequest, EnrolResponse, KnownRequest, KnownRe
 #[derive(Clone, PartialEq, Message)]
 pub struct RequestEnvelope {
     /// The request.
-    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9")]
+    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10")]
     pub request: Option<PeerRequest>,
 }
 
@@ -46,6 +47,9 @@ pub enum PeerRequest {
     /// Which of these open transactions do your coordinators know?
     #[prost(message, tag = "9")]
     Known(KnownRequest),
+    /// What is on your disk? With `true`, list all replicas, and not only those of moving partitions.
+    #[prost(bool, tag = "10")]
+    Usage(bool),
 }
 
 /// Asks for a piece of a segment transfer.
@@ -80,7 +84,7 @@ pub struct Piece {
 #[derive(Clone, PartialEq, Message)]
 pub struct ResponseEnvelope {
     /// The response; `None` if the receiver does not know the request or cannot answer it.
-    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9")]
+    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10")]
     pub response: Option<PeerResponse>,
 }
 
@@ -114,6 +118,44 @@ pub enum PeerResponse {
     /// The open transactions that coordinators know.
     #[prost(message, tag = "9")]
     Known(KnownResponse),
+    /// What is on its disk.
+    #[prost(message, tag = "10")]
+    Usage(NodeUsage),
+}
+
+/// A node's release, and what is on its disk.
+#[derive(Clone, PartialEq, Message)]
+pub struct NodeUsage {
+    /// Version number of its release.
+    #[prost(string, tag = "1")]
+    pub release: String,
+    /// Size of the disk.
+    #[prost(uint64, tag = "2")]
+    pub disk_bytes: u64,
+    /// Free bytes of the disk.
+    #[prost(uint64, tag = "3")]
+    pub free_bytes: u64,
+    /// The bytes that must stay free.
+    #[prost(uint64, tag = "4")]
+    pub floor_bytes: u64,
+    /// Size of all its replicas.
+    #[prost(uint64, tag = "5")]
+    pub log_bytes: u64,
+    #[prost(message, repeated, tag = "6")]
+    pub(crate) replicas: Vec<ReplicaUsage>,
+    /// Index of the last controller entry in its image.
+    #[prost(uint64, tag = "7")]
+    pub image_index: u64,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct ReplicaUsage {
+    #[prost(bytes = "vec", tag = "1")]
+    pub(crate) topic_id: Vec<u8>,
+    #[prost(int32, tag = "2")]
+    pub(crate) partition: i32,
+    #[prost(uint64, tag = "3")]
+    pub(crate) bytes: u64,
 }
 
 /// The reply of the controller's leader.
@@ -143,6 +185,12 @@ pub struct Introduction {
     /// The nodes that founded the cluster.
     #[prost(message, repeated, tag = "4")]
     pub founders: Vec<Founder>,
+    /// The list of nodes in its image.
+    #[prost(message, repeated, tag = "5")]
+    pub nodes: Vec<NodeEntry>,
+    /// Index of the last controller entry in that image.
+    #[prost(uint64, tag = "6")]
+    pub image_index: u64,
 }
 
 /// Asks for a leadership transfer to a certain replica.

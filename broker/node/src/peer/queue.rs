@@ -77,12 +77,15 @@ impl PeerQueue {
 pub(crate) struct PeerQueues(RwLock<BTreeMap<i32, Arc<PeerQueue>>>);
 
 impl PeerQueues {
-    /// Returns the queue to a node, and creates it on first use.
-    pub(crate) fn queue_to(&self, node_id: i32) -> Arc<PeerQueue> {
-        if let Some(queue) = self.0.read().get(&node_id) {
-            return Arc::clone(queue);
-        }
-        Arc::clone(self.0.write().entry(node_id).or_default())
+    /// Keeps a queue for each of these nodes, and no other.
+    pub(crate) fn set_nodes(&self, nodes: &[i32]) {
+        let mut queues = self.0.write();
+        *queues = nodes.iter().map(|node_id| (*node_id, queues.get(node_id).cloned().unwrap_or_default())).collect();
+    }
+
+    /// Returns the queue to a node, if it is a peer.
+    pub(crate) fn queue_to(&self, node_id: i32) -> Option<Arc<PeerQueue>> {
+        self.0.read().get(&node_id).cloned()
     }
 
     /// The nodes that have a queue.
@@ -90,15 +93,20 @@ impl PeerQueues {
         self.0.read().keys().copied().collect()
     }
 
+    /// Sends a message to a node. It is dropped if that node is no peer, as if it was lost on the way.
     pub(crate) fn send(&self, to: i32, message: &PeerMessage, outbox: &mut dyn Outbox) {
-        self.queue_to(to).push(message.lane(), message.encode());
-        outbox.notify_peer(to);
+        if let Some(queue) = self.queue_to(to) {
+            queue.push(message.lane(), message.encode());
+            outbox.notify_peer(to);
+        }
     }
 
     /// Sends a message to all other nodes.
     pub(crate) fn broadcast(&self, message: &PeerMessage, outbox: &mut dyn Outbox) {
-        for node_id in self.nodes() {
-            self.send(node_id, message, outbox);
+        let frame = message.encode();
+        for (node_id, queue) in self.0.read().iter() {
+            queue.push(message.lane(), frame.clone());
+            outbox.notify_peer(*node_id);
         }
     }
 }

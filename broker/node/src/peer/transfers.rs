@@ -16,6 +16,7 @@ pub(crate) struct Incoming {
     pub(crate) from: i32,
     pub(crate) shipment: u64,
     pub(crate) delivery: Option<IncomingTransfer>,
+    pub(crate) received_bytes: u64,
     /// A response that has arrived and is not handled yet.
     pub(crate) response: Option<PeerResponse>,
     /// Time of the last message.

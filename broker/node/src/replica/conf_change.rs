@@ -2,6 +2,8 @@
 //!
 //! New replicas start as learners. Once they have nearly caught up, one joint change makes them voters and removes the
 //! old ones. So at every moment as many voters hold the log as before.
+//!
+//! Only the controller's Raft group has replicas that stay learners, and voters that become learners again.
 
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::Index;
@@ -13,6 +15,13 @@ use crate::limits::NEARLY_CAUGHT_UP_ENTRIES;
 use crate::replica::membership::{Membership, conf_change};
 use crate::replica::{Inner, Replica};
 
+/// The Raft ids of the replicas that a Raft group should have.
+#[derive(Debug)]
+pub(crate) struct WantedMembers {
+    pub(crate) voters: Vec<u64>,
+    pub(crate) learners: Vec<u64>,
+}
+
 /// The next step of a membership change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Step {
@@ -22,52 +31,56 @@ enum Step {
     Wait,
     /// Add these replicas as learners.
     AddLearners(Vec<u64>),
-    /// Make some replicas voters, and remove others.
-    ChangeVoters { join: Vec<u64>, leave: Vec<u64> },
-    /// The leader itself has to leave, so another replica must lead first.
+    /// Make some replicas voters, and others learners, and remove some.
+    ChangeVoters { join: Vec<u64>, demote: Vec<u64>, leave: Vec<u64> },
+    /// The leader itself has to stop voting, so another replica must lead first.
     TransferLeadership,
 }
 
 /// Returns the next step from a membership to the wanted voters. The leader knows which replicas respond and are close
 /// to the end of its log.
-fn next_step(now: &Membership, wanted: &[u64], own: u64, is_close: &dyn Fn(u64) -> bool) -> Step {
+fn next_step(now: &Membership, wanted: &WantedMembers, own: u64, is_close: &dyn Fn(u64) -> bool) -> Step {
     let missing =
         |from: &[u64], of: &[u64]| -> Vec<u64> { of.iter().filter(|id| !from.contains(id)).copied().collect() };
     if !now.voters_outgoing.is_empty() {
         return Step::Wait;
     }
     let known: Vec<u64> = now.voters.iter().chain(&now.learners).copied().collect();
-    let unknown = missing(&known, wanted);
+    let all = [&wanted.voters[..], &wanted.learners].concat();
+    let unknown = missing(&known, &all);
     if !unknown.is_empty() {
         return Step::AddLearners(unknown);
     }
-    let join = missing(&now.voters, wanted);
-    let mut leave = missing(wanted, &known);
-    let is_to_go = leave.contains(&own);
+    let join = missing(&now.voters, &wanted.voters);
     // The leader stays until another replica leads.
-    leave.retain(|id| *id != own);
-    if join.is_empty() && leave.is_empty() {
-        return if is_to_go { Step::TransferLeadership } else { Step::Done };
+    let demote = missing(&[&now.learners[..], &[own]].concat(), &wanted.learners);
+    let leave = missing(&[&all[..], &[own]].concat(), &known);
+    if join.is_empty() && demote.is_empty() && leave.is_empty() {
+        return if wanted.voters.contains(&own) { Step::Done } else { Step::TransferLeadership };
     }
-    let votes_then = |id: &&u64| !leave.contains(*id) && (now.voters.contains(*id) || join.contains(*id));
+    let votes_then = |id: &&u64| **id == own || wanted.voters.contains(*id);
     let then: Vec<u64> = known.iter().filter(votes_then).copied().collect();
     // If most of the new voters were away, nothing could be committed after the change, not even another change.
     let could_go_on = then == now.voters || then.iter().filter(|id| is_close(**id)).count() * 2 > then.len();
     let may_change = could_go_on || planted!(MovesToTheAbsent);
-    if may_change && join.iter().all(|id| is_close(*id)) { Step::ChangeVoters { join, leave } } else { Step::Wait }
+    if may_change && join.iter().all(|id| is_close(*id)) {
+        Step::ChangeVoters { join, demote, leave }
+    } else {
+        Step::Wait
+    }
 }
 
 impl<M: Machine> Replica<M> {
-    /// Takes the next step towards the wanted voters, if this replica leads. Returns the voters once they are the
-    /// wanted ones and each of them knows that the change is committed.
+    /// Takes the next step towards the wanted voters, if this replica leads. Returns whether the group has the
+    /// wanted members, and each voter knows that the change is committed.
     pub(crate) fn take_membership_step(
         &self,
         inner: &mut Inner<M>,
-        wanted: &[u64],
+        wanted: &WantedMembers,
         outbox: &mut dyn Outbox,
-    ) -> Option<Vec<u64>> {
+    ) -> bool {
         if !inner.takes_input() || inner.why_not_deciding().is_some() || inner.raw.raft.has_pending_conf() {
-            return None;
+            return false;
         }
         let raft = &inner.raw.raft;
         let now = Membership::from(&raft.prs().conf().to_conf_state());
@@ -82,7 +95,7 @@ impl<M: Machine> Replica<M> {
             Step::Wait => {
                 // Raft notices which replicas respond only while its clock runs.
                 inner.wake();
-                return None;
+                return false;
             }
             Step::Done => {
                 // Removed replicas are needed until all others know durably that they were removed.
@@ -91,21 +104,25 @@ impl<M: Machine> Replica<M> {
                 let knows_durably = |id: u64| {
                     if id == raft.id { inner.unpersisted.is_durable(inner.membership_ready) } else { knows(id) }
                 };
-                return wanted.iter().all(|id| has(*id, since) && knows_durably(*id)).then_some(now.voters);
+                return wanted.voters.iter().all(|id| has(*id, since) && knows_durably(*id));
             }
             Step::TransferLeadership => {
                 let matched = |id: &u64| raft.prs().get(*id).map(|progress| progress.matched);
-                let next = wanted.iter().copied().filter(|id| answers(*id)).max_by_key(matched);
+                let next = wanted.voters.iter().copied().filter(|id| answers(*id)).max_by_key(matched);
                 if let Some(next) = next {
                     inner.raw.transfer_leader(next);
                 }
-                return None;
+                return false;
             }
             Step::AddLearners(ids) => {
                 conf_change(ConfChangeTransition::Auto, &[(&ids, ConfChangeType::AddLearnerNode)])
             }
-            Step::ChangeVoters { join, leave } => {
-                let parts = [(&join[..], ConfChangeType::AddNode), (&leave[..], ConfChangeType::RemoveNode)];
+            Step::ChangeVoters { join, demote, leave } => {
+                let parts = [
+                    (&join[..], ConfChangeType::AddNode),
+                    (&demote[..], ConfChangeType::AddLearnerNode),
+                    (&leave[..], ConfChangeType::RemoveNode),
+                ];
                 conf_change(ConfChangeTransition::Auto, &parts)
             }
         };
@@ -115,7 +132,7 @@ impl<M: Machine> Replica<M> {
             tracing::warn!(replica = %self.key(), %error, "Raft dropped a membership change");
         }
         self.handle_readys(inner, outbox);
-        None
+        false
     }
 }
 
@@ -127,36 +144,62 @@ mod tests {
         Membership { voters: voters.to_vec(), learners: learners.to_vec(), ..Membership::default() }
     }
 
+    fn only_voters(voters: &[u64]) -> WantedMembers {
+        WantedMembers { voters: voters.to_vec(), learners: Vec::new() }
+    }
+
+    #[test]
+    fn voters_become_learners_and_the_leader_last() {
+        let wanted = WantedMembers { voters: vec![2, 4], learners: vec![1, 3, 5] };
+        let step =
+            |voters: &[u64], learners: &[u64], own| next_step(&members(voters, learners), &wanted, own, &|id| id != 5);
+        assert_eq!(step(&[1, 2, 3], &[4], 1), Step::AddLearners(vec![5]));
+        let change = Step::ChangeVoters { join: vec![4], demote: vec![3], leave: vec![] };
+        assert_eq!(step(&[1, 2, 3], &[4, 5], 1), change, "a learner that is away holds up nothing");
+        assert_eq!(step(&[1, 2, 4], &[3, 5], 1), Step::TransferLeadership);
+        assert_eq!(step(&[1, 2, 4], &[3, 5], 2), Step::ChangeVoters { join: vec![], demote: vec![1], leave: vec![] });
+        assert_eq!(step(&[2, 4], &[1, 3, 5], 2), Step::Done);
+    }
+
     #[test]
     fn one_to_three_and_on_to_others() {
         let step = |voters: &[u64], learners: &[u64], wanted: &[u64], close: &[u64]| {
-            next_step(&members(voters, learners), wanted, 1, &|id| close.contains(&id))
+            next_step(&members(voters, learners), &only_voters(wanted), 1, &|id| close.contains(&id))
         };
         assert_eq!(step(&[1], &[], &[1, 2, 3], &[]), Step::AddLearners(vec![2, 3]));
         assert_eq!(step(&[1], &[2, 3], &[1, 2, 3], &[2]), Step::Wait, "one learner has not caught up");
-        assert_eq!(step(&[1], &[2, 3], &[1, 2, 3], &[2, 3]), Step::ChangeVoters { join: vec![2, 3], leave: vec![] });
+        assert_eq!(
+            step(&[1], &[2, 3], &[1, 2, 3], &[2, 3]),
+            Step::ChangeVoters { join: vec![2, 3], demote: vec![], leave: vec![] }
+        );
         assert_eq!(step(&[1, 2, 3], &[], &[1, 2, 3], &[]), Step::Done);
         assert_eq!(step(&[1, 2, 3], &[], &[1, 2], &[1, 3]), Step::Wait, "one of the two remaining voters is away");
-        assert_eq!(step(&[1, 2, 3], &[], &[1, 2], &[1, 2]), Step::ChangeVoters { join: vec![], leave: vec![3] });
+        assert_eq!(
+            step(&[1, 2, 3], &[], &[1, 2], &[1, 2]),
+            Step::ChangeVoters { join: vec![], demote: vec![], leave: vec![3] }
+        );
         assert_eq!(
             step(&[1, 2, 3], &[4, 5], &[1, 4, 5], &[4, 5]),
-            Step::ChangeVoters { join: vec![4, 5], leave: vec![2, 3] }
+            Step::ChangeVoters { join: vec![4, 5], demote: vec![], leave: vec![2, 3] }
         );
         assert_eq!(
             step(&[1, 2, 3], &[9], &[1, 2, 3], &[]),
-            Step::ChangeVoters { join: vec![], leave: vec![9] },
+            Step::ChangeVoters { join: vec![], demote: vec![], leave: vec![9] },
             "the move was cancelled"
         );
     }
 
     #[test]
     fn a_leader_that_is_to_go_stays_until_another_leads() {
-        let step = |now: &Membership| next_step(now, &[2, 3, 4], 1, &|_| true);
-        assert_eq!(step(&members(&[1, 2, 3], &[4])), Step::ChangeVoters { join: vec![4], leave: vec![] });
+        let step = |now: &Membership| next_step(now, &only_voters(&[2, 3, 4]), 1, &|_| true);
+        assert_eq!(
+            step(&members(&[1, 2, 3], &[4])),
+            Step::ChangeVoters { join: vec![4], demote: vec![], leave: vec![] }
+        );
         assert_eq!(step(&members(&[1, 2, 3, 4], &[])), Step::TransferLeadership);
         let joint = Membership { voters_outgoing: vec![1, 2, 3], ..members(&[1, 2, 3, 4], &[]) };
         assert_eq!(step(&joint), Step::Wait);
-        let by_another = next_step(&members(&[1, 2, 3, 4], &[]), &[2, 3, 4], 2, &|_| true);
-        assert_eq!(by_another, Step::ChangeVoters { join: vec![], leave: vec![1] });
+        let by_another = next_step(&members(&[1, 2, 3, 4], &[]), &only_voters(&[2, 3, 4]), 2, &|_| true);
+        assert_eq!(by_another, Step::ChangeVoters { join: vec![], demote: vec![], leave: vec![1] });
     }
 }

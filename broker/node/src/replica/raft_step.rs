@@ -14,6 +14,7 @@ use crate::cluster::heartbeats::Heartbeats;
 use crate::error::Rejection;
 use crate::limits::{ELECTION_TICKS, NEARLY_CAUGHT_UP_ENTRIES, RAFT_TICK_MS, RANDOM_TICKS};
 use crate::peer::frame::{Hibernate, TransferNeeded};
+use crate::replica::conf_change::WantedMembers;
 use crate::replica::raft_storage::RaftStorage;
 use crate::replica::status::RaftStatus;
 use crate::replica::{Inner, Replica};
@@ -30,8 +31,8 @@ pub(crate) trait RaftReplica: Send + Sync {
     fn needs_transfer(self: Arc<Self>, behind: &TransferNeeded, outbox: &mut dyn Outbox) -> bool;
     /// Handles the loss or restart of a node. If it led this partition, an election starts.
     fn node_lost(self: Arc<Self>, node_id: i32, clock: Clock, outbox: &mut dyn Outbox);
-    /// Takes the next step towards the wanted voters. Returns the voters once the change is complete.
-    fn change_membership(self: Arc<Self>, wanted: &[u64], outbox: &mut dyn Outbox) -> Option<Vec<u64>>;
+    /// Takes the next step towards the wanted members. Returns whether the change is complete.
+    fn change_membership(self: Arc<Self>, wanted: &WantedMembers, outbox: &mut dyn Outbox) -> bool;
     /// Transfers leadership to this replica if it has nearly caught up. Returns whether the transfer started.
     fn transfer_leadership_to(self: Arc<Self>, raft_id: u64, outbox: &mut dyn Outbox) -> bool;
     /// Transfers leadership to the voter with the longest log on one of these nodes. Returns whether a transfer is
@@ -164,8 +165,9 @@ impl<M: Machine> RaftReplica for Replica<M> {
         });
     }
 
-    fn change_membership(self: Arc<Self>, wanted: &[u64], outbox: &mut dyn Outbox) -> Option<Vec<u64>> {
-        self.locked_step(outbox, |replica, inner, outbox| replica.take_membership_step(inner, wanted, outbox)).flatten()
+    fn change_membership(self: Arc<Self>, wanted: &WantedMembers, outbox: &mut dyn Outbox) -> bool {
+        self.locked_step(outbox, |replica, inner, outbox| replica.take_membership_step(inner, wanted, outbox))
+            == Some(true)
     }
 
     fn transfer_leadership_to(self: Arc<Self>, raft_id: u64, outbox: &mut dyn Outbox) -> bool {

@@ -139,7 +139,7 @@ impl Bench {
         let mut outbox = Recorder::default();
         let options = NodeOptions {
             node_id: 1,
-            nodes: Vec::new(),
+            nodes: Default::default(),
             data_dir: "/data".into(),
             storage: Options {
                 journal_file_bytes: 1 << 20,

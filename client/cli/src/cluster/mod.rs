@@ -5,10 +5,12 @@ mod events;
 mod health;
 mod info;
 mod nodes;
+mod operate;
 mod quorum;
 mod reconfigure;
 mod unregister;
 mod upgrade;
+mod waiting;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -28,7 +30,19 @@ pub enum Cluster {
     Nodes(ClusterArguments),
     /// Show the replicas of the controller and their progress.
     Quorum(ClusterArguments),
-    /// Remove a broker that will not return.
+    /// Let a new node join, without restarting the others.
+    Add(operate::AddArguments),
+    /// Move all leaderships off a node, so that it can be stopped for maintenance.
+    Drain(operate::NodeArguments),
+    /// Let a drained node lead again, or cancel its removal.
+    Undrain(operate::NodeArguments),
+    /// Move everything off a node, and take it out of the cluster.
+    Remove(operate::RemoveArguments),
+    /// Spread replicas and leaders evenly over nodes and racks.
+    Balance(operate::Options),
+    /// Show the partitions that are moving, or cancel their moves.
+    Moves(operate::MovesArguments),
+    /// Forget a stopped broker that has no replicas; `remove` does the whole job.
     Unregister(unregister::UnregisterArguments),
     /// Finish the upgrade to a new release.
     #[command(subcommand)]
@@ -54,6 +68,12 @@ pub(crate) async fn run(cluster: Cluster) -> Result<(), Failure> {
         Cluster::Events(arguments) => events::run(arguments).await,
         Cluster::Nodes(arguments) => nodes::run(arguments).await,
         Cluster::Quorum(arguments) => quorum::run(arguments).await,
+        Cluster::Add(arguments) => operate::add(arguments).await,
+        Cluster::Drain(arguments) => operate::drain(arguments).await,
+        Cluster::Undrain(arguments) => operate::undrain(arguments).await,
+        Cluster::Remove(arguments) => operate::remove(arguments).await,
+        Cluster::Balance(options) => operate::balance(options).await,
+        Cluster::Moves(arguments) => operate::moves(arguments).await,
         Cluster::Unregister(arguments) => unregister::run(arguments).await,
         Cluster::Upgrade(upgrade) => upgrade::run(upgrade).await,
     }

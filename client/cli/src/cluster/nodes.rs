@@ -1,18 +1,22 @@
 //! `cluster nodes`: shows each broker with its partitions.
 
+use highwater_client::admin::NodeStatus;
 use highwater_client::{Broker, Partition};
 use serde_json::json;
 
 use super::ClusterArguments;
 use crate::failure::Failure;
-use crate::output;
+use crate::{output, units};
 
 /// One row of the output.
-struct Node {
+struct Node<'a> {
     id: i32,
-    address: String,
-    rack: Option<String>,
-    state: &'static str,
+    /// `None` for a node that has not registered.
+    broker: Option<&'a Broker>,
+    /// `None` if the cluster is Apache Kafka or an old release, or the client may not describe it.
+    status: Option<&'a NodeStatus>,
+    is_silent: bool,
+    is_fenced: bool,
     leads: usize,
     replicas: usize,
 }
@@ -20,36 +24,74 @@ struct Node {
 /// Runs `cluster nodes`.
 pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
-    let cluster = client.admin().describe_cluster().await?;
-    let topics = client.admin().list_topics().await?;
-    let silent: Vec<i32> =
-        client.diagnose().await.iter().filter(|one| one.error.is_some()).map(|one| one.broker.id).collect();
+    let admin = client.admin();
+    let cluster = admin.describe_cluster().await?;
+    let topics = admin.list_topics().await?;
+    let statuses = admin.describe_nodes().await.map(|all| all.nodes).unwrap_or_default();
+    let silent: Vec<i32> = if statuses.is_empty() {
+        client.diagnose().await.iter().filter(|one| one.error.is_some()).map(|one| one.broker.id).collect()
+    } else {
+        statuses.iter().filter(|one| !one.is_alive).map(|one| one.id).collect()
+    };
     let count = |is_counted: &dyn Fn(&Partition) -> bool| {
         topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
     };
-    let node = |broker: &Broker| {
-        let state = match broker.id {
-            id if cluster.fenced.contains(&id) => "fenced",
-            id if silent.contains(&id) => "silent",
-            _ => "alive",
-        };
-        let leads = count(&|partition| partition.leader == broker.id);
-        let replicas = count(&|partition| partition.replicas.contains(&broker.id));
-        Node { id: broker.id, address: broker.address(), rack: broker.rack.clone(), state, leads, replicas }
+    let mut ids: Vec<i32> = cluster.brokers.iter().map(|one| one.id).chain(statuses.iter().map(|one| one.id)).collect();
+    ids.sort_unstable();
+    ids.dedup();
+    let node = |id: i32| Node {
+        id,
+        broker: cluster.brokers.iter().find(|broker| broker.id == id),
+        status: statuses.iter().find(|status| status.id == id),
+        is_silent: silent.contains(&id),
+        is_fenced: cluster.fenced.contains(&id),
+        leads: count(&|partition| partition.leader == id),
+        replicas: count(&|partition| partition.replicas.contains(&id)),
     };
-    let nodes: Vec<Node> = cluster.brokers.iter().map(node).collect();
+    let mut nodes = ids.into_iter().map(node);
     if arguments.json {
-        return nodes.iter().try_for_each(|Node { id, address, rack, state, leads, replicas }| {
-            output::object(&json!({
-                "id": id, "address": address, "rack": rack, "state": state, "leads": leads, "replicas": replicas,
-            }))
-        });
+        return nodes.try_for_each(|node| output::object(&node.object()));
     }
-    let row = |node: Node| {
-        let rack = node.rack.unwrap_or_else(|| "-".to_owned());
-        let (leads, replicas) = (node.leads.to_string(), node.replicas.to_string());
-        vec![node.id.to_string(), node.address, rack, node.state.to_owned(), leads, replicas]
-    };
-    let names = ["BROKER", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS"];
-    output::table(&names, &nodes.into_iter().map(row).collect::<Vec<_>>())
+    let names = ["BROKER", "ADDRESS", "RACK", "STATE", "LEADS", "REPLICAS", "MODE", "SIZE", "FREE"];
+    output::table(&names, &nodes.map(|node| node.row()).collect::<Vec<_>>())
+}
+
+impl Node<'_> {
+    fn state(&self) -> &'static str {
+        if self.is_silent || self.is_fenced { "silent" } else { "alive" }
+    }
+
+    fn object(&self) -> serde_json::Value {
+        let Self { id, broker, status, leads, replicas, .. } = self;
+        json!({
+            "id": id,
+            "address": broker.map(Broker::address),
+            "rack": broker.and_then(|broker| broker.rack.as_ref()),
+            "state": if self.is_fenced { "fenced" } else { self.state() },
+            "leads": leads,
+            "replicas": replicas,
+            "mode": status.map(|status| status.mode.name()),
+            "peer_address": status.and_then(|status| status.peer_address.as_ref()),
+            "release": status.and_then(|status| status.release.as_ref()),
+            "is_voter": status.map(|status| status.is_voter),
+            "log_bytes": status.and_then(|status| status.log_bytes),
+            "free_bytes": status.and_then(|status| status.free_bytes),
+        })
+    }
+
+    fn row(&self) -> Vec<String> {
+        let Self { id, broker, status, leads, replicas, .. } = self;
+        let cells = [
+            Some(id.to_string()),
+            broker.map(Broker::address),
+            broker.and_then(|broker| broker.rack.clone()),
+            Some(self.state().to_owned()),
+            Some(leads.to_string()),
+            Some(replicas.to_string()),
+            status.map(|status| status.mode.name().to_owned()),
+            status.and_then(|status| status.log_bytes).map(units::human_size),
+            status.and_then(|status| status.free_bytes).map(units::human_size),
+        ];
+        cells.into_iter().map(|cell| cell.unwrap_or_else(|| "-".to_owned())).collect()
+    }
 }

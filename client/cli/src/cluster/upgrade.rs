@@ -1,5 +1,8 @@
 //! `cluster upgrade`: what a new release may use once all brokers have it.
 
+use std::time::Duration;
+
+use futures_util::future::join_all;
 use highwater_client::admin::{Admin, FORMATS, Feature, TRANSACTION_VERSION};
 use serde_json::{Value, json};
 
@@ -8,10 +11,16 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{confirm, output};
 
+/// How long a broker may take to name its levels.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// What each level of `highwater.version` allows, from 2 on.
+const FEATURES: [&str; 3] =
+    ["users, ACLs and quotas", "transactions", "adding, draining, removing and balancing nodes"];
+
 /// Commands for upgrades.
 #[derive(clap::Subcommand, Clone, Debug)]
 pub enum Upgrade {
-    /// Show the levels of highwater.version and transaction.version, and the levels that each broker supports.
+    /// Show the release of each broker, the feature levels, and what stops the next step.
     Status(ClusterArguments),
     /// Let the brokers use everything that their release can do. They cannot return to an older release afterwards.
     Finish(FinishArguments),
@@ -34,6 +43,8 @@ pub struct FinishArguments {
 struct Levels {
     level: i16,
     brokers: Vec<(i32, Feature)>,
+    /// The brokers that do not answer.
+    silent: Vec<i32>,
     /// The level of `transaction.version`.
     transaction_level: i16,
     /// Its highest level that all brokers support.
@@ -42,9 +53,18 @@ struct Levels {
 
 impl Levels {
     async fn read(admin: &Admin) -> Result<Self, Failure> {
-        let (mut brokers, mut transactions) = (Vec::new(), Vec::new());
-        for broker in admin.describe_cluster().await?.brokers {
-            let mut features = admin.describe_broker_features(broker.id).await?;
+        let (mut brokers, mut silent, mut transactions) = (Vec::new(), Vec::new(), Vec::new());
+        let cluster = admin.describe_cluster().await?;
+        let ask = async |id| {
+            let answer = tokio::time::timeout(ANSWER_TIMEOUT, admin.describe_broker_features(id)).await;
+            answer.ok().and_then(Result::ok)
+        };
+        let answers = join_all(cluster.brokers.iter().map(|broker| ask(broker.id))).await;
+        for (broker, answer) in cluster.brokers.iter().zip(answers) {
+            let Some(mut features) = answer else {
+                silent.push(broker.id);
+                continue;
+            };
             transactions.push(features.get(TRANSACTION_VERSION).map_or((0, 0), |one| (one.level, one.highest)));
             let feature = features.remove(FORMATS).ok_or_else(|| {
                 Failure::error(format!("broker {} does not know {FORMATS}: this is no Highwater cluster", broker.id))
@@ -55,12 +75,26 @@ impl Levels {
         let level = brokers.iter().map(|(_, feature)| feature.level).max().unwrap_or(0);
         let transaction_level = transactions.iter().map(|(level, _)| *level).max().unwrap_or(0);
         let highest_transaction_level = transactions.iter().map(|(_, highest)| *highest).min().unwrap_or(0);
-        Ok(Self { level, brokers, transaction_level, highest_transaction_level })
+        Ok(Self { level, brokers, silent, transaction_level, highest_transaction_level })
     }
 
     /// The highest level that all brokers support.
     fn highest(&self) -> i16 {
         self.brokers.iter().map(|(_, feature)| feature.highest).min().unwrap_or(0)
+    }
+
+    /// Returns what stops `upgrade finish`, if anything does.
+    fn obstacle(&self) -> Option<String> {
+        let highest = self.highest();
+        let old: Vec<i32> = self.brokers.iter().filter(|(_, one)| one.highest == highest).map(|(id, _)| *id).collect();
+        if old.len() < self.brokers.len() {
+            Some(format!("upgrade all brokers first: {} still support only level {highest}", output::numbers(&old)))
+        } else if !self.silent.is_empty() {
+            let silent = output::numbers(&self.silent);
+            Some(format!("start the silent brokers first, so that their release is known: {silent}"))
+        } else {
+            None
+        }
     }
 }
 
@@ -73,24 +107,35 @@ pub(super) async fn run(upgrade: Upgrade) -> Result<(), Failure> {
 }
 
 async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
-    let levels = Levels::read(&arguments.connect.client().await?.admin()).await?;
-    let (level, highest) = (levels.level, levels.highest());
+    let admin = arguments.connect.client().await?.admin();
+    let levels = Levels::read(&admin).await?;
+    let (level, highest, obstacle) = (levels.level, levels.highest(), levels.obstacle());
     let Levels { transaction_level, highest_transaction_level, .. } = levels;
+    // Old releases cannot describe nodes, and the client asks one broker after the other.
+    let mut nodes = Vec::new();
+    for _ in &levels.brokers {
+        if let Ok(described) = admin.describe_nodes().await {
+            nodes = described.nodes;
+            break;
+        }
+    }
+    let release = |id: i32| nodes.iter().find(|node| node.id == id).and_then(|node| node.release.as_deref());
     if arguments.json {
         let broker = |(id, feature): &(i32, Feature)| -> Value {
-            json!({ "id": id, "lowest": feature.lowest, "highest": feature.highest })
+            json!({ "id": id, "lowest": feature.lowest, "highest": feature.highest, "release": release(*id) })
         };
         let brokers: Vec<Value> = levels.brokers.iter().map(broker).collect();
         return output::object(&json!({
-            "level": level, "highest": highest, "brokers": brokers,
+            "level": level, "highest": highest, "brokers": brokers, "silent": levels.silent, "obstacle": obstacle,
             "transaction_version": { "level": transaction_level, "highest": highest_transaction_level },
         }));
     }
-    let newest = levels.brokers.iter().map(|(_, feature)| feature.highest).max().unwrap_or(0);
-    let next = if highest > level {
-        format!("all brokers support {highest}: run `highwater cluster upgrade finish`")
-    } else if newest > level {
-        format!("some brokers support {newest}: upgrade the others")
+    let next = if let Some(obstacle) = obstacle {
+        obstacle
+    } else if highest > level {
+        let gained: Vec<&str> =
+            (2..).zip(FEATURES).filter(|(at, _)| (level + 1..=highest).contains(at)).map(|(_, name)| name).collect();
+        format!("all brokers support {highest}: run `highwater cluster upgrade finish` to allow {}", gained.join("; "))
     } else if highest_transaction_level > transaction_level {
         format!("run `highwater cluster upgrade finish` to raise {TRANSACTION_VERSION} to {highest_transaction_level}")
     } else {
@@ -98,18 +143,30 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     };
     output::line(&format!("{FORMATS} is at level {level}; {next}"))?;
     output::line(&format!("{TRANSACTION_VERSION} is at level {transaction_level}"))?;
-    let row = |(id, feature): &(i32, Feature)| vec![id.to_string(), format!("{}-{}", feature.lowest, feature.highest)];
-    output::table(&["BROKER", "SUPPORTED"], &levels.brokers.iter().map(row).collect::<Vec<_>>())
+    let alive = levels.brokers.iter().map(|(id, feature)| {
+        let unknown = if feature.highest < 4 { "older" } else { "-" };
+        (
+            *id,
+            [
+                format!("{}-{}", feature.lowest, feature.highest),
+                release(*id).unwrap_or(unknown).to_owned(),
+                "alive".to_owned(),
+            ],
+        )
+    });
+    let mut rows: Vec<_> =
+        alive.chain(levels.silent.iter().map(|id| (*id, ["-", "-", "silent"].map(str::to_owned)))).collect();
+    rows.sort();
+    let rows: Vec<Vec<String>> = rows.into_iter().map(|(id, cells)| [&[id.to_string()], &cells[..]].concat()).collect();
+    output::table(&["BROKER", "SUPPORTED", "RELEASE", "STATE"], &rows)
 }
 
 async fn finish(arguments: FinishArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
     let levels = Levels::read(&admin).await?;
     let highest = levels.highest();
-    let old: Vec<i32> = levels.brokers.iter().filter(|(_, one)| one.highest == highest).map(|(id, _)| *id).collect();
-    if old.len() < levels.brokers.len() {
-        let old = output::numbers(&old);
-        return Err(Failure::error(format!("upgrade all brokers first: {old} still support only level {highest}")));
+    if let Some(obstacle) = levels.obstacle() {
+        return Err(Failure::error(obstacle));
     }
     if highest > levels.level {
         eprintln!(

@@ -7,7 +7,7 @@ use highwater_node::{LeaderTransfer, Node, NodeError};
 use highwater_protocol::ids::Offset;
 use highwater_storage::disk::Disk;
 
-use super::{Event, ProcessEvent, RETENTION_US, SECOND, TICK_US, UPKEEP_US, World};
+use super::{COPIES, Event, ProcessEvent, RETENTION_US, SECOND, TICK_US, UPKEEP_US, World};
 use crate::host::{DATA, Effects};
 use crate::ledger::{PartitionId, Violation};
 use crate::nemesis::{Fault, Nemesis};
@@ -30,7 +30,7 @@ pub(super) fn stands_back(reason: &str) -> bool {
 
 impl World {
     pub(super) fn start(&mut self, host: usize) -> Result<(), Violation> {
-        if self.hosts[host].is_up() {
+        if self.hosts[host].is_up() || self.hosts[host].is_off {
             return Ok(());
         }
         let (nodes, now_us) = (self.nodes.clone(), self.now_us);
@@ -135,6 +135,9 @@ impl World {
             Fault::LostDisk => return self.lose_disk(host, lasts),
             Fault::Move => return self.move_one(),
             Fault::OtherLeader => return self.depose(),
+            Fault::Balance => return self.balance().is_ok(),
+            Fault::Drain => return self.drain(host).is_ok(),
+            Fault::Remove => return self.nodes.len() > COPIES && self.all_nodes_stay() && self.remove(host).is_ok(),
         }
         true
     }

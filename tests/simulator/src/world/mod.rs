@@ -4,6 +4,7 @@ mod clients;
 mod faults;
 mod held;
 mod lost_disk;
+mod nodes;
 mod operator;
 mod page_cache;
 mod polls;
@@ -158,6 +159,8 @@ pub struct World {
     rotted: BTreeSet<(usize, PartitionId)>,
     /// A host with a lost disk and the id of the lost directory, until the cluster has replaced it.
     lost_disk: Option<(usize, Uuid)>,
+    /// Index of the newest image by which the operator has looked after nodes.
+    seen_image_index: u64,
     /// The first topic has `flush.mode=os`.
     has_page_cache: bool,
     /// That topic, once it exists.
@@ -239,6 +242,7 @@ impl World {
             rotten: BTreeMap::new(),
             rotted: BTreeSet::new(),
             lost_disk: None,
+            seen_image_index: 0,
             has_page_cache,
             in_page_cache: None,
             forgotten: BTreeMap::new(),
@@ -365,6 +369,7 @@ impl World {
                 self.introduce(host);
                 self.with(host, |node, clock, effects| node.tick(clock, effects));
                 self.find_healed(host)?;
+                self.stop_if_removed(host);
             }
             ProcessEvent::Upkeep => {
                 self.inside(UPKEEP_US, host, ProcessEvent::Upkeep);
@@ -393,6 +398,10 @@ impl World {
                 }
             }
             ProcessEvent::Frame { from, frame, said } => {
+                // A node accepts no connection of a node that it does not list.
+                if self.hosts[host].node().is_some_and(|node| node.peer_queue(from).is_none()) {
+                    return Ok(());
+                }
                 said.iter().for_each(|said| self.watch.arrives(said));
                 let taken = self.with(host, |node, clock, effects| node.receive(from, frame, clock, effects));
                 if let Some(Err(error)) = taken {

@@ -23,6 +23,7 @@ impl World {
         let Some(image) = self.newest_image().filter(|_| self.is_operated) else { return };
         self.forget_rot(&image);
         self.forget_lost_disk(&image);
+        self.bring_nodes_back(&image);
         for host in 0..self.hosts.len() {
             if self.wants_a_start(host) {
                 self.crash(host, false);

@@ -32,7 +32,7 @@ impl World {
     }
 
     /// Runs without faults until all partitions serve.
-    pub(super) fn begin_calmly(mut self) -> Result<Self, Violation> {
+    pub fn begin_calmly(mut self) -> Result<Self, Violation> {
         self.is_disturbed = false;
         self.is_operated = false;
         self.has_page_cache = false;

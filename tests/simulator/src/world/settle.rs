@@ -188,6 +188,9 @@ impl World {
         if let Some(fenced) = image.brokers.values().find(|broker| broker.is_fenced) {
             return Err(Violation(format!("node {} is fenced {after}", fenced.node_id)));
         }
+        if !self.all_nodes_stay() || !image.operations.moves.is_empty() {
+            return Err(Violation(format!("operations have not finished {after}: {:?}", image.operations)));
+        }
         for topic in image.topics() {
             let is_known = |host: &Host| {
                 let node = host.node();

@@ -36,12 +36,13 @@ impl World {
     }
 
     fn send_to(&mut self, host: usize, node: &Arc<Node>, peer: i32) {
-        let queue = node.peer_queue(peer);
+        let Some(queue) = node.peer_queue(peer) else { return };
         let mut frames = Vec::new();
         queue.take(Lane::Control, usize::MAX, &mut frames);
         queue.take(Lane::Appends, usize::MAX, &mut frames);
         let Some(to) = self.place_of(peer) else { return };
         let from = self.nodes[host];
+        self.hosts[host].frames += frames.len() as u64;
         for frame in frames {
             let mut bytes = BytesMut::with_capacity(frame.length());
             frame.pieces().iter().for_each(|piece| bytes.extend_from_slice(piece));

@@ -7,6 +7,7 @@ mod durability;
 mod leadership;
 mod log_lines;
 mod members;
+mod nodes;
 mod recovery;
 mod story;
 mod transactions;

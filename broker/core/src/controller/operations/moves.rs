@@ -1,0 +1,164 @@
+//! The queue of planned moves. A few run at a time, so that copying leaves room for clients.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use prost::Message;
+
+use super::{Mode, PartitionId};
+use crate::controller::change::{Change, Kind};
+use crate::controller::image::{Image, Partition, uuid_of};
+
+/// Limit of running moves that copy to one node.
+const MOVES_PER_NODE: usize = 16;
+/// Limit of large ones among them.
+const LARGE_MOVES_PER_NODE: usize = 2;
+/// A move is large from this size on.
+const LARGE_BYTES: u64 = 16 << 20;
+
+/// A planned move of a partition, as the controller's log stores it.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Move {
+    /// Topic id.
+    #[prost(bytes = "vec", tag = "1")]
+    pub topic_id: Vec<u8>,
+    /// Partition number.
+    #[prost(int32, tag = "2")]
+    pub partition: i32,
+    /// The nodes that had the replicas when the move was planned, the preferred leader first.
+    #[prost(int32, repeated, tag = "3")]
+    pub from: Vec<i32>,
+    /// The nodes that have them afterwards.
+    #[prost(int32, repeated, tag = "4")]
+    pub to: Vec<i32>,
+    /// Size of one replica when the move was planned.
+    #[prost(uint64, tag = "5")]
+    pub replica_bytes: u64,
+}
+
+enum Progress<'a> {
+    Waiting(&'a Partition),
+    Running(&'a Partition),
+    /// Finished, or pointless because the partition or a node has changed since.
+    Ended,
+}
+
+impl Move {
+    /// Returns the partition.
+    pub fn partition_id(&self) -> PartitionId {
+        (uuid_of(&self.topic_id), self.partition)
+    }
+
+    /// Returns the nodes that get a new replica. There are none if only the preferred leader changes.
+    pub fn receivers(&self) -> impl Iterator<Item = i32> {
+        self.to.iter().copied().filter(|node_id| !self.from.contains(node_id))
+    }
+
+    /// Whether it has not started yet.
+    pub fn is_waiting(&self, image: &Image) -> bool {
+        matches!(self.progress(image), Progress::Waiting(_))
+    }
+
+    /// Returns a node without which the move cannot finish, and which cannot take part now.
+    pub fn missing_node(&self, image: &Image, is_alive: impl Fn(i32) -> bool) -> Option<i32> {
+        let is_silent =
+            |node_id: &i32| !is_alive(*node_id) || image.brokers.get(node_id).is_none_or(|one| one.is_fenced);
+        let is_drained = |node_id: &i32| image.operations.mode(*node_id) == Mode::Drained;
+        self.to.iter().copied().find(is_silent).or_else(|| self.receivers().find(is_drained))
+    }
+
+    fn progress<'a>(&self, image: &'a Image) -> Progress<'a> {
+        let (topic_id, index) = self.partition_id();
+        let Some(partition) = image.partition(topic_id, index).filter(|_| !topic_id.is_nil()) else {
+            return Progress::Ended;
+        };
+        let stays =
+            |node_id: &i32| image.brokers.contains_key(node_id) && image.operations.mode(*node_id) != Mode::Leaving;
+        if !self.to.iter().all(stays) {
+            Progress::Ended
+        } else if partition.nodes().eq(self.to.iter().copied()) {
+            if partition.reassigned_from.is_empty() { Progress::Ended } else { Progress::Running(partition) }
+        } else if partition.nodes().eq(self.from.iter().copied()) {
+            Progress::Waiting(partition)
+        } else {
+            Progress::Ended
+        }
+    }
+
+    fn ended(&self) -> Change {
+        Kind::MoveEnded(Self { topic_id: self.topic_id.clone(), partition: self.partition, ..Self::default() }).into()
+    }
+}
+
+/// Puts these moves in place of all that have not started.
+pub(super) fn replace_waiting(image: &Image, moves: &[Move]) -> Vec<Change> {
+    let queue = &image.operations.moves;
+    let planned: BTreeSet<PartitionId> = moves.iter().map(Move::partition_id).collect();
+    let dropped = queue.iter().filter(|(id, one)| !planned.contains(id) && one.is_waiting(image));
+    let new = moves.iter().filter(|one| queue.get(&one.partition_id()) != Some(one));
+    dropped.map(|(_, one)| one.ended()).chain(new.map(|one| Kind::Move(one.clone()).into())).collect()
+}
+
+/// Drops the waiting moves that would take replicas off a node that is being removed.
+pub(super) fn keep_replicas_on(image: &Image, node_id: i32) -> Vec<Change> {
+    let is_leaving = image.operations.mode(node_id) == Mode::Leaving;
+    let takes_one = |one: &&Move| is_leaving && one.from.contains(&node_id) && one.is_waiting(image);
+    image.operations.moves.values().filter(takes_one).map(Move::ended).collect()
+}
+
+/// Drops all moves. Running ones return to the nodes that they came from.
+pub(super) fn cancel(image: &Image) -> Vec<Change> {
+    let mut changes = Vec::new();
+    let mut next_replica = image.next_replica;
+    for ((topic_id, _), one) in &image.operations.moves {
+        changes.push(one.ended());
+        if let Progress::Running(partition) = one.progress(image) {
+            changes.push(partition.reassigned(&partition.reassigned_from, &mut next_replica).changed(*topic_id));
+        }
+    }
+    changes.extend((next_replica != image.next_replica).then(|| Kind::NextReplica(next_replica).into()));
+    changes
+}
+
+/// Drops the moves that have ended, and starts as many as may run.
+pub(super) fn next(image: &Image) -> Vec<Change> {
+    let mut changes = Vec::new();
+    let mut waiting = Vec::new();
+    let mut running = RunningMoves::default();
+    for one in image.operations.moves.values() {
+        match one.progress(image) {
+            Progress::Ended => changes.push(one.ended()),
+            _ if one.missing_node(image, |_| true).is_some() => {}
+            Progress::Running(_) => running.add(one),
+            Progress::Waiting(partition) => waiting.push((one, partition)),
+        }
+    }
+    let mut next_replica = image.next_replica;
+    for (one, partition) in waiting {
+        if running.has_room_for(one) {
+            running.add(one);
+            changes.push(partition.reassigned(&one.to, &mut next_replica).changed(one.partition_id().0));
+        }
+    }
+    changes.extend((next_replica != image.next_replica).then(|| Kind::NextReplica(next_replica).into()));
+    changes
+}
+
+/// The numbers of all and of large moves that copy to each node.
+#[derive(Default)]
+struct RunningMoves(BTreeMap<i32, (usize, usize)>);
+
+impl RunningMoves {
+    fn add(&mut self, one: &Move) {
+        for node_id in one.receivers() {
+            let (all, large) = self.0.entry(node_id).or_default();
+            *all += 1;
+            *large += usize::from(one.replica_bytes >= LARGE_BYTES);
+        }
+    }
+
+    fn has_room_for(&self, one: &Move) -> bool {
+        one.receivers().filter_map(|node_id| self.0.get(&node_id)).all(|(all, large)| {
+            *all < MOVES_PER_NODE && (one.replica_bytes < LARGE_BYTES || *large < LARGE_MOVES_PER_NODE)
+        })
+    }
+}

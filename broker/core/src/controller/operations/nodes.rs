@@ -1,0 +1,292 @@
+//! The list of nodes, and the life of a node: added, active, drained, leaving, stopping, removed.
+
+use std::collections::BTreeMap;
+
+use highwater_protocol::error_code::ErrorCode;
+use prost::{Enumeration, Message};
+use uuid::Uuid;
+
+use super::planner::{Usage, plan_evacuation};
+use super::{NodeAddress, Observation, PartitionId, Rejection, invalid, moves, named};
+use crate::controller::change::{Change, Kind};
+use crate::controller::image::{Image, Partition};
+use crate::controller::registration::Registration;
+
+/// Number of earlier addresses that are kept for a node.
+const FORMER_ADDRESSES: usize = 8;
+/// Limit of nodes in the list, without the removed ones. Every node connects to each of them.
+const MAX_NODES: usize = 1000;
+
+/// What a node may be used for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
+#[repr(i32)]
+pub enum Mode {
+    /// Everything.
+    Active = 0,
+    /// It keeps its replicas, but leads none, and gets new ones only if there are too few other nodes.
+    Drained = 1,
+    /// Its replicas are moving to other nodes.
+    Leaving = 2,
+    /// It has nothing left, and still follows the controller's log, to learn that it has to stop.
+    Stopping = 3,
+    /// It is no node of the cluster, even if `cluster.nodes` names it.
+    Removed = 4,
+}
+
+/// A node in the list, as the controller's log stores it.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct NodeEntry {
+    /// Node id.
+    #[prost(int32, tag = "1")]
+    pub node_id: i32,
+    /// HOST:PORT for other nodes. Empty if it is not known.
+    #[prost(string, tag = "2")]
+    pub address: String,
+    /// Earlier addresses, which `cluster.nodes` of other nodes may still have.
+    #[prost(string, repeated, tag = "3")]
+    pub former_addresses: Vec<String>,
+    /// Its [`Mode`].
+    #[prost(enumeration = "Mode", tag = "4")]
+    pub mode: i32,
+    /// The data directory that was removed. A later node with the same id reads this entry in the log, too.
+    #[prost(bytes = "vec", tag = "5")]
+    pub removed_directory: Vec<u8>,
+}
+
+impl NodeEntry {
+    fn of(image: &Image, node_id: i32) -> Self {
+        image.operations.nodes.get(&node_id).cloned().unwrap_or(Self { node_id, ..Self::default() })
+    }
+
+    fn at(mut self, address: &str) -> Self {
+        let before = std::mem::replace(&mut self.address, address.to_owned());
+        self.former_addresses.insert(0, before);
+        self.former_addresses.retain(|former| former != address && !former.is_empty());
+        self.former_addresses.truncate(FORMER_ADDRESSES);
+        self
+    }
+
+    fn with_mode(self, mode: Mode) -> Self {
+        Self { mode: mode.into(), ..self }
+    }
+
+    /// Whether the cluster has removed the node, or has nothing left to do with it.
+    pub fn is_removed(&self) -> bool {
+        matches!(self.mode(), Mode::Stopping | Mode::Removed)
+    }
+
+    /// Returns the change that stores this entry, unless the image has it.
+    fn changes(self, image: &Image) -> Vec<Change> {
+        if self == Self::of(image, self.node_id) { Vec::new() } else { vec![Kind::Node(self).into()] }
+    }
+}
+
+/// Returns the addresses of all nodes. A node's own configuration comes first, because hosts may know each other by different names,
+/// unless it has an address that the cluster has replaced.
+pub fn peer_addresses<'a>(
+    listed: impl IntoIterator<Item = &'a NodeEntry>,
+    configured: &BTreeMap<i32, String>,
+) -> BTreeMap<i32, String> {
+    let mut all = configured.clone();
+    for node in listed {
+        if node.mode() == Mode::Removed {
+            all.remove(&node.node_id);
+        } else if !node.address.is_empty()
+            && all.get(&node.node_id).is_none_or(|own| node.former_addresses.contains(own))
+        {
+            all.insert(node.node_id, node.address.clone());
+        }
+    }
+    all
+}
+
+/// Rejects the registration of a removed node.
+pub(in crate::controller) fn check_registration(image: &Image, node_id: i32) -> Result<(), Rejection> {
+    match image.operations.nodes.get(&node_id).filter(|node| node.is_removed()) {
+        None => Ok(()),
+        Some(node) => Err((
+            ErrorCode::InconsistentClusterId,
+            format!(
+                "node {node_id} was removed from the cluster: to use it again, run `highwater cluster add {node_id}={}`, and start it with an empty data directory",
+                node.address
+            ),
+        )),
+    }
+}
+
+/// Returns what a registration changes here. `is_new` says that the cluster did not have the broker before.
+pub(in crate::controller) fn registered(image: &Image, registration: &Registration, is_new: bool) -> Vec<Change> {
+    let mut changes = Vec::new();
+    if !registration.peer_address.is_empty() {
+        changes = NodeEntry::of(image, registration.node_id).at(&registration.peer_address).changes(image);
+    }
+    if is_new && !image.operations.wants_balance && image.topics().next().is_some() {
+        changes.push(Kind::WantsBalance(true).into());
+    }
+    changes
+}
+
+pub(super) fn add(image: &Image, NodeAddress { node_id, address }: &NodeAddress) -> Result<Vec<Change>, Rejection> {
+    let entry = NodeEntry::of(image, *node_id);
+    let listed = || image.operations.nodes.values().filter(|node| node.mode() != Mode::Removed);
+    if let Some(alone) = image.brokers.values().find(|one| !one.is_fenced && !has_address(image, one.node_id)) {
+        let alone = alone.node_id;
+        return invalid(format!(
+            "node {alone} has no address for other nodes: restart it once with `--nodes {alone}=HOST:9093,{node_id}={address}`, with a name or address of its host that they can reach"
+        ));
+    }
+    if let Some(other) = listed().find(|other| other.node_id != *node_id && other.address.eq_ignore_ascii_case(address))
+    {
+        return invalid(format!("{address} is the address of node {}: give node {node_id} its own", other.node_id));
+    }
+    if matches!(entry.mode(), Mode::Leaving | Mode::Stopping) {
+        return invalid(format!(
+            "node {node_id} is being removed: wait with `highwater cluster remove {node_id} --wait`, or give the new node another id"
+        ));
+    }
+    if entry.address != *address && image.brokers.get(node_id).is_some_and(|broker| !broker.is_fenced) {
+        return invalid(format!(
+            "node {node_id} runs at {}: give the new node another id. To change this node's address, stop it and try again after 10 seconds",
+            entry.address
+        ));
+    }
+    if listed().count() >= MAX_NODES {
+        return invalid(format!("a cluster can have at most {MAX_NODES} nodes"));
+    }
+    let mode = if entry.is_removed() { Mode::Active } else { entry.mode() };
+    Ok(NodeEntry { removed_directory: Vec::new(), ..entry.at(address).with_mode(mode) }.changes(image))
+}
+
+fn has_address(image: &Image, node_id: i32) -> bool {
+    image.operations.nodes.get(&node_id).is_some_and(|node| !node.address.is_empty())
+}
+
+/// Finds a node that has not been removed.
+pub(super) fn find(image: &Image, node_id: i32) -> Result<NodeEntry, Rejection> {
+    let entry = NodeEntry::of(image, node_id);
+    let is_member = image.controllers.as_ref().is_some_and(|group| group.has_replica_on(node_id));
+    if entry.is_removed() {
+        return Err((ErrorCode::ResourceNotFound, format!("node {node_id} was removed from the cluster")));
+    }
+    if !is_member && !image.brokers.contains_key(&node_id) && !image.operations.nodes.contains_key(&node_id) {
+        let all: Vec<String> = image.brokers.keys().map(ToString::to_string).collect();
+        let message = format!("node {node_id} does not exist: the cluster has {}", all.join(","));
+        return Err((ErrorCode::ResourceNotFound, message));
+    }
+    Ok(entry)
+}
+
+/// Checks that the controller and every partition keep a majority while a node is stopped. `has_caught_up` says whether the replica
+/// of a partition on a node answers and has all records.
+pub fn check_drain(
+    image: &Image,
+    node_id: i32,
+    has_caught_up: impl Fn(PartitionId, i32) -> bool,
+) -> Result<(), Rejection> {
+    if find(image, node_id)?.mode() == Mode::Leaving {
+        return invalid(format!(
+            "node {node_id} is being removed: cancel that with `highwater cluster undrain {node_id}`"
+        ));
+    }
+    let stays = |other: i32| {
+        let is_alive = image.brokers.get(&other).is_some_and(|broker| !broker.is_fenced);
+        other != node_id && is_alive && image.operations.mode(other) != Mode::Drained
+    };
+    let voters = image.controller_voters();
+    let left = voters.iter().filter(|other| stays(**other) && has_caught_up((Uuid::nil(), 0), **other)).count();
+    if voters.contains(&node_id) && left * 2 <= voters.len() {
+        return invalid(format!(
+            "without node {node_id}, the controller would have {left} of its {} voters, which is no majority: start silent nodes, undrain drained ones, or add nodes first",
+            voters.len()
+        ));
+    }
+    let mut lost = Vec::new();
+    for topic in image.topics() {
+        for partition in topic.partitions.iter().filter(|partition| partition.replica_on(node_id).is_some()) {
+            if !partition.has_majority(|other| stays(other) && has_caught_up((topic.id, partition.index), other)) {
+                lost.push(format!("{}-{}", topic.name, partition.index));
+            }
+        }
+    }
+    if lost.is_empty() {
+        return Ok(());
+    }
+    invalid(format!(
+        "without node {node_id}, {} would have no majority: wait until the other replicas are back and have caught up, or give these partitions three replicas with `highwater partition move`",
+        named(&lost)
+    ))
+}
+
+pub(super) fn drain(image: &Image, node_id: i32) -> Result<Vec<Change>, Rejection> {
+    check_drain(image, node_id, |_, _| true)?;
+    Ok(NodeEntry::of(image, node_id).with_mode(Mode::Drained).changes(image))
+}
+
+pub(super) fn undrain(image: &Image, node_id: i32) -> Result<Vec<Change>, Rejection> {
+    Ok(find(image, node_id)?.with_mode(Mode::Active).changes(image))
+}
+
+pub(super) fn remove(image: &Image, node_id: i32) -> Result<Vec<Change>, Rejection> {
+    if NodeEntry::of(image, node_id).is_removed() {
+        return Ok(Vec::new());
+    }
+    let entry = find(image, node_id)?;
+    let stays = |other: &i32| *other != node_id && image.operations.mode(*other) != Mode::Leaving;
+    let others: Vec<i32> = image.brokers.keys().copied().filter(stays).collect();
+    let alive = others.iter().filter(|other| !image.brokers[*other].is_fenced).count();
+    if others.is_empty() {
+        return invalid(format!("node {node_id} is the last node of the cluster"));
+    }
+    if alive * 2 <= others.len().min(super::MAX_VOTERS) {
+        return invalid(format!(
+            "without node {node_id}, only {alive} of {} nodes would be alive, which is no majority for the controller: start or remove the silent nodes first",
+            others.len()
+        ));
+    }
+    Ok(entry.with_mode(Mode::Leaving).changes(image))
+}
+
+pub(super) fn cancel_removals(image: &Image) -> Vec<Change> {
+    in_mode(image, Mode::Leaving).flat_map(|node| node.clone().with_mode(Mode::Active).changes(image)).collect()
+}
+
+fn in_mode(image: &Image, mode: Mode) -> impl Iterator<Item = &NodeEntry> {
+    image.operations.nodes.values().filter(move |node| node.mode() == mode)
+}
+
+/// Takes the next step for nodes that are being removed.
+pub(super) fn continue_removals(image: &Image, seen: &Observation) -> Vec<Change> {
+    let Some(group) = &image.controllers else { return Vec::new() };
+    let mut changes = Vec::new();
+    let stopped: Vec<&NodeEntry> =
+        in_mode(image, Mode::Stopping).filter(|node| seen.silent.contains(&node.node_id)).collect();
+    if !stopped.is_empty() {
+        let others: Vec<i32> =
+            group.nodes().filter(|other| stopped.iter().all(|node| node.node_id != *other)).collect();
+        // No replica joins, so no number is used.
+        changes.push(group.moved_to(&others, &mut image.next_replica.clone()).changed(Uuid::nil()));
+        changes.extend(stopped.into_iter().map(|node| Change::from(Kind::Node(node.clone().with_mode(Mode::Removed)))));
+    }
+    if in_mode(image, Mode::Leaving).next().is_none() {
+        return changes;
+    }
+    let partitions = || image.topics().flat_map(|topic| &topic.partitions);
+    let voters = image.controller_voters();
+    let has_voters = seen.voters.len() == voters.len() && seen.voters.iter().all(|voter| voters.contains(voter));
+    for node in in_mode(image, Mode::Leaving).filter(|node| has_voters && !voters.contains(&node.node_id)) {
+        let needs =
+            |one: &Partition| one.replica_on(node.node_id).is_some() || one.reassigned_from.contains(&node.node_id);
+        if !partitions().any(needs) {
+            let directory = image.brokers.get(&node.node_id).map(|broker| broker.directory_id.as_bytes().to_vec());
+            let node = NodeEntry { removed_directory: directory.unwrap_or_default(), ..node.clone() };
+            changes.push(Kind::BrokerRemoved(node.node_id).into());
+            changes.push(Kind::Node(node.with_mode(Mode::Stopping)).into());
+        }
+    }
+    // Replicas that the plan did not know: a topic was created meanwhile, or a move was cancelled.
+    if image.operations.moves.is_empty() {
+        let moves = plan_evacuation(image, &Usage::unknown(image));
+        changes.extend(moves::replace_waiting(image, &moves));
+    }
+    changes
+}

@@ -1,0 +1,379 @@
+//! Plans which replicas move where.
+//!
+//! A balance has these goals, the most important first. A move for one goal never harms a goal before it, so planning ends, and a
+//! second plan for the result is empty.
+//!
+//! 1. No replica is on a node that is being removed.
+//! 2. The replicas of a partition are in different racks.
+//! 3. Each node has its share of the bytes, by the room on its disk, within a tolerance. The largest replicas move.
+//! 4. Each node has the same number of replicas of each topic, and then of all topics. The smallest replicas move.
+//! 5. The same for preferred leaders, which costs no bytes.
+//!
+//! Silent and drained nodes neither give nor get replicas, unless they are being removed.
+
+use std::collections::BTreeMap;
+
+use super::{Mode, Move, PartitionId, Rejection, invalid, named, nodes};
+use crate::controller::image::{Broker, Image, Partition, Topic};
+
+/// A node's bytes may differ from its share by one in this many.
+const TOLERANCE: i128 = 10;
+/// And always by this many bytes, below which the numbers of replicas say more about the load.
+const TOLERATED_BYTES: i128 = 32 << 20;
+
+/// What the nodes that answered have on their disks.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Usage {
+    /// Size of the largest replica of each partition.
+    pub replica_bytes: BTreeMap<PartitionId, u64>,
+    /// The bytes that each node can still take. A node that is missing here counts as silent.
+    pub free_bytes: BTreeMap<i32, u64>,
+}
+
+impl Usage {
+    /// Empty partitions on nodes that all answer.
+    pub fn unknown(image: &Image) -> Self {
+        Self { replica_bytes: BTreeMap::new(), free_bytes: image.brokers.keys().map(|node_id| (*node_id, 1)).collect() }
+    }
+}
+
+/// Returns the moves that balance the cluster.
+pub fn plan_balance(image: &Image, usage: &Usage) -> Vec<Move> {
+    let mut planner = Planner::new(image, usage, None, false);
+    planner.evacuate();
+    planner.share_bytes();
+    let goals = [Goal::Racks, Goal::Bytes, Goal::FullestOfTopic, Goal::Topic, Goal::Fullest, Goal::Replicas];
+    while goals.into_iter().any(|goal| planner.improve(goal)) {}
+    while planner.spread_leaders() {}
+    planner.moves()
+}
+
+/// Returns the moves that take all replicas off a node, with those that are waiting already, or why that is not possible.
+pub fn plan_removal(image: &Image, usage: &Usage, node_id: i32) -> Result<Vec<Move>, Rejection> {
+    if nodes::remove(image, node_id)?.is_empty() && image.operations.mode(node_id) != Mode::Leaving {
+        return Ok(Vec::new());
+    }
+    let mut planner = Planner::new(image, usage, Some(node_id), true);
+    let is_alive = |node_id: i32| planner.nodes.iter().any(|node| node.node_id == node_id && node.is_alive);
+    let stuck = |slot: &&Slot<'_>| slot.partition.has_replica_on(node_id) && !slot.partition.has_majority(is_alive);
+    let without_majority: Vec<String> = planner.slots.iter().filter(stuck).map(Slot::name).collect();
+    if !without_majority.is_empty() {
+        return invalid(format!(
+            "{} cannot move without a majority: start the nodes of the replicas. If they are lost permanently, see `highwater partition recover --dry-run`",
+            named(&without_majority)
+        ));
+    }
+    planner.evacuate();
+    let is_left = |slot: &&Slot<'_>| slot.nodes.iter().any(|node| planner.nodes[*node].node_id == node_id);
+    let left: Vec<String> = planner.slots.iter().filter(is_left).map(Slot::name).collect();
+    if !left.is_empty() {
+        return invalid(format!(
+            "no node can take the replicas of {} from node {node_id}: the others have a replica already, are silent or drained, or lack free space. Add a node first, with `highwater cluster add`",
+            named(&left)
+        ));
+    }
+    Ok(planner.moves())
+}
+
+/// Returns the moves that take replicas off the nodes that are being removed, as far as other nodes can take them.
+pub(super) fn plan_evacuation(image: &Image, usage: &Usage) -> Vec<Move> {
+    let mut planner = Planner::new(image, usage, None, false);
+    planner.evacuate();
+    planner.moves()
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Goal {
+    Racks,
+    Bytes,
+    /// Like `Topic`, but only nodes above the average give. Otherwise a node could give a replica, and get another one later.
+    FullestOfTopic,
+    Topic,
+    /// The same for `Replicas`.
+    Fullest,
+    Replicas,
+}
+
+struct NodeLoad<'a> {
+    node_id: i32,
+    rack: Option<&'a str>,
+    is_alive: bool,
+    is_leaving: bool,
+    /// Whether it may get replicas.
+    is_open: bool,
+    bytes: i128,
+    /// The bytes that fit on it, with those that it has.
+    capacity: i128,
+    /// The bytes that it should have.
+    share: i128,
+}
+
+impl NodeLoad<'_> {
+    /// Returns how bad it would be to have this many bytes more: 0 within the tolerance.
+    fn imbalance(&self, more: i128) -> i128 {
+        let tolerance = (self.share / TOLERANCE).max(TOLERATED_BYTES);
+        ((self.bytes + more - self.share).abs() - tolerance).max(0).saturating_pow(2)
+    }
+}
+
+/// A partition, and where the plan has it so far.
+struct Slot<'a> {
+    topic: &'a Topic,
+    topic_number: usize,
+    partition: &'a Partition,
+    bytes: i128,
+    /// Positions in the planner's nodes, the preferred leader first.
+    nodes: Vec<usize>,
+}
+
+impl Slot<'_> {
+    fn name(&self) -> String {
+        format!("{}-{}", self.topic.name, self.partition.index)
+    }
+}
+
+/// Numbers of replicas or of leaders by node: of each topic, and of all.
+struct Counts {
+    of_topic: Vec<Vec<usize>>,
+    of_all: Vec<usize>,
+}
+
+impl Counts {
+    fn new(topics: usize, nodes: usize) -> Self {
+        Self { of_topic: vec![vec![0; nodes]; topics], of_all: vec![0; nodes] }
+    }
+
+    fn on(&self, topic: usize, node: usize) -> (usize, usize) {
+        (self.of_topic[topic][node], self.of_all[node])
+    }
+
+    fn add(&mut self, topic: usize, node: usize) {
+        self.of_topic[topic][node] += 1;
+        self.of_all[node] += 1;
+    }
+
+    fn shift(&mut self, topic: usize, from: usize, to: usize) {
+        self.of_topic[topic][from] -= 1;
+        self.of_all[from] -= 1;
+        self.add(topic, to);
+    }
+
+    /// Whether a shift spreads the topic better.
+    fn helps_topic(&self, topic: usize, from: usize, to: usize) -> bool {
+        self.of_topic[topic][from] > self.of_topic[topic][to] + 1
+    }
+
+    /// Whether a shift spreads all topics together better, and this one no worse.
+    fn helps_all(&self, topic: usize, from: usize, to: usize) -> bool {
+        self.of_topic[topic][from] > self.of_topic[topic][to] && self.of_all[from] > self.of_all[to] + 1
+    }
+}
+
+struct Planner<'a> {
+    nodes: Vec<NodeLoad<'a>>,
+    /// The smallest first.
+    slots: Vec<Slot<'a>>,
+    replicas: Counts,
+    leaders: Counts,
+}
+
+impl<'a> Planner<'a> {
+    /// With `keeps_waiting`, the plan starts from the result of the moves that are waiting.
+    fn new(image: &'a Image, usage: &Usage, leaving: Option<i32>, keeps_waiting: bool) -> Self {
+        let load = |(node_id, broker): (&i32, &'a Broker)| {
+            let free = usage.free_bytes.get(node_id).filter(|_| !broker.is_fenced);
+            let mode = if leaving == Some(*node_id) { Mode::Leaving } else { image.operations.mode(*node_id) };
+            NodeLoad {
+                node_id: *node_id,
+                rack: broker.rack.as_deref(),
+                is_alive: free.is_some(),
+                is_leaving: mode == Mode::Leaving,
+                is_open: free.is_some() && mode == Mode::Active,
+                bytes: 0,
+                capacity: free.copied().unwrap_or(0).into(),
+                share: 0,
+            }
+        };
+        let mut nodes: Vec<NodeLoad<'a>> = image.brokers.iter().map(load).collect();
+        let position = |node_id: i32| image.brokers.keys().position(|other| *other == node_id);
+        let topics = image.topics().count();
+        let (mut replicas, mut leaders) = (Counts::new(topics, nodes.len()), Counts::new(topics, nodes.len()));
+        let mut slots = Vec::new();
+        for (topic_number, topic) in image.topics().enumerate() {
+            for partition in &topic.partitions {
+                let id = (topic.id, partition.index);
+                let bytes = i128::from(usage.replica_bytes.get(&id).copied().unwrap_or(0));
+                let waiting = image.operations.moves.get(&id).filter(|one| keeps_waiting && one.is_waiting(image));
+                let planned = waiting.map_or_else(|| partition.nodes().collect(), |one| one.to.clone());
+                let Some(planned) = planned.into_iter().map(position).collect::<Option<Vec<usize>>>() else { continue };
+                for there in partition.replicas.iter().filter(|one| !partition.joining.contains(&one.raft_id)) {
+                    position(there.node_id).into_iter().for_each(|node| nodes[node].capacity += bytes);
+                }
+                for node in &planned {
+                    nodes[*node].bytes += bytes;
+                    replicas.add(topic_number, *node);
+                }
+                planned.first().into_iter().for_each(|node| leaders.add(topic_number, *node));
+                slots.push(Slot { topic, topic_number, partition, bytes, nodes: planned });
+            }
+        }
+        slots.sort_by_key(|slot| slot.bytes);
+        Self { nodes, slots, replicas, leaders }
+    }
+
+    /// Works out each node's share of the bytes.
+    fn share_bytes(&mut self) {
+        let open = || self.nodes.iter().filter(|node| node.is_open);
+        let (bytes, capacity): (i128, i128) =
+            (open().map(|node| node.bytes).sum(), open().map(|node| node.capacity).sum());
+        for node in &mut self.nodes {
+            node.share = bytes.saturating_mul(node.capacity) / capacity.max(1);
+        }
+    }
+
+    /// Returns the nodes that could take a replica of a partition.
+    fn receivers(&self, slot: &Slot<'_>) -> impl Iterator<Item = usize> {
+        let fits = |node: &NodeLoad<'_>| node.is_open && node.bytes + slot.bytes < node.capacity;
+        (0..self.nodes.len()).filter(move |node| fits(&self.nodes[*node]) && !slot.nodes.contains(node))
+    }
+
+    /// Returns how many replicas of a partition, apart from the one on `from`, are in the rack of a node.
+    fn in_rack(&self, slot: &Slot<'_>, from: usize, node: usize) -> usize {
+        slot.nodes.iter().filter(|other| **other != from && self.nodes[**other].rack == self.nodes[node].rack).count()
+    }
+
+    fn shift(&mut self, slot: usize, from: usize, to: usize) {
+        let Slot { topic_number, bytes, nodes, .. } = &mut self.slots[slot];
+        if nodes.first() == Some(&from) {
+            self.leaders.shift(*topic_number, from, to);
+        }
+        nodes.iter_mut().filter(|node| **node == from).for_each(|node| *node = to);
+        self.replicas.shift(*topic_number, from, to);
+        self.nodes[from].bytes -= *bytes;
+        self.nodes[to].bytes += *bytes;
+    }
+
+    /// Takes the replicas off nodes that are being removed, the largest first.
+    fn evacuate(&mut self) {
+        self.share_bytes();
+        for number in (0..self.slots.len()).rev() {
+            for from in self.slots[number].nodes.clone() {
+                let slot = &self.slots[number];
+                let cost = |to: &usize| {
+                    let node = &self.nodes[*to];
+                    let excess = if node.bytes + slot.bytes > node.share { node.imbalance(slot.bytes) } else { 0 };
+                    (self.in_rack(slot, from, *to), excess, self.replicas.on(slot.topic_number, *to))
+                };
+                if self.nodes[from].is_leaving
+                    && let Some(to) = self.receivers(slot).min_by_key(cost)
+                {
+                    self.shift(number, from, to);
+                }
+            }
+        }
+    }
+
+    /// Looks at each replica once, and moves it if that serves a goal. Returns whether any has moved.
+    fn improve(&mut self, goal: Goal) -> bool {
+        let average = |counts: &Vec<usize>| {
+            let open = || counts.iter().zip(&self.nodes).filter(|(_, node)| node.is_open).map(|(count, _)| *count);
+            open().sum::<usize>().div_ceil(open().count().max(1))
+        };
+        let (of_topic, of_all): (Vec<usize>, usize) =
+            (self.replicas.of_topic.iter().map(average).collect(), average(&self.replicas.of_all));
+        let mut has_moved = false;
+        for step in 0..self.slots.len() {
+            let number = if goal == Goal::Bytes { self.slots.len() - 1 - step } else { step };
+            let slot = &self.slots[number];
+            if !slot.nodes.iter().all(|node| self.nodes[*node].is_alive) {
+                continue;
+            }
+            let gives = |from: &usize| {
+                let (node, counts) = (&self.nodes[*from], self.replicas.on(slot.topic_number, *from));
+                node.is_open
+                    && match goal {
+                        Goal::Racks => self.in_rack(slot, *from, *from) > 0,
+                        Goal::Bytes => node.bytes > node.share,
+                        Goal::FullestOfTopic => counts.0 > of_topic[slot.topic_number],
+                        Goal::Fullest => counts.1 > of_all,
+                        Goal::Topic | Goal::Replicas => true,
+                    }
+            };
+            let pairs = slot
+                .nodes
+                .iter()
+                .copied()
+                .filter(gives)
+                .flat_map(|from| self.receivers(slot).map(move |to| (from, to)));
+            let load = |node: usize| {
+                let excess = if goal == Goal::Bytes { self.nodes[node].bytes - self.nodes[node].share } else { 0 };
+                (excess, self.replicas.on(slot.topic_number, node))
+            };
+            let best = pairs
+                .filter(|(from, to)| self.serves(goal, slot, *from, *to))
+                .min_by_key(|(from, to)| (load(*to), std::cmp::Reverse(load(*from))));
+            if let Some((from, to)) = best {
+                self.shift(number, from, to);
+                has_moved = true;
+            }
+        }
+        has_moved
+    }
+
+    /// Whether a move serves a goal, and harms none before it.
+    fn serves(&self, goal: Goal, slot: &Slot<'_>, from: usize, to: usize) -> bool {
+        let (giver, receiver) = (&self.nodes[from], &self.nodes[to]);
+        let racks = || self.in_rack(slot, from, to).cmp(&self.in_rack(slot, from, from));
+        let bytes = || {
+            let after = giver.imbalance(-slot.bytes).saturating_add(receiver.imbalance(slot.bytes));
+            after.cmp(&giver.imbalance(0).saturating_add(receiver.imbalance(0)))
+        };
+        let is_harmless = || racks().is_le() && bytes().is_le();
+        match goal {
+            Goal::Racks => racks().is_lt(),
+            Goal::Bytes => {
+                // A larger replica would only make the two nodes change places.
+                let gap = (giver.bytes - giver.share) - (receiver.bytes - receiver.share);
+                slot.bytes * 5 <= gap * 3 && bytes().is_lt() && racks().is_le()
+            }
+            Goal::FullestOfTopic | Goal::Topic => {
+                self.replicas.helps_topic(slot.topic_number, from, to) && is_harmless()
+            }
+            Goal::Fullest | Goal::Replicas => self.replicas.helps_all(slot.topic_number, from, to) && is_harmless(),
+        }
+    }
+
+    /// Makes other replicas the preferred leaders. Returns whether any has changed.
+    fn spread_leaders(&mut self) -> bool {
+        let mut has_changed = false;
+        for Slot { topic_number: topic, nodes, .. } in &mut self.slots {
+            let Some(&from) = nodes.first().filter(|first| self.nodes[**first].is_open) else { continue };
+            let helps =
+                |to: usize| self.leaders.helps_topic(*topic, from, to) || self.leaders.helps_all(*topic, from, to);
+            let others = (1..nodes.len()).filter(|at| self.nodes[nodes[*at]].is_open && helps(nodes[*at]));
+            if nodes.iter().all(|node| self.nodes[*node].is_alive)
+                && let Some(at) = others.min_by_key(|at| self.leaders.on(*topic, nodes[*at]))
+            {
+                self.leaders.shift(*topic, from, nodes[at]);
+                nodes.swap(0, at);
+                has_changed = true;
+            }
+        }
+        has_changed
+    }
+
+    /// Returns the moves, by topic and partition.
+    fn moves(mut self) -> Vec<Move> {
+        self.slots.sort_by_key(|slot| (slot.topic_number, slot.partition.index));
+        let planned = self.slots.iter().map(|slot| Move {
+            topic_id: slot.topic.id.as_bytes().to_vec(),
+            partition: slot.partition.index,
+            from: slot.partition.nodes().collect(),
+            to: slot.nodes.iter().map(|node| self.nodes[*node].node_id).collect(),
+            replica_bytes: u64::try_from(slot.bytes).unwrap_or(u64::MAX),
+        });
+        // A move to a node that is being removed would be dropped at once.
+        let is_leaving = |node_id: &i32| self.nodes.iter().any(|node| node.node_id == *node_id && node.is_leaving);
+        planned.filter(|one| one.from != one.to && !one.to.iter().any(is_leaving)).collect()
+    }
+}

@@ -1,0 +1,98 @@
+//! Which other nodes there are, and where. The image lists them, and the configuration adds those that it does not know yet.
+//!
+//! A node that was away may not know the controller's leader, and so cannot get the image that lists it. While a node has no
+//! controller, it therefore asks the nodes that it knows for their lists.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use highwater_core::controller::operations::peer_addresses;
+use highwater_protocol::ids::Monotonic;
+
+use crate::base::clock::Clock;
+use crate::base::outbox::Outbox;
+use crate::limits::ASK_FOR_NODES_MS;
+use crate::node::Node;
+use crate::peer::messages::{Introduction, PeerRequest, PeerResponse};
+
+/// HOST:PORT of nodes, by id.
+pub type NodeAddresses = Arc<BTreeMap<i32, String>>;
+
+#[derive(Default)]
+pub(crate) struct PeerList {
+    addresses: NodeAddresses,
+    /// The answer with the newest list that another node has given.
+    newest: Introduction,
+    next_request: Monotonic,
+}
+
+impl Node {
+    /// Returns the addresses of all nodes, this one included. When they change, the outbox is told that requests wait.
+    pub fn node_addresses(&self) -> NodeAddresses {
+        Arc::clone(&self.peer_list.lock().addresses)
+    }
+
+    /// Whether the cluster has removed this node, which should stop.
+    pub fn is_removed(&self) -> bool {
+        let image = self.image();
+        let own = image.operations.nodes.get(&self.identity.node_id);
+        own.is_some_and(|own| own.is_removed() && own.removed_directory == self.identity.directory_id.as_bytes())
+    }
+
+    /// Returns who this node is, and which nodes it knows.
+    pub(crate) fn introduction(&self) -> Introduction {
+        // The index first, so that the list is at least as new as it says.
+        let image_index = self.image_index();
+        let nodes = self.image().operations.nodes.values().cloned().collect();
+        Introduction { nodes, image_index, ..Introduction::of(&self.identity) }
+    }
+
+    /// Starts and stops talking to nodes as the newest list says.
+    pub(crate) fn update_peers(&self, now: Monotonic, outbox: &mut dyn Outbox) {
+        let own = self.identity.node_id;
+        if !self.options.nodes.contains_key(&own) {
+            // No other node could reach this one.
+            return;
+        }
+        let mut list = self.peer_list.lock();
+        let addresses = if list.newest.image_index > self.image_index() {
+            peer_addresses(&list.newest.nodes, &self.options.nodes)
+        } else {
+            peer_addresses(self.image().operations.nodes.values(), &self.options.nodes)
+        };
+        if addresses != *list.addresses {
+            let others: Vec<i32> = addresses.keys().copied().filter(|node_id| *node_id != own).collect();
+            self.context.peers.set_nodes(&others);
+            self.context.heartbeats.set_peers(own, &others, now);
+            list.addresses = Arc::new(addresses);
+            outbox.notify_requests();
+        }
+    }
+
+    /// Asks other nodes for their lists, if this node has no controller.
+    pub(crate) fn ask_for_nodes(&self, clock: Clock, outbox: &mut dyn Outbox) {
+        {
+            let next = &mut self.peer_list.lock().next_request;
+            if *next > clock.now {
+                return;
+            }
+            *next = clock.now.after_ms(ASK_FOR_NODES_MS);
+        }
+        if self.controller_node().is_some() {
+            return;
+        }
+        for node_id in self.context.peers.nodes() {
+            let (list, cluster_id) = (Arc::clone(&self.peer_list), self.identity.cluster_id);
+            let handler = move |response, _: &mut dyn Outbox| {
+                let mut list = list.lock();
+                if let Some(PeerResponse::Introduction(said)) = response
+                    && said.cluster_id == cluster_id.as_bytes()
+                    && said.image_index > list.newest.image_index
+                {
+                    list.newest = said;
+                }
+            };
+            self.context.requests.send(node_id, PeerRequest::Introduction(true), Box::new(handler), outbox);
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! What nodes have on their disks, for planning moves and showing their progress.
+
+use std::collections::BTreeMap;
+
+use highwater_core::controller::operations::{Operation, Rejection, Usage, check_drain};
+use uuid::Uuid;
+
+use crate::base::outbox::Outbox;
+use crate::cluster::leaders::Leader;
+use crate::node::Node;
+use crate::peer::messages::{NodeUsage, PeerRequest, PeerResponse, ReplicaUsage};
+use crate::replica::replies::Reply;
+
+impl Node {
+    /// Asks all brokers that are alive. Each lists all its replicas, or only those of partitions that are moving.
+    pub fn request_usage(&self, of_all_replicas: bool, outbox: &mut dyn Outbox) -> BTreeMap<i32, Reply<NodeUsage>> {
+        let image = self.image();
+        let read = |response| if let PeerResponse::Usage(usage) = response { Some(usage) } else { None };
+        let ask = |node_id: i32| {
+            let node = Leader { node_id, epoch: Default::default() };
+            (node_id, self.ask_leader(node, PeerRequest::Usage(of_all_replicas), read, outbox))
+        };
+        image.brokers.keys().copied().filter(|node_id| self.is_alive(*node_id)).map(ask).collect()
+    }
+
+    /// Answers such a request.
+    pub fn local_usage(&self, of_all_replicas: bool) -> NodeUsage {
+        let (image, space) = (self.image(), self.store.check_space());
+        let mut usage = NodeUsage {
+            release: env!("CARGO_PKG_VERSION").to_owned(),
+            disk_bytes: space.total,
+            free_bytes: space.usable(),
+            floor_bytes: space.floor,
+            image_index: self.image_index(),
+            ..NodeUsage::default()
+        };
+        for replica in self.partitions() {
+            let id @ (topic_id, partition) = replica.key().partition_id();
+            let received = self.context.transfers.0.lock().receiving.get(&id).map_or(0, |one| one.received_bytes);
+            let bytes = replica.reader().bytes().max(received);
+            usage.log_bytes += bytes;
+            let is_joining = image.partition(topic_id, partition).is_some_and(|one| !one.joining.is_empty());
+            if of_all_replicas || is_joining || image.operations.moves.contains_key(&id) {
+                usage.replicas.push(ReplicaUsage { topic_id: topic_id.as_bytes().to_vec(), partition, bytes });
+            }
+        }
+        usage
+    }
+
+    /// Returns the operation that drains a node, unless a partition would have no majority while that node is stopped.
+    pub fn plan_drain(&self, node_id: i32) -> Result<Operation, Rejection> {
+        let has_caught_up = |(topic, partition), other| {
+            self.is_alive(other) && !self.out_of_sync_nodes(topic, partition).contains(&other)
+        };
+        check_drain(&self.image(), node_id, has_caught_up).map(|()| Operation::Drain(node_id))
+    }
+}
+
+impl NodeUsage {
+    /// Returns the size of each replica that it lists.
+    pub fn sizes(&self) -> impl Iterator<Item = ((Uuid, i32), u64)> {
+        self.replicas
+            .iter()
+            .map(|one| ((Uuid::from_slice(&one.topic_id).unwrap_or_default(), one.partition), one.bytes))
+    }
+
+    /// Joins the answers of nodes.
+    pub fn joined(answers: &BTreeMap<i32, Self>) -> Usage {
+        let mut usage = Usage::default();
+        for (node_id, answer) in answers {
+            usage.free_bytes.insert(*node_id, answer.free_bytes.saturating_sub(answer.floor_bytes));
+            for (id, bytes) in answer.sizes() {
+                let largest = usage.replica_bytes.entry(id).or_default();
+                *largest = bytes.max(*largest);
+            }
+        }
+        usage
+    }
+}

@@ -1,0 +1,318 @@
+//! `cluster add`, `drain`, `undrain`, `remove`, `balance` and `moves`. The cluster does the work, so a command may be interrupted, and
+//! run again against any node.
+
+use std::time::{Duration, Instant};
+
+use highwater_client::admin::{Admin, NodeChange, NodeMode, NodeStatus, Nodes, PartitionMove};
+use serde_json::{Value, json};
+
+use super::waiting::until;
+use crate::connect::Connect;
+use crate::failure::Failure;
+use crate::{confirm, output, units};
+
+/// How long `undrain --wait` waits for leaderships to return. They do once the node has run for 10 s.
+const LEADERSHIPS_RETURN: Duration = Duration::from_secs(30);
+
+/// The options of all these commands.
+#[derive(clap::Args, Clone, Debug)]
+pub struct Options {
+    #[command(flatten)]
+    connect: Connect,
+    /// Check and show what would happen, and change nothing.
+    #[arg(long, conflicts_with = "wait")]
+    dry_run: bool,
+    /// Wait until it is done, and show the progress.
+    #[arg(long)]
+    wait: bool,
+    /// Print a JSON object.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Arguments of `cluster add`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct AddArguments {
+    /// Id of the new node, and its address for other nodes, as in 4=host4:9093.
+    #[arg(value_name = "ID=HOST:PORT", value_parser = node_and_address)]
+    node: (i32, String),
+    #[command(flatten)]
+    options: Options,
+}
+
+/// Arguments of `cluster drain` and `cluster undrain`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct NodeArguments {
+    /// Id of the node.
+    #[arg(value_parser = units::number::<i32>(0))]
+    node: i32,
+    #[command(flatten)]
+    options: Options,
+}
+
+/// Arguments of `cluster remove`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct RemoveArguments {
+    #[command(flatten)]
+    node: NodeArguments,
+    /// Skip the confirmation prompt.
+    #[arg(short, long)]
+    yes: bool,
+}
+
+/// Arguments of `cluster moves`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct MovesArguments {
+    /// Cancel the moves of `balance` and `remove`. Those that have finished stay.
+    #[arg(long)]
+    cancel: bool,
+    #[command(flatten)]
+    options: Options,
+}
+
+fn node_and_address(text: &str) -> Result<(i32, String), String> {
+    let (id, address) = text.split_once(['=', '@']).ok_or("write ID=HOST:PORT, as in 4=host4:9093")?;
+    Ok((units::number::<i32>(0)(id.trim())?, address.trim().to_owned()))
+}
+
+/// Runs `cluster add`.
+pub(super) async fn add(AddArguments { node: (id, address), options }: AddArguments) -> Result<(), Failure> {
+    let admin = options.admin().await?;
+    admin.alter_nodes(NodeChange::Add(id, address.clone()), options.dry_run).await?;
+    let nodes = admin.describe_nodes().await?;
+    let others = nodes.nodes.iter().filter(|node| node.id != id && node.mode == NodeMode::Active);
+    let others = others.filter_map(|node| Some(format!("{}={}", node.id, node.peer_address.as_ref()?))).take(3);
+    let list = others.chain([format!("{id}={address}")]).collect::<Vec<_>>().join(",");
+    let start = format!("highwater serve --id {id} --nodes {list} --dir DIR --kafka 0.0.0.0:9092");
+    let has_joined =
+        |nodes: &Nodes| find(nodes, id).is_some_and(|node| node.is_alive && node.mode != NodeMode::Joining);
+    let report = |result: &str, sentence: &str| {
+        output::changed(options.json, &json!({ "node": id, "nodes": list, "result": result }), sentence)
+    };
+    if options.dry_run {
+        return report("planned", &format!("node {id} can be added at {address}"));
+    }
+    if !has_joined(&nodes) {
+        let sentence = format!(
+            "added node {id}. Start it with an empty directory, and the settings of the others:\n\n    {start}\n"
+        );
+        if !options.wait {
+            return report("added", &sentence);
+        }
+        eprintln!("{sentence}");
+        until(&admin, async |nodes, _| (!has_joined(nodes)).then(|| format!("waiting for node {id} to start"))).await?;
+    }
+    report("joined", &format!("node {id} has joined; `highwater cluster balance` gives it its share of the partitions"))
+}
+
+/// Runs `cluster drain`.
+pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) -> Result<(), Failure> {
+    let admin = options.admin().await?;
+    let leaders = find(&admin.describe_nodes().await?, id).map_or(0, |node| node.leaders);
+    admin.alter_nodes(NodeChange::Drain(id), options.dry_run).await?;
+    let partitions = output::count(leaders, "partition");
+    let (result, sentence) = if options.dry_run {
+        (
+            "planned",
+            format!("node {id} can be drained: {partitions} would get other leaders, and keep a majority without it"),
+        )
+    } else if options.wait {
+        let left = async |nodes: &Nodes, _| {
+            let node = find(nodes, id).filter(|node| node.mode == NodeMode::Drained)?;
+            let left = node.leaders - node.sole_leaders + usize::from(nodes.controller == Some(id));
+            (left > 0).then(|| format!("{} left", output::count(left, "leadership")))
+        };
+        match find(&until(&admin, left).await?, id).filter(|node| node.mode == NodeMode::Drained) {
+            None => return Err(Failure::error(format!("somebody has undrained or removed node {id} meanwhile"))),
+            Some(node) if node.leaders > 0 => {
+                let partitions = output::count(node.leaders, "partition");
+                let advice = "see `highwater cluster health` before you stop it";
+                return Err(Failure::error(format!(
+                    "node {id} still leads {partitions} that no other node can lead: {advice}"
+                )));
+            }
+            Some(_) => (
+                "drained",
+                format!("node {id} is drained, and may be stopped; afterwards, run `highwater cluster undrain {id}`"),
+            ),
+        }
+    } else {
+        (
+            "draining",
+            format!("draining node {id}: {partitions} get other leaders; add --wait to see when it may be stopped"),
+        )
+    };
+    output::changed(options.json, &json!({ "node": id, "leaders": leaders, "result": result }), &sentence)
+}
+
+/// Runs `cluster undrain`.
+pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) -> Result<(), Failure> {
+    let admin = options.admin().await?;
+    admin.alter_nodes(NodeChange::Undrain(id), options.dry_run).await?;
+    if options.wait {
+        let mut deadline = Instant::now() + LEADERSHIPS_RETURN;
+        let left = async |nodes: &Nodes, _| {
+            if !find(nodes, id)?.is_alive {
+                deadline = Instant::now() + LEADERSHIPS_RETURN;
+                return Some(format!("waiting for node {id} to start"));
+            }
+            let topics = admin.list_topics().await.unwrap_or_default();
+            let partitions = topics.iter().flat_map(|topic| &topic.partitions);
+            let left = partitions.filter(|one| one.replicas.first() == Some(&id) && one.leader != id).count();
+            (left > 0 && Instant::now() < deadline)
+                .then(|| format!("{} left to return", output::count(left, "leadership")))
+        };
+        until(&admin, left).await?;
+    }
+    let (result, sentence) =
+        if options.dry_run { ("planned", "can be made active again") } else { ("active", "is active again") };
+    output::changed(options.json, &json!({ "node": id, "result": result }), &format!("node {id} {sentence}"))
+}
+
+/// Runs `cluster remove`.
+pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
+    let RemoveArguments { node: NodeArguments { node: id, options }, yes } = arguments;
+    let admin = options.admin().await?;
+    let mut moves = admin.alter_nodes(NodeChange::Remove(id), true).await?;
+    if options.dry_run {
+        return options.show_plan(&moves, &format!("node {id} can be removed"), Some(id));
+    }
+    let is_new = find(&admin.describe_nodes().await?, id).map(|node| node.mode != NodeMode::Leaving);
+    if is_new == Some(true) {
+        confirm::destruction(&format!("remove node {id}, with {}", summary(&moves)), yes)?;
+        moves = admin.alter_nodes(NodeChange::Remove(id), false).await?;
+    }
+    if is_new.is_some() && !options.wait {
+        let advice = format!("`highwater cluster remove {id} --wait` says when its host may be switched off");
+        return options.report(
+            &moves,
+            "removing",
+            Some(id),
+            &format!("removing node {id}, with {}; {advice}", summary(&moves)),
+        );
+    }
+    let left = async |nodes: &Nodes, progress: Option<String>| {
+        let node = find(nodes, id).filter(|node| node.mode == NodeMode::Leaving)?;
+        if node.replicas == 0 {
+            let silent = nodes.nodes.iter().find(|other| other.is_voter && !other.is_alive);
+            let reason = silent.map(|other| format!("; waiting, because node {} is silent", other.id));
+            return Some(format!("taking node {id} out of the controller's Raft group{}", reason.unwrap_or_default()));
+        }
+        match progress {
+            Some(progress) => Some(progress),
+            None => match admin.alter_nodes(NodeChange::Remove(id), true).await {
+                Ok(_) => Some(format!("{} left", output::count(node.replicas, "replica"))),
+                Err(error) => Some(format!("waiting: {error}")),
+            },
+        }
+    };
+    if find(&until(&admin, left).await?, id).is_some() {
+        return Err(Failure::error(format!("somebody has cancelled the removal of node {id}")));
+    }
+    options.report(&moves, "removed", Some(id), &format!("node {id} is removed; its host may be switched off"))
+}
+
+/// Runs `cluster balance`.
+pub(super) async fn balance(options: Options) -> Result<(), Failure> {
+    let admin = options.admin().await?;
+    let nodes = admin.describe_nodes().await?;
+    for node in nodes.nodes.iter().filter(|node| !node.is_alive || node.mode == NodeMode::Drained) {
+        let state = if node.is_alive { "drained" } else { "silent" };
+        eprintln!("node {} is {state}, so it neither gives nor gets replicas", node.id);
+    }
+    let moves = admin.alter_nodes(NodeChange::Balance, options.dry_run).await?;
+    if moves.is_empty() && nodes.moves.is_empty() {
+        return options.report(&moves, "balanced", None, "the cluster is balanced: nothing has to move");
+    }
+    if options.dry_run {
+        return options.show_plan(&moves, "the cluster can be balanced", None);
+    }
+    let running = if moves.is_empty() { "the moves that have started".to_owned() } else { summary(&moves) };
+    if !options.wait {
+        let sentence = format!("balancing, with {running}; `highwater cluster moves --wait` shows the progress");
+        return options.report(&moves, "balancing", None, &sentence);
+    }
+    eprintln!("balancing, with {running}");
+    until(&admin, async |_, progress| progress).await?;
+    options.report(&moves, "balanced", None, "all moves have finished")
+}
+
+/// Runs `cluster moves`.
+pub(super) async fn moves(MovesArguments { cancel, options }: MovesArguments) -> Result<(), Failure> {
+    let admin = options.admin().await?;
+    if cancel {
+        let moves = admin.alter_nodes(NodeChange::Cancel, options.dry_run).await?;
+        if options.wait {
+            until(&admin, async |_, progress| progress).await?;
+        }
+        let (result, done) = if options.dry_run { ("planned", "would cancel") } else { ("cancelled", "cancelled") };
+        return options.report(&moves, result, None, &format!("{done} {}", output::count(moves.len(), "move")));
+    }
+    let nodes =
+        if options.wait { until(&admin, async |_, progress| progress).await? } else { admin.describe_nodes().await? };
+    if nodes.moves.is_empty() || options.json {
+        let result = if nodes.moves.is_empty() { "idle" } else { "moving" };
+        return options.report(&nodes.moves, result, None, "no partition is moving");
+    }
+    let row = |one: &PartitionMove| {
+        let state =
+            one.obstacle.clone().unwrap_or_else(|| if one.is_running { "running" } else { "waiting" }.to_owned());
+        [move_row(one), vec![units::human_size(one.bytes_left), state]].concat()
+    };
+    output::table(&[&MOVE_COLUMNS[..], &["LEFT", "STATE"]].concat(), &nodes.moves.iter().map(row).collect::<Vec<_>>())
+}
+
+impl Options {
+    async fn admin(&self) -> Result<Admin, Failure> {
+        let admin = self.connect.client().await?.admin();
+        let features = admin.describe_features().await?;
+        match features.get(highwater_client::admin::FORMATS) {
+            Some(feature) if feature.level >= 4 => Ok(admin),
+            Some(feature) => Err(Failure::error(format!(
+                "this needs highwater.version 4, and the cluster is at level {}: see `highwater cluster upgrade status`",
+                feature.level
+            ))),
+            None => Err(Failure::error("this command needs a Highwater cluster: use the tools of your brokers")),
+        }
+    }
+
+    fn report(&self, moves: &[PartitionMove], result: &str, node: Option<i32>, sentence: &str) -> Result<(), Failure> {
+        let object = |one: &PartitionMove| {
+            json!({
+                "topic": one.partition.topic, "partition": one.partition.partition, "from": one.from, "to": one.to,
+                "bytes": one.bytes, "bytes_left": one.bytes_left, "is_running": one.is_running, "obstacle": one.obstacle,
+            })
+        };
+        let bytes: i64 = moves.iter().map(|one| one.bytes).sum();
+        let mut report =
+            json!({ "result": result, "bytes": bytes, "moves": moves.iter().map(object).collect::<Vec<Value>>() });
+        node.into_iter().for_each(|node| report["node"] = node.into());
+        output::changed(self.json, &report, sentence)
+    }
+
+    fn show_plan(&self, moves: &[PartitionMove], sentence: &str, node: Option<i32>) -> Result<(), Failure> {
+        if !self.json && !moves.is_empty() {
+            output::table(&MOVE_COLUMNS, &moves.iter().map(move_row).collect::<Vec<_>>())?;
+        }
+        self.report(moves, "planned", node, &format!("{sentence}, with {}; nothing was changed", summary(moves)))
+    }
+}
+
+const MOVE_COLUMNS: [&str; 5] = ["TOPIC", "PARTITION", "FROM", "TO", "SIZE"];
+
+fn move_row(one: &PartitionMove) -> Vec<String> {
+    let (topic, partition) = (one.partition.topic.clone(), one.partition.partition.to_string());
+    vec![topic, partition, output::numbers(&one.from), output::numbers(&one.to), units::human_size(one.bytes)]
+}
+
+fn summary(moves: &[PartitionMove]) -> String {
+    format!(
+        "{} and {} to copy",
+        output::count(moves.len(), "move"),
+        units::human_size(moves.iter().map(|one| one.bytes).sum())
+    )
+}
+
+fn find(nodes: &Nodes, id: i32) -> Option<&NodeStatus> {
+    nodes.nodes.iter().find(|node| node.id == id)
+}

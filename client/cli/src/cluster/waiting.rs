@@ -1,0 +1,103 @@
+//! Waits for an operation that the cluster carries out, and shows how far it is.
+
+use std::collections::VecDeque;
+use std::io::IsTerminal;
+use std::time::{Duration, Instant};
+
+use highwater_client::admin::{Admin, Nodes, PartitionMove};
+
+use crate::failure::Failure;
+use crate::progress::CLEAR;
+use crate::{output, units};
+
+/// How often the cluster is asked.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How often a line is written if standard error is no terminal.
+const LINE_INTERVAL: Duration = Duration::from_secs(5);
+/// The estimate uses the speed of this much time.
+const WINDOW: Duration = Duration::from_secs(30);
+/// There is no estimate before this much time has passed.
+const SHORTEST_WINDOW: Duration = Duration::from_secs(1);
+/// How long the cluster may fail to answer. Nodes restart during operations.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Asks the cluster until `left` says that nothing is left. It gets the progress of the moves, if there are any.
+pub(super) async fn until(
+    admin: &Admin,
+    mut left: impl AsyncFnMut(&Nodes, Option<String>) -> Option<String>,
+) -> Result<Nodes, Failure> {
+    let clear = if std::io::stderr().is_terminal() { CLEAR } else { "" };
+    let (mut answered, mut written) = (Instant::now(), None::<Instant>);
+    let mut estimate = Estimate::default();
+    let result = loop {
+        match admin.describe_nodes().await {
+            Ok(nodes) => {
+                answered = Instant::now();
+                let progress = estimate.progress(&nodes.moves, answered);
+                let Some(text) = left(&nodes, progress).await else { break Ok(nodes) };
+                if !clear.is_empty() {
+                    eprint!("{clear}{text}");
+                } else if written.is_none_or(|at| at.elapsed() >= LINE_INTERVAL) {
+                    written = Some(answered);
+                    eprintln!("{text}");
+                }
+            }
+            Err(error) if error.is_retriable() && answered.elapsed() < PATIENCE => {}
+            Err(error) => {
+                break Err(Failure::error(format!("{error}. The cluster continues: see `highwater cluster moves`")));
+            }
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    };
+    eprint!("{clear}");
+    result
+}
+
+/// The moves and bytes that were left at recent times.
+#[derive(Default)]
+struct Estimate(VecDeque<(Instant, i64, i64)>);
+
+impl Estimate {
+    /// Returns what is left and how long it may take; `None` if there are no moves.
+    fn progress(&mut self, moves: &[PartitionMove], now: Instant) -> Option<String> {
+        if moves.is_empty() {
+            return None;
+        }
+        let bytes: i64 = moves.iter().map(|one| one.bytes_left).sum();
+        let time = self.time_left(now, i64::try_from(moves.len()).unwrap_or(i64::MAX), bytes);
+        let outlook = match (moves.iter().find_map(|one| one.obstacle.as_ref()), time) {
+            (Some(obstacle), _) => format!("; waiting, because {obstacle}"),
+            (None, Some(seconds @ ..120)) => format!(", about {} s", seconds.max(1)),
+            (None, Some(seconds)) => format!(", about {} min", seconds / 60),
+            (None, None) => String::new(),
+        };
+        Some(format!("{} and {} left{outlook}", output::count(moves.len(), "move"), units::human_size(bytes)))
+    }
+
+    /// Returns the seconds that are left, by bytes or by the number of moves. Small moves take time, too.
+    fn time_left(&mut self, now: Instant, moves: i64, bytes: i64) -> Option<u128> {
+        self.0.retain(|(at, ..)| now - *at <= WINDOW);
+        self.0.push_back((now, moves, bytes));
+        let (since, moves_then, bytes_then) = *self.0.front().filter(|(at, ..)| now - *at >= SHORTEST_WINDOW)?;
+        let seconds = |left: i64, then: i64| {
+            let done = u128::try_from(then - left).ok().filter(|done| *done > 0)?;
+            Some(u128::try_from(left).ok()? * (now - since).as_millis() / done / 1000)
+        };
+        seconds(moves, moves_then).max(seconds(bytes, bytes_then))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_estimate_follows_the_slower_of_bytes_and_moves() {
+        let (mut estimate, start) = (Estimate::default(), Instant::now());
+        let mut after = |seconds, moves, bytes| estimate.time_left(start + Duration::from_secs(seconds), moves, bytes);
+        assert_eq!(after(0, 100, 1000), None);
+        assert_eq!(after(5, 100, 1200), None, "producers write faster than the moves copy");
+        assert_eq!(after(10, 50, 900), Some(90));
+        assert_eq!(after(20, 50, 0), Some(20));
+    }
+}

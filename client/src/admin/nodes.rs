@@ -1,0 +1,211 @@
+//! Adding, draining and removing nodes, and balancing partitions over them. Only Highwater has these requests.
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode};
+use highwater_protocol::message::{AlterNodesRequest, DescribeNodesRequest};
+use highwater_protocol::node_operation::NodeOperation;
+
+use super::Admin;
+use crate::TopicPartition;
+use crate::denial::Needs;
+use crate::error::{Result, check_code};
+
+/// The nodes of a cluster, and what is moving between them.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Nodes {
+    /// The node on which the controller leads, if there is one.
+    pub controller: Option<i32>,
+    /// All nodes, ordered by id.
+    pub nodes: Vec<NodeStatus>,
+    /// The partitions that are moving or waiting to, ordered by topic and partition.
+    pub moves: Vec<PartitionMove>,
+}
+
+/// A node.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct NodeStatus {
+    /// Node id.
+    pub id: i32,
+    /// HOST:PORT for other nodes, if it has one.
+    pub peer_address: Option<String>,
+    /// Rack, if it has one.
+    pub rack: Option<String>,
+    /// Version number of its release. `None` if it is silent, or too old to say.
+    pub release: Option<String>,
+    /// Whether it answers; otherwise it is silent.
+    pub is_alive: bool,
+    /// What it is used for.
+    pub mode: NodeMode,
+    /// Whether it votes in the controller's Raft group.
+    pub is_voter: bool,
+    /// Number of its replicas, with those that are moving to or from it.
+    pub replicas: usize,
+    /// Number of partitions that it leads.
+    pub leaders: usize,
+    /// Number of those that no other node could lead now.
+    pub sole_leaders: usize,
+    /// Size of its replicas, if it says.
+    pub log_bytes: Option<i64>,
+    /// Size of its disk, if it says.
+    pub disk_bytes: Option<i64>,
+    /// Free bytes of its disk, if it says.
+    pub free_bytes: Option<i64>,
+}
+
+/// What a node is used for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum NodeMode {
+    /// It was added, and has not started yet.
+    Joining,
+    /// Everything.
+    Active,
+    /// It leads nothing, so that it can be stopped for maintenance.
+    Drained,
+    /// It is being removed.
+    Leaving,
+}
+
+impl NodeMode {
+    /// Returns the mode as a word in lower case.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Joining => "joining",
+            Self::Active => "active",
+            Self::Drained => "drained",
+            Self::Leaving => "leaving",
+        }
+    }
+}
+
+/// A move of a partition's replicas.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct PartitionMove {
+    /// The partition.
+    pub partition: TopicPartition,
+    /// The nodes of its replicas before the move, the preferred leader first.
+    pub from: Vec<i32>,
+    /// The nodes after it.
+    pub to: Vec<i32>,
+    /// The bytes that it copies in all.
+    pub bytes: i64,
+    /// The bytes that are not copied yet.
+    pub bytes_left: i64,
+    /// Whether it has started. A few moves run at a time.
+    pub is_running: bool,
+    /// What holds it up, if anything does.
+    pub obstacle: Option<String>,
+}
+
+/// A change of the cluster's nodes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum NodeChange {
+    /// Let a node with this id join, at this HOST:PORT for other nodes.
+    Add(i32, String),
+    /// Move all leaderships off a node, so that it can be stopped.
+    Drain(i32),
+    /// End the maintenance or the removal of a node.
+    Undrain(i32),
+    /// Move everything off a node, and take it out of the cluster. It then stops.
+    Remove(i32),
+    /// Spread replicas and leaders over all nodes.
+    Balance,
+    /// Cancel all planned moves and removals.
+    Cancel,
+}
+
+impl Admin {
+    /// Returns all nodes and moves.
+    pub async fn describe_nodes(&self) -> Result<Nodes> {
+        let response = self.client.call_any(&DescribeNodesRequest { include_moves: true }).await?;
+        check_code(response.error_code, || "describing nodes".to_owned(), response.error_message.as_deref()).needs(
+            &self.client,
+            Operation::Describe,
+            "",
+        )?;
+        Ok(Nodes {
+            controller: Some(response.controller_id).filter(|id| *id >= 0),
+            nodes: response.nodes.into_iter().map(node_status).collect(),
+            moves: response.moves.into_iter().map(partition_move).collect(),
+        })
+    }
+
+    /// Starts a change, or with `dry_run` only checks it. Returns the moves that it makes or cancels. The cluster makes them by itself,
+    /// and [`Admin::describe_nodes`] shows how far they are.
+    ///
+    /// ```no_run
+    /// # use highwater_client::admin::{Admin, NodeChange};
+    /// # async fn example(admin: Admin) -> highwater_client::Result<()> {
+    /// let moves = admin.alter_nodes(NodeChange::Balance, true).await?;
+    /// println!("a balance would copy {} bytes", moves.iter().map(|one| one.bytes).sum::<i64>());
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub async fn alter_nodes(&self, change: NodeChange, dry_run: bool) -> Result<Vec<PartitionMove>> {
+        let (operation, node_id, what) = match &change {
+            NodeChange::Add(id, _) => (NodeOperation::Add, *id, format!("adding node {id}")),
+            NodeChange::Drain(id) => (NodeOperation::Drain, *id, format!("draining node {id}")),
+            NodeChange::Undrain(id) => (NodeOperation::Undrain, *id, format!("undraining node {id}")),
+            NodeChange::Remove(id) => (NodeOperation::Remove, *id, format!("removing node {id}")),
+            NodeChange::Balance => (NodeOperation::Balance, -1, "balancing the cluster".to_owned()),
+            NodeChange::Cancel => (NodeOperation::Cancel, -1, "cancelling moves".to_owned()),
+        };
+        let peer_address = if let NodeChange::Add(_, address) = change { address } else { String::new() };
+        let request =
+            AlterNodesRequest { operation: operation.number(), node_id, peer_address, validate_only: dry_run };
+        let response = self.client.call_controller(&request).await?;
+        check_code(response.error_code, || what, response.error_message.as_deref()).needs(
+            &self.client,
+            Operation::Alter,
+            "",
+        )?;
+        let planned = response.moves.into_iter().map(|one| PartitionMove {
+            partition: TopicPartition::new(one.topic, one.partition),
+            from: one.source_nodes,
+            to: one.target_nodes,
+            bytes: one.bytes,
+            bytes_left: one.bytes,
+            is_running: false,
+            obstacle: None,
+        });
+        Ok(planned.collect())
+    }
+}
+
+fn node_status(node: DescribedNode) -> NodeStatus {
+    let text = |text: String| Some(text).filter(|text| !text.is_empty());
+    let count = |count: i32| usize::try_from(count).unwrap_or(0);
+    let bytes = |bytes: i64| Some(bytes).filter(|bytes| *bytes >= 0);
+    let modes = [NodeMode::Joining, NodeMode::Drained, NodeMode::Leaving];
+    NodeStatus {
+        id: node.node_id,
+        peer_address: text(node.peer_address),
+        rack: node.rack,
+        release: text(node.release),
+        is_alive: node.state == "alive",
+        mode: modes.into_iter().find(|mode| mode.name() == node.mode).unwrap_or(NodeMode::Active),
+        is_voter: node.is_voter,
+        replicas: count(node.replicas),
+        leaders: count(node.leaders),
+        sole_leaders: count(node.sole_leaders),
+        log_bytes: bytes(node.log_bytes),
+        disk_bytes: bytes(node.disk_bytes),
+        free_bytes: bytes(node.free_bytes),
+    }
+}
+
+fn partition_move(one: DescribedMove) -> PartitionMove {
+    PartitionMove {
+        partition: TopicPartition::new(one.topic, one.partition),
+        from: one.source_nodes,
+        to: one.target_nodes,
+        bytes: one.bytes,
+        bytes_left: one.bytes_left,
+        is_running: one.is_running,
+        obstacle: one.obstacle,
+    }
+}

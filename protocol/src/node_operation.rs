@@ -1,0 +1,31 @@
+//! The operations of AlterNodes, a request that only Highwater has.
+
+/// What AlterNodes asks for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NodeOperation {
+    /// Let a node join.
+    Add = 1,
+    /// Move all leaderships off a node.
+    Drain = 2,
+    /// End the maintenance or the removal of a node.
+    Undrain = 3,
+    /// Move everything off a node, and remove it.
+    Remove = 4,
+    /// Spread replicas and leaders over all nodes.
+    Balance = 5,
+    /// Cancel planned moves and removals.
+    Cancel = 6,
+}
+
+impl NodeOperation {
+    /// Returns its number in the request.
+    pub fn number(self) -> i8 {
+        self as i8
+    }
+
+    /// Finds an operation by its number.
+    pub fn from_number(number: i8) -> Option<Self> {
+        let all = [Self::Add, Self::Drain, Self::Undrain, Self::Remove, Self::Balance, Self::Cancel];
+        all.into_iter().find(|operation| operation.number() == number)
+    }
+}
