@@ -47,8 +47,8 @@ pub struct Cluster {
     arguments: Vec<Vec<String>>,
     /// The nodes that `--nodes` of a node names, if not all.
     lists: BTreeMap<usize, Vec<usize>>,
-    /// The nodes that the cluster has removed.
-    removed: Vec<usize>,
+    /// The nodes that are not added yet, or were removed.
+    left_out: Vec<usize>,
     /// The certificates with which operators connect, if they need any.
     operator: Option<String>,
     addresses: Vec<IpAddr>,
@@ -95,7 +95,7 @@ impl Cluster {
             programs: vec![binary(); setup.nodes],
             arguments: vec![Vec::new(); setup.nodes],
             lists: BTreeMap::new(),
-            removed: Vec::new(),
+            left_out: Vec::new(),
             operator: None,
             addresses: (0..setup.nodes).map(address).collect(),
             storages: (0..setup.nodes).map(storage).collect(),
@@ -155,7 +155,7 @@ impl Cluster {
 
     /// Starts all stopped nodes at the same time, since each may wait for the others.
     pub fn start_missing(&mut self) {
-        let is_missing = |node: &usize| self.processes[*node].is_none() && !self.removed.contains(node);
+        let is_missing = |node: &usize| self.processes[*node].is_none() && !self.left_out.contains(node);
         let missing: Vec<usize> = (0..self.setup.nodes).filter(is_missing).collect();
         // All on this thread: a process ends with the thread that started it.
         let starting: Vec<(usize, Starting)> = missing.into_iter().map(|node| (node, self.begin(node))).collect();
@@ -277,27 +277,21 @@ impl Cluster {
     /// Restarts the nodes as a larger cluster with new nodes, all on the loopback and with directories.
     pub fn grow(&mut self, nodes: usize) {
         self.kill(&self.running());
-        while self.setup.nodes < nodes {
-            self.add_host();
+        for _ in self.setup.nodes..nodes {
+            let IpAddr::V4(last) = self.addresses[self.addresses.len() - 1] else { panic!("the loopback is IPv4") };
+            self.addresses.push(Ipv4Addr::from_bits(last.to_bits() + 1).into());
+            self.storages.push(Storage::Directory(tempfile::tempdir().expect("a directory")));
+            self.processes.push(None);
+            self.programs.push(binary());
+            self.arguments.push(Vec::new());
         }
+        self.setup.nodes = nodes;
         self.start_missing();
     }
 
-    /// Picks an address and a directory for one more node, on the loopback, and starts nothing yet.
-    pub fn add_host(&mut self) -> usize {
-        let IpAddr::V4(last) = self.addresses[self.addresses.len() - 1] else { panic!("the loopback is IPv4") };
-        self.addresses.push(Ipv4Addr::from_bits(last.to_bits() + 1).into());
-        self.storages.push(Storage::Directory(tempfile::tempdir().expect("a directory")));
-        self.processes.push(None);
-        self.programs.push(binary());
-        self.arguments.push(Vec::new());
-        self.setup.nodes += 1;
-        self.setup.nodes - 1
-    }
-
-    /// Waits until a node that the cluster has removed has stopped by itself, if it runs. It is not started again.
-    pub fn forget(&mut self, node: usize) {
-        self.removed.push(node);
+    /// Keeps a node from being started with the others. If it runs, the cluster has removed it, and it must stop by itself.
+    pub fn leave_out(&mut self, node: usize) {
+        self.left_out.push(node);
         if self.processes[node].is_some() {
             self.end(node, |process| {
                 assert!(
@@ -308,9 +302,9 @@ impl Cluster {
         }
     }
 
-    /// Starts a node that was forgotten.
-    pub fn start_again(&mut self, node: usize) {
-        self.removed.retain(|other| *other != node);
+    /// Starts a node that was left out.
+    pub fn take_in(&mut self, node: usize) {
+        self.left_out.retain(|other| *other != node);
         self.start_missing();
     }
 

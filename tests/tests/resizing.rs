@@ -16,20 +16,20 @@ const LOAD: usize = 200;
 const KILLED: &[&str] = &["connection closed", "node is silent", "fencing a silent broker", "quorum is not active"];
 const SETTINGS: &[(&str, &str)] = &[("group.initial.rebalance.delay.ms", "0"), ("offsets.topic.num.partitions", "6")];
 
-fn prepare(nodes: usize, settings: &'static [(&str, &str)]) -> Cluster {
-    let mut cluster = Cluster::prepare(Setup { nodes, has_network: false, disk_bytes: None, settings });
-    (0..nodes).for_each(|node| cluster.set_list(node, &(0..nodes).collect::<Vec<_>>()));
+/// Prepares four hosts, of which the first ones will form a cluster and know only each other.
+fn prepare(founders: usize, settings: &'static [(&str, &str)]) -> Cluster {
+    let mut cluster = Cluster::prepare(Setup { nodes: 4, has_network: false, disk_bytes: None, settings });
+    (0..founders).for_each(|node| cluster.set_list(node, &(0..founders).collect::<Vec<_>>()));
+    (founders..4).for_each(|node| cluster.leave_out(node));
     cluster
 }
 
 /// Adds a node whose own list names only one other.
-fn add(cluster: &mut Cluster, known: usize) -> usize {
-    let node = cluster.add_host();
+fn add(cluster: &mut Cluster, node: usize, known: usize) {
     cluster.set_list(node, &[known, node]);
     let text = cluster.operate(&["cluster", "add", &cluster.entry(node)]);
     assert!(text.contains(&format!("highwater serve --id {} --nodes", node + 1)), "{text}");
-    cluster.start_missing();
-    node
+    cluster.take_in(node);
 }
 
 /// Returns a field of each node in `cluster nodes`.
@@ -54,9 +54,7 @@ fn one_four_three(during: impl Fn(&mut Cluster, usize)) -> (Cluster, Vec<String>
     };
     work();
     let begun = Recorder::now();
-    for known in 0..3 {
-        add(&mut cluster, known);
-    }
+    (1..4).for_each(|node| add(&mut cluster, node, node - 1));
     cluster.operate(&["cluster", "moves", "--wait"]);
     cluster.wait_until_healthy(WITHIN);
 
@@ -81,7 +79,7 @@ fn one_four_three(during: impl Fn(&mut Cluster, usize)) -> (Cluster, Vec<String>
     during(&mut cluster, 1);
     let text = cluster.operate(&["cluster", "remove", "1", "--wait"]);
     assert!(text.contains("may be switched off"), "{text}");
-    cluster.forget(0);
+    cluster.leave_out(0);
     assert_eq!(column(&cluster, "id"), [2, 3, 4]);
     cluster.wait_until_healthy(WITHIN);
     work();
@@ -106,7 +104,7 @@ fn one_node_grows_to_four_and_shrinks_to_three_without_a_client_error() {
     cluster.wait_until_healthy(WITHIN);
     let (status, log) = cluster.start_and_fail(0);
     assert!(!status.success() && log.iter().any(|line| line.contains("node 1 was removed")), "{log:#?}");
-    cluster.finish(&["connection closed"]);
+    cluster.finish(KILLED);
 }
 
 #[test]
@@ -130,8 +128,8 @@ fn a_node_that_is_lost_for_good_is_replaced_by_one_with_another_id() {
     cluster.operate(&["topic", "create", "t", "-p", "3", "-r", "3"]);
     cluster.wait_until_healthy(WITHIN);
     cluster.kill(&[2]);
-    cluster.forget(2);
-    add(&mut cluster, 0);
+    cluster.leave_out(2);
+    add(&mut cluster, 3, 0);
     cluster.operate(&["cluster", "remove", "3", "--yes", "--wait"]);
     assert_eq!(column(&cluster, "id"), [1, 2, 4]);
     assert_eq!(column(&cluster, "replicas"), [3, 3, 3]);
@@ -146,8 +144,6 @@ fn a_node_joins_with_tls_and_gets_its_share_automatically() {
     const WITH_TLS: &[(&str, &str)] =
         &[("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"), ("cluster.balance", "auto")];
     let mut cluster = prepare(3, WITH_TLS);
-    let new = cluster.add_host();
-    cluster.forget(new);
     let hosts: Vec<String> = (0..4).map(|node| cluster.peer(node).ip().to_string()).collect();
     let certificates = Certificates::new(&hosts);
     for (node, host) in hosts.iter().enumerate() {
@@ -157,10 +153,8 @@ fn a_node_joins_with_tls_and_gets_its_share_automatically() {
     }
     cluster.start_missing();
     cluster.operate(&["topic", "create", "t", "-p", "8", "-r", "3"]);
-    cluster.set_list(new, &[0, new]);
-    cluster.operate(&["cluster", "add", &cluster.entry(new)]);
-    cluster.start_again(new);
-    let done = cluster.process(new).wait_for_log("no planned moves are left", WITHIN);
+    add(&mut cluster, 3, 0);
+    let done = cluster.process(3).wait_for_log("no planned moves are left", WITHIN);
     assert!(done.is_some(), "the cluster balances itself");
     assert_eq!(column(&cluster, "replicas"), [6, 6, 6, 6]);
     cluster.finish(KILLED);

@@ -67,7 +67,10 @@ pub(super) async fn maintain_connection(
                 // These errors are normal while the other node starts or stops.
                 let is_away = matches!(
                     error.kind(),
-                    ErrorKind::ConnectionRefused | ErrorKind::ConnectionReset | ErrorKind::UnexpectedEof
+                    ErrorKind::ConnectionRefused
+                        | ErrorKind::ConnectionReset
+                        | ErrorKind::UnexpectedEof
+                        | ErrorKind::BrokenPipe
                 );
                 if last_reason != reason && !is_away {
                     tracing::warn!(node = %to, reason, "failed to connect to another node");
