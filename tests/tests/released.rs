@@ -112,7 +112,7 @@ fn data_of_the_first_release_is_complete() {
     let status = || run(&process, &["cluster", "upgrade", "status", "--json"]);
     assert!(status().contains(r#""level":1"#), "it could return to the old release: {}", status());
     run(&process, &["cluster", "upgrade", "finish", "--yes"]);
-    assert!(status().contains(r#""level":3"#), "{}", status());
+    assert!(status().contains(r#""level":4"#), "{}", status());
     run(&process, &["user", "create", "orders"]);
 }
 
@@ -149,6 +149,36 @@ fn users_acls_and_quotas_of_level_2_are_complete() {
     }
 }
 
+#[test]
+fn the_list_of_nodes_of_level_4_is_complete() {
+    if !archive("level-4").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_of_level_4();
+    }
+    let dir = unpacked("level-4");
+    let process = Process::start(&Start { dir: &dir.path().join("data"), settings: &[], kafka: any_port() });
+    assert!(run(&process, &["cluster", "remove", "2", "--json"]).contains(r#""result":"removed""#));
+    assert_eq!(run(&process, &["cluster", "nodes", "--json"]).lines().count(), 1);
+    assert!(table(&run(&process, &["topic", "describe", "--configs", "kept"])).contains("delete.protection true topic"));
+    assert!(run(&process, &["cluster", "events"]).contains("node removed"));
+}
+
+/// A single node, to which a second one was added that never started, and was removed again.
+fn write_archive_of_level_4() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let settings = [("cluster.nodes", "1=127.0.0.1:1"), ("node.peer", "127.0.0.1:0")];
+    let process = Process::start(&Start { dir: &dir.path().join("data"), settings: &settings, kafka: any_port() });
+    for command in ["topic create kept", "topic alter kept --set delete.protection=true", "cluster add 2=127.0.0.1:2", "cluster remove 2 --yes --wait"] {
+        run(&process, &command.split(' ').collect::<Vec<_>>());
+    }
+    assert!(process.stop().success());
+    pack(dir.path(), "level-4");
+}
+
+fn pack(dir: &Path, name: &str) {
+    let packed = Command::new("tar").arg("czSf").arg(archive(name)).arg("-C").arg(dir).arg("data").status();
+    assert!(packed.expect("tar runs").success());
+}
+
 fn write_archive_of_level_2() {
     let dir = tempfile::tempdir().expect("a directory");
     let password = dir.path().join("password");
@@ -159,6 +189,5 @@ fn write_archive_of_level_2() {
         run(&process, &command.split(' ').collect::<Vec<_>>());
     }
     process.kill();
-    let packed = Command::new("tar").arg("czSf").arg(archive("level-2")).arg("-C").arg(dir.path()).arg("data").status();
-    assert!(packed.expect("tar runs").success());
+    pack(dir.path(), "level-2");
 }

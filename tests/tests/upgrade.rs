@@ -50,6 +50,11 @@ fn a_cluster_without_transactions_is_upgraded() {
     upgrade("a6ab0a3", 2);
 }
 
+#[test]
+fn a_cluster_without_a_list_of_nodes_is_upgraded() {
+    upgrade("04ab41e", 3);
+}
+
 /// Upgrades the last release with a level of `highwater.version`. Nothing new is stored before the upgrade is finished, and no old node
 /// joins after that.
 fn upgrade(commit: &str, level: i16) {
@@ -67,8 +72,15 @@ fn upgrade(commit: &str, level: i16) {
         cluster.start_missing();
         cluster.wait_until_healthy(LOAD_WITHIN);
         workload.recorder().writes(LOAD, LOAD_WITHIN);
-        let error = commit_a_transaction(&cluster).expect_err("old nodes would not know that it is open");
-        assert!(node < NODES - 1 || error.to_string().contains("cluster upgrade finish"), "{error}");
+        if level < 3 {
+            let error = commit_a_transaction(&cluster).expect_err("old nodes would not know that it is open");
+            assert!(node < NODES - 1 || error.to_string().contains("cluster upgrade finish"), "{error}");
+        }
+        let (is_drained, text) = run(&cluster, &["cluster", "drain", "1"]);
+        assert!(!is_drained && text.contains("highwater.version 4"), "{text}");
+        let (_, text) = run(&cluster, &["cluster", "upgrade", "status"]);
+        let next = if node < NODES - 1 { "upgrade all brokers first" } else { "cluster upgrade finish" };
+        assert!(text.contains(next) && text.contains(env!("CARGO_PKG_VERSION")), "{text}");
         for change in CHANGES.into_iter().filter(|_| level == 1) {
             let (is_made, text) = run(&cluster, change);
             assert!(!is_made, "no node may store what others ignore: {text}");
@@ -82,6 +94,10 @@ fn upgrade(commit: &str, level: i16) {
         assert!(is_made, "{text}");
     }
     commit_a_transaction(&cluster).expect("commits");
+    // The nodes have entered their addresses by themselves.
+    cluster.operate(&["cluster", "add", "4=127.0.0.1:1", "--dry-run"]);
+    cluster.operate(&["cluster", "drain", "1", "--wait"]);
+    cluster.operate(&["cluster", "undrain", "1"]);
     workload.recorder().writes(LOAD, LOAD_WITHIN);
 
     // The way back is closed.
