@@ -1,5 +1,5 @@
-# A cluster of three nodes. Clients in the same network connect to hw-1:9092,hw-2:9092,hw-3:9092, and clients on this host
-# to localhost:19092,localhost:29092,localhost:39092. The first node serves HTTP on port 8080, or HTTP_PORT.
+# Printed by `highwater generate compose`. Clients in the same network connect to hw-1:9092,hw-2:9092,hw-3:9092, and
+# clients on this host to localhost:19092,localhost:29092,localhost:39092. The first node serves HTTP on port 8080, or HTTP_PORT.
 x-node: &node
   image: ${IMAGE:-highwater}
   restart: unless-stopped
@@ -12,4 +12,4 @@ services:
   hw-2: { <<: *node, hostname: hw-2, volumes: ["hw-2:/var/lib/highwater"], ports: ["29092:29092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "localhost:29092" } }
   hw-3: { <<: *node, hostname: hw-3, volumes: ["hw-3:/var/lib/highwater"], ports: ["39092:39092"], environment: { <<: *environment, HIGHWATER_EXTERNAL: "localhost:39092" } }
 
-volumes: { hw-1: , hw-2: , hw-3: }
+volumes: { hw-1: {}, hw-2: {}, hw-3: {} }

@@ -58,7 +58,7 @@ impl Connect {
     }
 
     /// Flags win over variables, and these over the file.
-    fn builder(&self) -> Result<ClientBuilder, Failure> {
+    pub(crate) fn builder(&self) -> Result<ClientBuilder, Failure> {
         let (from_file, set) = (self.file_properties()?, self.properties()?);
         let of_file = from_file.iter().rfind(|(key, _)| key == BOOTSTRAP).map(|(_, value)| value.clone());
         let bootstrap = self.bootstrap.clone().or_else(|| variable("HIGHWATER_URL")).or(of_file);

@@ -3,14 +3,17 @@
 #![forbid(unsafe_code)]
 
 mod acl;
+mod apply;
 mod bench;
 mod cluster;
 mod completion;
 mod confirm;
 mod connect;
 mod consume;
+mod doctor;
 mod failure;
 mod format;
+mod generate;
 mod group;
 pub mod health;
 mod input;
@@ -27,6 +30,7 @@ mod quota;
 mod record;
 mod settings;
 mod silence;
+mod suggestion;
 mod topic;
 mod txn;
 mod units;
@@ -38,6 +42,7 @@ use std::process::ExitCode;
 
 use failure::Failure;
 pub use properties::properties;
+pub use suggestion::nearest;
 
 /// Threads for the client's tasks. The main thread reads and writes files.
 const WORKERS: usize = 2;
@@ -75,6 +80,15 @@ pub enum Verb {
     /// List, set and remove quotas.
     #[command(subcommand)]
     Quota(quota::QuotaCommand),
+    /// Make topics, settings, users, ACLs and quotas as a TOML file says, and show the difference first.
+    Apply(apply::ApplyArguments),
+    /// Print the topics, settings, users, ACLs and quotas of a cluster, as a file for `apply`.
+    Export(apply::ExportArguments),
+    /// Find out why a client on this host cannot connect or consume; the exit status is 4 if there are problems.
+    Doctor(doctor::DoctorArguments),
+    /// Print files for Kubernetes, systemd, Docker Compose, Prometheus and Grafana.
+    #[command(subcommand)]
+    Generate(generate::Generate),
     /// Measure the performance of a cluster.
     #[command(subcommand)]
     Bench(bench::Bench),
@@ -111,6 +125,10 @@ impl Verb {
             Self::Cluster(cluster) => block_on(cluster::run(cluster)),
             Self::Partition(partition) => block_on(partition::run(partition)),
             Self::Quota(quota) => block_on(quota::run(quota)),
+            Self::Apply(arguments) => block_on(apply::run(arguments)),
+            Self::Export(arguments) => block_on(apply::export(arguments)),
+            Self::Doctor(arguments) => block_on(doctor::run(arguments)),
+            Self::Generate(generate) => generate::run(generate),
             Self::Bench(bench) => bench::run(&bench),
             Self::Completion(arguments) => completion::run(arguments, command),
             Self::Version(arguments) => version::run(arguments),

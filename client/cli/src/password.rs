@@ -45,7 +45,7 @@ pub(crate) fn read(file: &Path) -> Result<String, Failure> {
 }
 
 /// Returns a text without what editors add to it: a line break, and a byte-order mark.
-fn line(text: &str) -> String {
+pub(crate) fn line(text: &str) -> String {
     text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned()
 }
 

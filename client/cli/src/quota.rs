@@ -10,7 +10,7 @@ use crate::failure::Failure;
 use crate::{output, units};
 
 /// Limits, each with the name that Kafka gives it.
-const LIMITS: [(&str, &str); 5] = [
+pub(crate) const LIMITS: [(&str, &str); 5] = [
     ("produce", "producer_byte_rate"),
     ("consume", "consumer_byte_rate"),
     ("requests", "request_percentage"),
@@ -83,7 +83,7 @@ fn limit_name(text: &str) -> Result<String, String> {
     })
 }
 
-fn limit(text: &str) -> Result<(String, f64), String> {
+pub(crate) fn limit(text: &str) -> Result<(String, f64), String> {
     let (name, value) = text.split_once('=').ok_or("write LIMIT=VALUE, as in produce=10MiB")?;
     let name = limit_name(name)?;
     let number = if name.ends_with("byte_rate") {
@@ -102,7 +102,7 @@ fn part(text: &str) -> Option<(String, Option<String>)> {
     Some(((*kind).to_owned(), (name != "*").then(|| name.to_owned())))
 }
 
-fn entity(text: &str) -> Result<QuotaEntity, String> {
+pub(crate) fn entity(text: &str) -> Result<QuotaEntity, String> {
     // Names may contain commas, as those in certificates do.
     let mut parts: Vec<String> = Vec::new();
     for piece in text.split(',') {
@@ -115,7 +115,7 @@ fn entity(text: &str) -> Result<QuotaEntity, String> {
     parts.ok_or_else(|| format!("{text} names nobody: write user:NAME, client:ID, user:NAME,client:ID or address:IP"))
 }
 
-fn entity_text(entity: &QuotaEntity) -> String {
+pub(crate) fn entity_text(entity: &QuotaEntity) -> String {
     let own = |kind: &str| {
         TYPES.iter().find(|(_, kafkas)| *kafkas == kind).map_or(kind.to_owned(), |(own, _)| (*own).to_owned())
     };

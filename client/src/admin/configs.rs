@@ -1,13 +1,14 @@
 //! Settings of topics and brokers.
 
 use highwater_protocol::acl::Operation;
+use highwater_protocol::message::create_topics_request::{CreatableTopic, CreateTopicsRequest};
 use highwater_protocol::message::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
 use highwater_protocol::message::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 
-use super::Admin;
 use super::topics::missing_result;
+use super::{Admin, TIMEOUT_MS};
 use crate::denial::Needs;
 use crate::error::{Result, check_code};
 
@@ -127,6 +128,30 @@ impl Admin {
             }
         };
         Ok(result.configs.into_iter().map(entry).collect())
+    }
+
+    /// Returns the settings that a new topic of this name would have, and creates nothing. The list is empty if this client may
+    /// not see them.
+    pub async fn settings_of_new_topic(&self, name: &str) -> Result<Vec<ConfigEntry>> {
+        let topic =
+            CreatableTopic { name: name.to_owned(), num_partitions: 1, replication_factor: 1, ..Default::default() };
+        let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, validate_only: true };
+        let result = self.client.call_controller(&request).await?.topics.pop().ok_or_else(missing_result)?;
+        check_code(result.error_code, || format!("creating topic {name}"), result.error_message.as_deref()).needs(
+            &self.client,
+            Operation::Create,
+            name,
+        )?;
+        let entries = result.configs.into_iter().flatten().map(|entry| ConfigEntry {
+            name: entry.name,
+            value: entry.value,
+            source: source(entry.config_source),
+            is_default: entry.config_source == 5,
+            is_read_only: entry.read_only,
+            is_sensitive: entry.is_sensitive,
+            documentation: None,
+        });
+        Ok(entries.collect())
     }
 
     /// Changes settings: all of them, or none if one is invalid. With `validate_only`, only checks them.

@@ -41,6 +41,20 @@ impl Admin {
 
     /// Sets limits of an entity, or removes those that are `None`. Makes all changes or none.
     pub async fn alter_quota(&self, entity: &QuotaEntity, limits: &BTreeMap<String, Option<f64>>) -> Result<()> {
+        self.send_quota(entity, limits, false).await
+    }
+
+    /// Checks whether [`Admin::alter_quota`] is possible, and changes nothing.
+    pub async fn check_quota(&self, entity: &QuotaEntity, limits: &BTreeMap<String, Option<f64>>) -> Result<()> {
+        self.send_quota(entity, limits, true).await
+    }
+
+    async fn send_quota(
+        &self,
+        entity: &QuotaEntity,
+        limits: &BTreeMap<String, Option<f64>>,
+        validate_only: bool,
+    ) -> Result<()> {
         let part = |(kind, name): (&String, &Option<String>)| EntityData {
             entity_type: kind.clone(),
             entity_name: name.clone(),
@@ -52,7 +66,7 @@ impl Admin {
         };
         let entry =
             EntryData { entity: entity.iter().map(part).collect(), ops: limits.iter().map(operation).collect() };
-        let request = AlterClientQuotasRequest { entries: vec![entry], validate_only: false };
+        let request = AlterClientQuotasRequest { entries: vec![entry], validate_only };
         let response = self.client.call_controller(&request).await?;
         let result = response.entries.into_iter().next().ok_or_else(missing_result)?;
         check_code(result.error_code, || "changing a quota".to_owned(), result.error_message.as_deref()).needs(

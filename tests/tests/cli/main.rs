@@ -1,5 +1,8 @@
 //! The client commands of `highwater`, run as processes against a broker: their output, effects and exit statuses.
 
+mod apply;
+mod doctor;
+mod generate;
 mod groups;
 mod health;
 mod input;

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use clap::builder::NonEmptyStringValueParser;
-use highwater_client::admin::{Acl, AclFilter, PatternFilter, Permission, WILDCARD};
+use highwater_client::admin::{AclFilter, PatternFilter, Permission};
 
 use super::terms::{self, AccessArguments, Resource};
 use super::why::{Decision, decide};
@@ -64,20 +64,8 @@ fn permission(name: &str) -> Result<Permission, String> {
 
 /// Runs `acl allow` and `acl deny`.
 pub(super) async fn create(arguments: ChangeArguments, permission: Permission) -> Result<(), Failure> {
-    let host = arguments.host.map_or_else(|| WILDCARD.to_owned(), |host| host.to_string());
     let (user, pairs) = (&arguments.access.user, arguments.access.pairs()?);
-    let acls: Vec<Acl> = pairs
-        .iter()
-        .map(|&(operation, resource)| Acl {
-            resource_type: resource.kind,
-            resource_name: resource.name.clone(),
-            pattern_type: resource.pattern,
-            principal: terms::principal(user),
-            host: host.clone(),
-            operation,
-            permission,
-        })
-        .collect();
+    let acls = arguments.access.rules(permission, arguments.host)?;
     let admin = arguments.connect.client().await?.admin();
     admin.create_acls(&acls).await?;
     acls.iter().try_for_each(|acl| output::changed(arguments.json, &super::object(acl), &super::sentence(acl)))?;

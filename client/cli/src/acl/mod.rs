@@ -8,7 +8,7 @@ mod why;
 use highwater_client::admin::{Acl, Admin, Operation, Permission, WILDCARD};
 use serde_json::{Value, json};
 
-pub(crate) use terms::{principal, quoted};
+pub(crate) use terms::{Resource, operation_name, principal, quoted, rules, user};
 
 use crate::failure::Failure;
 
@@ -58,7 +58,7 @@ fn object(acl: &Acl) -> Value {
 }
 
 /// Says what an ACL means.
-fn sentence(acl: &Acl) -> String {
+pub(crate) fn sentence(acl: &Acl) -> String {
     let allows = acl.permission == Permission::Allow;
     let who = match terms::user(&acl.principal) {
         WILDCARD if allows => "all users may".to_owned(),

@@ -1,9 +1,10 @@
 //! The words of `highwater acl`: users, operations and resources.
 
 use std::borrow::Cow;
+use std::net::IpAddr;
 
 use clap::builder::NonEmptyStringValueParser;
-use highwater_client::admin::{Acl, CLUSTER, Operation, PatternType, ResourceType, WILDCARD};
+use highwater_client::admin::{Acl, CLUSTER, Operation, PatternType, Permission, ResourceType, WILDCARD};
 
 use crate::failure::Failure;
 
@@ -29,11 +30,16 @@ impl AccessArguments {
     pub(super) fn pairs(&self) -> Result<Vec<(Operation, &Resource)>, Failure> {
         pairs(&self.operations, &self.resources)
     }
+
+    /// Returns the ACLs that allow or deny it.
+    pub(super) fn rules(&self, permission: Permission, host: Option<IpAddr>) -> Result<Vec<Acl>, Failure> {
+        rules(permission, &self.user, &self.operations, &self.resources, host)
+    }
 }
 
 /// A resource, or all whose names begin alike.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Resource {
+pub(crate) struct Resource {
     pub(super) kind: ResourceType,
     pub(super) name: String,
     pub(super) pattern: PatternType,
@@ -89,7 +95,7 @@ pub(crate) fn principal(user: &str) -> String {
 }
 
 /// Returns the user of a principal.
-pub(super) fn user(principal: &str) -> &str {
+pub(crate) fn user(principal: &str) -> &str {
     principal.strip_prefix(USER).unwrap_or(principal)
 }
 
@@ -105,7 +111,7 @@ pub(crate) fn quoted(word: &str) -> Cow<'_, str> {
 }
 
 /// Returns the name of an operation as it is typed.
-pub(super) fn operation_name(operation: Operation) -> String {
+pub(crate) fn operation_name(operation: Operation) -> String {
     operation.name().to_lowercase().replace('_', "-")
 }
 
@@ -129,6 +135,26 @@ pub(super) fn pairs<'a>(
     }
     let with_each = |word| resources.iter().filter_map(move |resource| Some((tried(&word, resource).ok()?, resource)));
     Ok(words.into_iter().flat_map(with_each).collect())
+}
+
+/// Returns one ACL for each of the [`pairs`].
+pub(crate) fn rules(
+    permission: Permission,
+    user: &str,
+    operations: &str,
+    resources: &[Resource],
+    host: Option<IpAddr>,
+) -> Result<Vec<Acl>, Failure> {
+    let rule = |(operation, resource): (Operation, &Resource)| Acl {
+        resource_type: resource.kind,
+        resource_name: resource.name.clone(),
+        pattern_type: resource.pattern,
+        principal: principal(user),
+        host: host.map_or_else(|| WILDCARD.to_owned(), |host| host.to_string()),
+        operation,
+        permission,
+    };
+    Ok(pairs(operations, resources)?.into_iter().map(rule).collect())
 }
 
 /// Fails with the first error if there is nothing else.

@@ -24,7 +24,7 @@ const ENFORCE: &str = "security.enforce";
 /// Time limit for the lists of brokers and partitions.
 const LISTS_WITHIN: Duration = Duration::from_secs(5);
 /// How long before a certificate expires the broker is named.
-const EXPIRY_NOTICE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+pub(crate) const EXPIRY_NOTICE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The result of [`check`].
 #[derive(Clone, Default, Debug, serde::Serialize)]
@@ -140,7 +140,7 @@ fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {
 }
 
 /// Returns a warning if the certificate of a broker expires soon.
-pub(crate) fn expiring_certificate(broker: i32, expiry: SystemTime, now: SystemTime) -> Option<String> {
+fn expiring_certificate(broker: i32, expiry: SystemTime, now: SystemTime) -> Option<String> {
     if expiry >= now + EXPIRY_NOTICE {
         return None;
     }

@@ -20,7 +20,7 @@ pub struct CreateArguments {
 }
 
 /// Checks the name of a new user. In ACLs, `User:` before a name means nothing, and `*` means all users.
-fn new_user(name: &str) -> Result<String, String> {
+pub(crate) fn new_user(name: &str) -> Result<String, String> {
     match name {
         "" => Err("the name is empty".to_owned()),
         "*" => Err("it stands for all users: choose another name".to_owned()),

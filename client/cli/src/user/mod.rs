@@ -14,6 +14,7 @@ use serde_json::json;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
+pub(crate) use create::new_user;
 use show::Style;
 
 /// Commands for users.

@@ -1,0 +1,156 @@
+//! Reads TOML and remembers where each key is, so that a mistake has a line number. No message quotes the file's text, which may
+//! hold a password by mistake.
+
+use std::path::Path;
+
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use crate::{output, suggestion};
+
+/// What is wrong, and at which byte of the file.
+#[derive(Clone, Debug)]
+pub(super) struct Mistake {
+    pub(super) at: Option<usize>,
+    pub(super) text: String,
+}
+
+impl Mistake {
+    pub(super) fn new(at: usize, text: impl Into<String>) -> Self {
+        Self { at: Some(at), text: text.into() }
+    }
+
+    /// Returns the message, with the file's name and the line.
+    pub(super) fn describe(&self, file: &Path, text: &str) -> String {
+        let line = |at| format!(", line {}", text.bytes().take(at).filter(|byte| *byte == b'\n').count() + 1);
+        format!("{}{}: {}", file.display(), self.at.map(line).unwrap_or_default(), output::escaped(&self.text))
+    }
+}
+
+/// A key with its value.
+#[derive(Clone, Debug)]
+pub(super) struct Entry<'a> {
+    pub(super) key: String,
+    /// The byte at which the key begins.
+    pub(super) at: usize,
+    value: &'a DeValue<'a>,
+}
+
+/// Parses a file, and returns its outermost table.
+pub(super) fn parse(text: &str) -> Result<DeValue<'_>, Mistake> {
+    if let Some(at) = text.find('\0') {
+        return Err(Mistake::new(
+            at,
+            "the text has zero bytes, as UTF-16 without a byte-order mark has: save it as UTF-8",
+        ));
+    }
+    let wrong = |error: toml::de::Error| {
+        let at = error.span().map(|span| span.start);
+        let mut line = text.get(at.unwrap_or(0)..).unwrap_or_default().chars().take_while(|letter| *letter != '\n');
+        let is_pasted = line.any(|letter| matches!(letter, '\u{a0}' | '\u{2018}'..='\u{201e}'));
+        let hint = if is_pasted { "; the line has a non-breaking space or a curly quote" } else { "" };
+        Mistake { at, text: format!("this is not TOML: {}{hint}", error.message()) }
+    };
+    let table = DeTable::parse(text).map_err(wrong)?.into_inner();
+    if table.is_empty() {
+        return Err(Mistake {
+            at: None,
+            text: "the file is empty: `highwater export` prints one to start from".to_owned(),
+        });
+    }
+    Ok(DeValue::Table(table))
+}
+
+impl<'a> Entry<'a> {
+    pub(super) fn root(value: &'a DeValue<'a>) -> Self {
+        Self { key: "the file".to_owned(), at: 0, value }
+    }
+
+    pub(super) fn mistake(&self, text: impl std::fmt::Display) -> Mistake {
+        Mistake::new(self.at, format!("{}: {text}", self.key))
+    }
+
+    /// Returns the entries of a table, in the order of the file.
+    pub(super) fn entries(&self) -> Result<Vec<Self>, Mistake> {
+        let table = self.value.as_table().ok_or_else(|| self.mistake(format!("write a table, not {}", self.sort())))?;
+        let entry = |(key, value): (&Spanned<toml::de::DeString<'_>>, &'a Spanned<DeValue<'a>>)| Self {
+            key: key.get_ref().to_string(),
+            at: key.span().start,
+            value: value.get_ref(),
+        };
+        let mut entries: Vec<Self> = table.iter().map(entry).collect();
+        entries.sort_by_key(|entry| entry.at);
+        Ok(entries)
+    }
+
+    /// Returns the entries with these keys, in any letter case. Other keys are mistakes.
+    pub(super) fn fields<const N: usize>(&self, known: [&str; N]) -> Result<[Option<Self>; N], Mistake> {
+        let mut fields = [const { None }; N];
+        for entry in self.entries()? {
+            let key = entry.key.trim().to_lowercase().replace('-', "_");
+            let Some(position) = known.iter().position(|name| *name == key) else {
+                let hint = match suggestion::nearest(&key, known.into_iter()) {
+                    Some(near) => format!("did you mean {near}?"),
+                    None if entry.value.is_table() => {
+                        format!("use {}, and quotes for a name with a dot", known.join(", "))
+                    }
+                    None => format!("use {}", known.join(", ")),
+                };
+                return Err(Mistake::new(entry.at, format!("unknown key {} in {}: {hint}", entry.key, self.key)));
+            };
+            if fields[position].replace(entry.clone()).is_some() {
+                return Err(entry.mistake("this key is there twice"));
+            }
+        }
+        Ok(fields)
+    }
+
+    /// Returns the values of a table and of the tables in it. TOML reads `retention.ms` without quotes as a table.
+    pub(super) fn leaves(&self) -> Result<Vec<Self>, Mistake> {
+        let mut leaves = Vec::new();
+        for entry in self.entries()? {
+            if entry.value.is_table() {
+                let below = entry.leaves()?.into_iter();
+                leaves.extend(below.map(|leaf| Self { key: format!("{}.{}", entry.key, leaf.key), ..leaf }));
+            } else {
+                leaves.push(entry);
+            }
+        }
+        Ok(leaves)
+    }
+
+    /// Returns the elements of an array. A single value is a list of one.
+    pub(super) fn elements(&self) -> Vec<Self> {
+        let Some(array) = self.value.as_array() else { return vec![self.clone()] };
+        array.iter().map(|one| Self { key: self.key.clone(), at: one.span().start, value: one.get_ref() }).collect()
+    }
+
+    /// Returns a value as text, and an array with commas between its elements.
+    pub(super) fn text(&self) -> Result<String, Mistake> {
+        match self.value {
+            DeValue::String(text) => Ok(text.trim().to_owned()),
+            DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
+                .map(|number| number.to_string())
+                .map_err(|_| self.mistake("the number is too large")),
+            DeValue::Float(number) => Ok(number.as_str().to_owned()),
+            DeValue::Boolean(truth) => Ok(truth.to_string()),
+            DeValue::Array(_) => Ok(self.elements().iter().map(Self::text).collect::<Result<Vec<_>, _>>()?.join(",")),
+            _ => Err(self.mistake(format!("write text or a number, not {}", self.sort()))),
+        }
+    }
+
+    /// Parses the value with a parser of the command line.
+    pub(super) fn parsed<T>(&self, parse: impl Fn(&str) -> Result<T, String>) -> Result<T, Mistake> {
+        parse(&self.text()?).map_err(|why| self.mistake(why))
+    }
+
+    fn sort(&self) -> String {
+        let name = self.value.type_str();
+        format!("{} {name}", if name.starts_with(['a', 'i']) { "an" } else { "a" })
+    }
+}
+
+/// Returns a text in quotes, as TOML reads it in keys and values. Its escapes include those of JSON.
+pub(super) fn quoted(text: &str) -> String {
+    serde_json::Value::from(text).to_string().replace('\u{7f}', "\\u007f")
+}

@@ -1,0 +1,90 @@
+//! `highwater export`: prints what a cluster has, as a file for `highwater apply`.
+
+use highwater_client::ErrorCode;
+use highwater_client::admin::{Acl, AclFilter, Admin, ConfigResource, Permission, Quota, WILDCARD};
+
+use super::document::quoted;
+use super::file::Wanted;
+use super::{plan, replicas};
+use crate::connect::Connect;
+use crate::failure::Failure;
+use crate::{acl, output, quota, silence};
+
+/// Arguments of `export`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct ExportArguments {
+    #[command(flatten)]
+    connect: Connect,
+}
+
+/// Runs `export`. It prints all or nothing, because a part of a file may be applied with `--prune`.
+pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
+    let client = arguments.connect.client().await?;
+    let admin = client.admin();
+    let mut tables = vec![format!("[settings]\n{}", settings(&admin, ConfigResource::Cluster, "").await?)];
+    let cluster = admin.describe_cluster().await?;
+    let silent = silence::silent_brokers(&client, &cluster).await;
+    silent.keys().for_each(|id| eprintln!("broker {id} is silent: its own settings are left out"));
+    for id in cluster.brokers.iter().map(|broker| broker.id).filter(|id| !silent.contains_key(id)) {
+        let own = settings(&admin, ConfigResource::Broker(id), "").await?;
+        tables.extend((!own.is_empty()).then(|| format!("[brokers.{id}.settings]\n{own}")));
+    }
+    let moves = admin.reassignments().await?;
+    for topic in admin.list_topics().await?.into_iter().filter(|topic| !topic.is_internal) {
+        let (name, partitions) = (key(&topic.name), topic.partitions.len());
+        let replicas = replicas::targets(&topic, &moves).iter().map(Vec::len).max().unwrap_or(1);
+        let own = settings(&admin, ConfigResource::Topic(topic.name), "settings.").await?;
+        tables.push(format!("[topics.{name}]\npartitions = {partitions}\nreplicas = {replicas}\n{own}"));
+    }
+    for user in admin.list_users().await? {
+        tables
+            .push(format!("[users.{}]\n# To create this user, add password_env or password_file.\n", key(&user.name)));
+    }
+    let acls = match admin.list_acls(&AclFilter::default()).await {
+        Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => Vec::new(),
+        acls => acls?,
+    };
+    tables.extend(acls.iter().filter_map(acl_table));
+    tables.extend(admin.list_quotas().await?.iter().filter_map(quota_table));
+    output::write(tables.join("\n").as_bytes())
+}
+
+async fn settings(admin: &Admin, resource: ConfigResource, prefix: &str) -> Result<String, Failure> {
+    let own = plan::own_settings(&resource, &admin.describe_configs(&resource, None, false).await?);
+    Ok(own.iter().map(|(name, value)| format!("{prefix}{} = {}\n", quoted(name), quoted(value))).collect())
+}
+
+fn acl_table(acl: &Acl) -> Option<String> {
+    let permission = if acl.permission == Permission::Allow { "allow" } else { "deny" };
+    let (user, on) = (quoted(acl::user(&acl.principal)), quoted(&acl::Resource::from(acl).to_string()));
+    let host = if acl.host == WILDCARD { String::new() } else { format!("host = {}\n", quoted(&acl.host)) };
+    let operation = quoted(&acl::operation_name(acl.operation));
+    let table = format!("[[acls]]\nuser = {user}\n{permission} = {operation}\non = {on}\n{host}");
+    if_read_back(table, |read| read.acls.contains_key(acl))
+}
+
+fn quota_table(Quota { entity, limits }: &Quota) -> Option<String> {
+    let limit = |(own, kafkas): (&str, &str)| Some(format!("{own} = {}\n", limits.get(kafkas)?));
+    let lines: String = quota::LIMITS.into_iter().filter_map(limit).collect();
+    let table = format!("[quotas.{}]\n{lines}", quoted(&quota::entity_text(entity)));
+    if_read_back(table, |read| read.quotas.contains_key(entity))
+}
+
+/// Leaves out what Kafka's tools can create and a file cannot say, such as an ACL for a name that ends in a literal `*`.
+fn if_read_back(table: String, is_same: impl Fn(&Wanted) -> bool) -> Option<String> {
+    if Wanted::parse(&table, &[]).is_ok_and(|read| is_same(&read)) {
+        return Some(table);
+    }
+    eprintln!(
+        "left out, because it would mean something else in a file: {}",
+        output::escaped(&table.replace('\n', " "))
+    );
+    None
+}
+
+/// Returns a name as a key, in quotes if it needs them.
+fn key(name: &str) -> String {
+    let is_bare =
+        !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter));
+    if is_bare { name.to_owned() } else { quoted(name) }
+}

@@ -1,0 +1,182 @@
+//! What a file says that a cluster should have. Its words for ACLs, quotas and units are those of the other commands.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
+use highwater_client::admin::{Acl, ConfigResource, Permission, QuotaEntity};
+
+use super::Prune;
+use super::document::{self, Entry, Mistake};
+use crate::{acl, password, quota, units, user};
+
+/// The content of a file. Each `usize` is the byte at which the file says it.
+#[derive(Default)]
+pub(super) struct Wanted {
+    /// The settings of all brokers, and of single ones.
+    pub(super) brokers: Vec<(ConfigResource, usize, Settings)>,
+    pub(super) topics: BTreeMap<String, WantedTopic>,
+    pub(super) users: BTreeMap<String, (usize, Option<Password>)>,
+    pub(super) acls: BTreeMap<Acl, usize>,
+    pub(super) quotas: BTreeMap<QuotaEntity, (usize, BTreeMap<String, f64>)>,
+}
+
+/// Values by name, with their units converted.
+pub(super) type Settings = BTreeMap<String, (usize, String)>;
+
+/// A topic. What is `None` stays as it is, or gets the cluster's default.
+pub(super) struct WantedTopic {
+    pub(super) at: usize,
+    pub(super) partitions: Option<(usize, i32)>,
+    pub(super) replicas: Option<(usize, i16)>,
+    pub(super) settings: Settings,
+}
+
+/// Where a password comes from.
+pub(super) enum Password {
+    Variable(String),
+    File(PathBuf),
+}
+
+impl Wanted {
+    /// Parses a file. It must have the table of each kind that is pruned, so that the wrong file does not delete everything.
+    pub(super) fn parse(text: &str, prune: &[Prune]) -> Result<Self, Mistake> {
+        let root = document::parse(text)?;
+        let [topics, all, brokers, users, acls, quotas] =
+            Entry::root(&root).fields(["topics", "settings", "brokers", "users", "acls", "quotas"])?;
+        for (kind, table, empty) in [
+            (Prune::Topics, &topics, "[topics]"),
+            (Prune::Users, &users, "[users]"),
+            (Prune::Acls, &acls, "acls = []"),
+            (Prune::Quotas, &quotas, "[quotas]"),
+        ] {
+            if prune.contains(&kind) && table.is_none() {
+                let kind = format!("{kind:?}").to_lowercase();
+                let text = format!(
+                    "--prune {kind} would delete all, because the file names none: write {empty} if you mean that"
+                );
+                return Err(Mistake { at: None, text });
+            }
+        }
+        let entries = |table: Option<Entry<'_>>, add: &mut dyn FnMut(&Entry<'_>) -> Result<(), Mistake>| {
+            table.map_or(Ok(()), |table| table.entries()?.iter().try_for_each(add))
+        };
+        let mut wanted = Self::default();
+        if let Some(all) = all {
+            wanted.brokers.push((ConfigResource::Cluster, all.at, settings(&all)?));
+        }
+        entries(brokers, &mut |broker| wanted.add_broker(broker))?;
+        entries(topics, &mut |topic| wanted.add_topic(topic))?;
+        entries(users, &mut |user| wanted.add_user(user))?;
+        entries(quotas, &mut |quota| wanted.add_quota(quota))?;
+        acls.iter().flat_map(Entry::elements).try_for_each(|rule| wanted.add_acls(&rule))?;
+        Ok(wanted)
+    }
+
+    fn add_broker(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        let id = units::number::<i32>(0)(&entry.key)
+            .map_err(|_| entry.mistake("write the id of a broker, as in [brokers.2.settings]"))?;
+        let [own] = entry.fields(["settings"])?;
+        let own = own.as_ref().map(settings).transpose()?.unwrap_or_default();
+        self.brokers.push((ConfigResource::Broker(id), entry.at, own));
+        Ok(())
+    }
+
+    fn add_topic(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        let [partitions, replicas, own] = entry.fields(["partitions", "replicas", "settings"])?;
+        let topic = WantedTopic {
+            at: entry.at,
+            partitions: partitions.map(|one| one.parsed(units::number(1)).map(|count| (one.at, count))).transpose()?,
+            replicas: replicas.map(|one| one.parsed(units::number(1)).map(|count| (one.at, count))).transpose()?,
+            settings: own.as_ref().map(settings).transpose()?.unwrap_or_default(),
+        };
+        self.topics.insert(entry.key.clone(), topic);
+        Ok(())
+    }
+
+    fn add_user(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        let name = user::new_user(&entry.key).map_err(|why| entry.mistake(why))?;
+        if let Some(plain) = entry.entries()?.iter().find(|one| one.key.eq_ignore_ascii_case("password")) {
+            return Err(
+                plain.mistake("keep it out of this file: name a variable with password_env, or a password_file")
+            );
+        }
+        let password = match entry.fields(["password_env", "password_file"])? {
+            [Some(variable), None] => Some(Password::Variable(variable.text()?)),
+            [None, Some(file)] => Some(Password::File(file.text()?.into())),
+            [None, None] => None,
+            [Some(_), Some(_)] => return Err(entry.mistake("write password_env or password_file, not both")),
+        };
+        self.users.insert(name, (entry.at, password));
+        Ok(())
+    }
+
+    fn add_quota(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        let mut entity = quota::entity(entry.key.trim()).map_err(|why| Mistake::new(entry.at, why))?;
+        // Brokers report an address in its shortest spelling.
+        if let Some(Some(address)) = entity.get_mut("ip") {
+            *address = address.parse().map_or_else(|_| address.clone(), |ip: IpAddr| ip.to_canonical().to_string());
+        }
+        let limits = entry.fields(quota::LIMITS.map(|(own, _)| own))?.into_iter().zip(quota::LIMITS);
+        let limits =
+            limits.filter_map(|(limit, (own, _))| Some(limit?.parsed(|text| quota::limit(&format!("{own}={text}")))));
+        match self.quotas.insert(entity, (entry.at, limits.collect::<Result<_, _>>()?)) {
+            Some(_) => Err(entry.mistake("this quota is there twice")),
+            None => Ok(()),
+        }
+    }
+
+    fn add_acls(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        let [user, allow, deny, on, host] = entry.fields(["user", "allow", "deny", "on", "host"])?;
+        let (permission, operations) = match (allow, deny) {
+            (Some(operations), None) => (Permission::Allow, operations),
+            (None, Some(operations)) => (Permission::Deny, operations),
+            _ => return Err(entry.mistake("write either allow or deny, as in allow = \"consume\"")),
+        };
+        let user = user.map(|user| user.text()).transpose()?.filter(|user| !user.is_empty());
+        let user = user.ok_or_else(|| entry.mistake("name a user, as in user = \"billing\""))?;
+        let resources: Vec<acl::Resource> =
+            on.iter().flat_map(Entry::elements).map(|one| one.parsed(str::parse)).collect::<Result<_, _>>()?;
+        if resources.is_empty() {
+            return Err(entry.mistake("name resources, as in on = [\"topic:orders\", \"group:billing\"]"));
+        }
+        let address = |text: &str| text.parse::<IpAddr>().map_err(|_| format!("{text} is not an IP address"));
+        let host = host.map(|host| host.parsed(address)).transpose()?;
+        let acls = operations.parsed(|words| {
+            acl::rules(permission, &user, words, &resources, host).map_err(|failure| failure.to_string())
+        })?;
+        self.acls.extend(acls.into_iter().map(|acl| (acl, entry.at)));
+        Ok(())
+    }
+}
+
+fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
+    let mut settings = Settings::new();
+    for leaf in table.leaves()? {
+        let name = leaf.key.trim().to_lowercase();
+        let value = units::setting(&name, &leaf.text()?).map_err(|why| Mistake::new(leaf.at, why))?;
+        if settings.insert(name, (leaf.at, value)).is_some() {
+            return Err(leaf.mistake("this setting is there twice"));
+        }
+    }
+    Ok(settings)
+}
+
+impl Password {
+    /// Reads the password. A relative path begins at the directory of `file`.
+    pub(super) fn read(&self, file: &Path) -> Result<String, String> {
+        let password = match self {
+            Self::File(path) => password::read(&Path::new(".").join(file).with_file_name("").join(path))
+                .map_err(|failure| failure.to_string())?,
+            Self::Variable(name) => std::env::var(name).map(|text| password::line(&text)).map_err(|_| {
+                // Anything else may be the password itself.
+                let is_name = name.chars().all(|one| one.is_ascii_uppercase() || one.is_ascii_digit() || one == '_');
+                format!(
+                    "the variable {} is not set",
+                    if is_name && !name.is_empty() { name } else { "that password_env names" }
+                )
+            })?,
+        };
+        if password.is_empty() { Err("the password is empty".to_owned()) } else { Ok(password) }
+    }
+}

@@ -1,0 +1,341 @@
+//! Compares a file with a cluster. It asks only about the kinds of things that the file has or that are pruned, so that a user
+//! with rights to some topics can apply a file with these topics.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_client::Topic;
+use highwater_client::admin::{AclFilter, Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic};
+
+use super::change::{Action, Change, Detail, Step};
+use super::document::Mistake;
+use super::file::{Settings, Wanted, WantedTopic};
+use super::{ApplyArguments, Prune, replicas};
+use crate::failure::Failure;
+use crate::{acl, output, quota, suggestion};
+
+/// The result of a comparison. With a mistake, no change may be made.
+#[derive(Default)]
+pub(super) struct Plan {
+    /// In the order in which to make them.
+    pub(super) changes: Vec<Change>,
+    pub(super) mistakes: Vec<Mistake>,
+}
+
+struct Comparison<'a> {
+    admin: &'a Admin,
+    arguments: &'a ApplyArguments,
+    plan: Plan,
+}
+
+/// Returns the changes that make the cluster as the file says.
+pub(super) async fn compare(admin: &Admin, wanted: &Wanted, arguments: &ApplyArguments) -> Result<Plan, Failure> {
+    let mut comparison = Comparison { admin, arguments, plan: Plan::default() };
+    // Users and ACLs come first: the right to change them cannot be checked, so its lack should stop the first change.
+    comparison.users(wanted).await?;
+    comparison.acls(wanted).await?;
+    comparison.quotas(wanted).await?;
+    // The settings of brokers are the defaults of new topics.
+    comparison.brokers(wanted).await?;
+    comparison.topics(wanted).await?;
+    let mut plan = comparison.plan;
+    // Deletions come last, and among them those that may take this client's own rights.
+    plan.changes.sort_by_key(|change| match change.step {
+        Step::DeleteTopic(_) => 1,
+        Step::DeleteUser(_) => 2,
+        Step::DeleteAcl(_) => 3,
+        _ => 0,
+    });
+    plan.mistakes.sort_by_key(|mistake| mistake.at);
+    Ok(plan)
+}
+
+/// Returns the settings that are set for a topic, a broker or all brokers, and not inherited.
+pub(super) fn own_settings(resource: &ConfigResource, entries: &[ConfigEntry]) -> BTreeMap<String, String> {
+    let source = match resource {
+        ConfigResource::Topic(_) => "topic",
+        ConfigResource::Broker(_) => "broker",
+        ConfigResource::Cluster => "cluster",
+    };
+    let own = entries.iter().filter(|entry| entry.source == source);
+    own.filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?))).collect()
+}
+
+impl Comparison<'_> {
+    fn prunes(&self, kind: Prune) -> bool {
+        self.arguments.prune.contains(&kind)
+    }
+
+    fn reject(&mut self, at: Option<usize>, text: String) {
+        self.plan.mistakes.push(Mistake { at, text });
+    }
+
+    /// Adds a change that needs no check.
+    fn add(&mut self, action: Action, kind: &'static str, name: &str, details: Vec<Detail>, step: Step) {
+        self.plan.changes.push(Change { action, kind, name: name.to_owned(), details, step });
+    }
+
+    /// Lets the cluster check the last change. A rejection gets the line of the setting that it names, or else `at`.
+    async fn check(&mut self, at: Option<usize>, settings: &Settings) {
+        let Some(change) = self.plan.changes.last() else { return };
+        let Err(error) = change.step.check(self.admin).await else { return };
+        let text = error.to_string();
+        let named = settings.iter().filter(|(name, _)| text.contains(*name)).max_by_key(|(name, _)| name.len());
+        self.reject(named.map(|(_, (at, _))| *at).or(at), text);
+    }
+
+    async fn users(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+        if wanted.users.is_empty() && !self.prunes(Prune::Users) {
+            return Ok(());
+        }
+        let existing: BTreeSet<String> = self.admin.list_users().await?.into_iter().map(|user| user.name).collect();
+        for (user, (at, password)) in &wanted.users {
+            let (action, details) = match existing.contains(user) {
+                false => (Action::Create, Vec::new()),
+                true if self.arguments.reset_passwords && password.is_some() => {
+                    (Action::Change, vec![Detail::new("password", Some("(secret)"), Some("(secret)"))])
+                }
+                true => continue,
+            };
+            let missing = || Err("a new user needs password_env or password_file".to_owned());
+            match password.as_ref().map_or_else(missing, |password| password.read(&self.arguments.file)) {
+                Ok(password) => {
+                    self.add(action, "user", user, details, Step::SetPassword { user: user.clone(), password })
+                }
+                Err(why) => self.reject(Some(*at), format!("user {user}: {why}")),
+            }
+        }
+        if self.prunes(Prune::Users) {
+            let prober = self.arguments.connect.builder()?.prober()?;
+            for user in existing.iter().filter(|user| !wanted.users.contains_key(*user)) {
+                if prober.user() == Some(user) {
+                    self.reject(
+                        None,
+                        format!("--prune would delete {user}, who runs this command: add the user to the file"),
+                    );
+                }
+                self.add(Action::Delete, "user", user, Vec::new(), Step::DeleteUser(user.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    async fn acls(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+        if wanted.acls.is_empty() && !self.prunes(Prune::Acls) {
+            return Ok(());
+        }
+        let existing: BTreeSet<_> = self.admin.list_acls(&AclFilter::default()).await?.into_iter().collect();
+        for new in wanted.acls.keys().filter(|acl| !existing.contains(acl)) {
+            self.add(Action::Create, "acl", &acl::sentence(new), Vec::new(), Step::CreateAcl(new.clone()));
+        }
+        let prunes = self.prunes(Prune::Acls);
+        for old in existing.into_iter().filter(|acl| prunes && !wanted.acls.contains_key(acl)) {
+            self.add(Action::Delete, "acl", &acl::sentence(&old), Vec::new(), Step::DeleteAcl(old));
+        }
+        Ok(())
+    }
+
+    async fn quotas(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+        let prunes = self.prunes(Prune::Quotas);
+        if wanted.quotas.is_empty() && !prunes {
+            return Ok(());
+        }
+        let existing: BTreeMap<_, _> =
+            self.admin.list_quotas().await?.into_iter().map(|one| (one.entity, one.limits)).collect();
+        for entity in wanted.quotas.keys().chain(existing.keys()).collect::<BTreeSet<_>>() {
+            let (before, after) = (existing.get(entity), wanted.quotas.get(entity));
+            let (mut details, mut limits) = (Vec::new(), BTreeMap::new());
+            for (own, kafkas) in quota::LIMITS {
+                let from = before.and_then(|limits| limits.get(kafkas)).copied();
+                let to = after.and_then(|(_, limits)| limits.get(kafkas)).copied();
+                if from != to && (to.is_some() || prunes) {
+                    details.push(Detail::new(own, from, to));
+                    limits.insert(kafkas.to_owned(), to);
+                }
+            }
+            let action = match (before, after) {
+                _ if limits.is_empty() => continue,
+                (None, _) => Action::Create,
+                (_, None) => Action::Delete,
+                _ => Action::Change,
+            };
+            self.add(action, "quota", &quota::entity_text(entity), details, Step::AlterQuota(entity.clone(), limits));
+            self.check(after.map(|(at, _)| *at), &Settings::new()).await;
+        }
+        Ok(())
+    }
+
+    async fn brokers(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+        if wanted.brokers.is_empty() {
+            return Ok(());
+        }
+        let alive: Vec<i32> = replicas::live_brokers(self.admin).await?.iter().map(|broker| broker.id).collect();
+        // Only a single broker lists the settings that are not set.
+        let known = self.settings_of_any(&alive).await?;
+        for (resource, at, settings) in &wanted.brokers {
+            let name = match resource {
+                ConfigResource::Broker(id) if !alive.contains(id) => {
+                    self.reject(
+                        Some(*at),
+                        format!("broker {id} is silent or does not exist: {} are alive", output::numbers(&alive)),
+                    );
+                    continue;
+                }
+                ConfigResource::Broker(id) => ("broker", id.to_string()),
+                _ => ("settings", "of all brokers".to_owned()),
+            };
+            if self.are_known(settings, &known) {
+                let entries = self.admin.describe_configs(resource, None, false).await?;
+                self.settings(resource, (name.0, &name.1), *at, settings, &entries).await;
+            }
+        }
+        Ok(())
+    }
+
+    async fn settings_of_any(&self, brokers: &[i32]) -> Result<Vec<ConfigEntry>, Failure> {
+        let mut failure = Failure::error("no broker is alive");
+        for id in brokers {
+            match self.admin.describe_configs(&ConfigResource::Broker(*id), None, false).await {
+                Ok(entries) => return Ok(entries),
+                Err(error) => failure = error.into(),
+            }
+        }
+        Err(failure)
+    }
+
+    /// Rejects settings that do not exist, which brokers may accept, and secret ones, which cannot be compared or shown.
+    fn are_known(&mut self, settings: &Settings, known: &[ConfigEntry]) -> bool {
+        let before = self.plan.mistakes.len();
+        for (name, (at, _)) in settings {
+            match known.iter().find(|entry| entry.name == *name) {
+                Some(entry) if entry.is_sensitive => {
+                    self.reject(Some(*at), format!("{name} is secret: set it in the configuration of each node"));
+                }
+                Some(_) => {}
+                None => {
+                    let near = suggestion::nearest(name, known.iter().map(|entry| entry.name.as_str()));
+                    let hint = near.map(|near| format!(": did you mean {near}?")).unwrap_or_default();
+                    self.reject(Some(*at), format!("unknown setting {name}{hint}"));
+                }
+            }
+        }
+        self.plan.mistakes.len() == before
+    }
+
+    async fn settings(
+        &mut self,
+        resource: &ConfigResource,
+        (kind, name): (&'static str, &str),
+        at: usize,
+        wanted: &Settings,
+        entries: &[ConfigEntry],
+    ) {
+        let own = own_settings(resource, entries);
+        let (mut details, mut changes) = (Vec::new(), Vec::new());
+        for (key, (_, to)) in wanted.iter().filter(|(key, (_, to))| own.get(*key) != Some(to)) {
+            details.push(Detail::new(key, own.get(key), Some(to)));
+            changes.push(ConfigChange::Set(key.clone(), to.clone()));
+        }
+        for (key, from) in own.iter().filter(|(key, _)| self.prunes(Prune::Settings) && !wanted.contains_key(*key)) {
+            details.push(Detail::new(key, Some(from), None));
+            changes.push(ConfigChange::Unset(key.clone()));
+        }
+        if !changes.is_empty() {
+            self.add(Action::Change, kind, name, details, Step::AlterSettings(resource.clone(), changes));
+            self.check(Some(at), wanted).await;
+        }
+    }
+
+    async fn topics(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+        let existing = self.admin.list_topics().await?;
+        let existing: BTreeMap<&String, &Topic> = existing.iter().map(|topic| (&topic.name, topic)).collect();
+        for (name, topic) in &wanted.topics {
+            match existing.get(name) {
+                Some(now) => self.change_topic(now, topic).await?,
+                None => self.create_topic(name, topic).await,
+            }
+        }
+        let prunes = self.prunes(Prune::Topics);
+        for old in existing.values().filter(|old| prunes && !old.is_internal && !wanted.topics.contains_key(&old.name))
+        {
+            let entries = self.admin.describe_configs(&ConfigResource::Topic(old.name.clone()), None, false).await?;
+            let is_true =
+                |entry: &ConfigEntry| entry.value.as_ref().is_some_and(|value| value.eq_ignore_ascii_case("true"));
+            if entries.iter().any(|entry| entry.name == "delete.protection" && is_true(entry)) {
+                self.reject(None, format!("--prune would delete topic {}, which has delete.protection=true", old.name));
+            }
+            self.add(Action::Delete, "topic", &old.name, Vec::new(), Step::DeleteTopic(old.name.clone()));
+        }
+        Ok(())
+    }
+
+    async fn create_topic(&mut self, name: &str, wanted: &WantedTopic) {
+        let (mut topic, mut details) = (NewTopic::new(name), Vec::new());
+        if let Some((_, partitions)) = wanted.partitions {
+            topic = topic.partitions(partitions);
+            details.push(Detail::new("partitions", None, Some(partitions)));
+        }
+        if let Some((_, replicas)) = wanted.replicas {
+            topic = topic.replication(replicas);
+            details.push(Detail::new("replicas", None, Some(replicas)));
+        }
+        // If this fails, so does the check below. The list is empty if this client may not see settings.
+        let known = self.admin.settings_of_new_topic(name).await.unwrap_or_default();
+        if !known.is_empty() && !self.are_known(&wanted.settings, &known) {
+            return;
+        }
+        for (key, (_, value)) in &wanted.settings {
+            topic = topic.config(key, value);
+            details.push(Detail::new(key, None, Some(value)));
+        }
+        self.add(Action::Create, "topic", name, details, Step::CreateTopic(topic));
+        self.check(Some(wanted.at), &wanted.settings).await;
+    }
+
+    async fn change_topic(&mut self, now: &Topic, wanted: &WantedTopic) -> Result<(), Failure> {
+        let (name, mut partitions) = (&now.name, now.partitions.len());
+        if !wanted.settings.is_empty() || self.prunes(Prune::Settings) {
+            let resource = ConfigResource::Topic(name.clone());
+            let entries = self.admin.describe_configs(&resource, None, false).await?;
+            if self.are_known(&wanted.settings, &entries) {
+                self.settings(&resource, ("topic", name), wanted.at, &wanted.settings, &entries).await;
+            }
+        }
+        if let Some((at, total)) = wanted.partitions {
+            let before = std::mem::replace(&mut partitions, usize::try_from(total).unwrap_or_default());
+            if partitions < before {
+                let why = "partitions cannot be removed. Copy its records to a new topic instead";
+                self.reject(Some(at), format!("topic {name} has {before} partitions, not {total}: {why}"));
+            } else if partitions > before {
+                let details = vec![Detail::new("partitions", Some(before), Some(partitions))];
+                self.add(Action::Change, "topic", name, details, Step::AddPartitions { topic: name.clone(), total });
+                self.check(Some(at), &Settings::new()).await;
+            }
+        }
+        match wanted.replicas {
+            Some((at, count)) => self.replicas(now, partitions, usize::from(count.unsigned_abs()), at).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn replicas(&mut self, now: &Topic, partitions: usize, replicas: usize, at: usize) -> Result<(), Failure> {
+        // Without a difference, the right to list moves is not needed.
+        if now.partitions.iter().all(|partition| partition.replicas.len() == replicas) {
+            return Ok(());
+        }
+        let targets = replicas::targets(now, &self.admin.reassignments().await?);
+        let Some(before) = targets.iter().map(Vec::len).find(|count| *count != replicas) else { return Ok(()) };
+        let (topic, alive) = (now.name.clone(), replicas::live_brokers(self.admin).await?.len());
+        if replicas > alive {
+            let alive = output::count(alive, "broker");
+            self.reject(Some(at), format!("topic {topic} cannot have {replicas} replicas on {alive}"));
+        } else if now.partitions.iter().any(|partition| partition.leader < 0) {
+            self.reject(
+                Some(at),
+                format!("partitions of {topic} have no leader, and cannot move: see `highwater cluster health`"),
+            );
+        }
+        let details = vec![Detail::new("replicas", Some(before), Some(replicas))];
+        self.add(Action::Change, "topic", &now.name, details, Step::SetReplicas { topic, partitions, replicas });
+        Ok(())
+    }
+}

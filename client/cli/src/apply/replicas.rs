@@ -1,0 +1,81 @@
+//! Changes the number of replicas of a topic, by moves of its partitions.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use highwater_client::admin::{Admin, Reassignment};
+use highwater_client::{Broker, Topic, TopicPartition};
+
+use crate::acl;
+use crate::failure::Failure;
+
+/// How long new partitions may take to get leaders.
+const LEADERS_WITHIN: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Returns the brokers that each partition has once its move has ended.
+pub(super) fn targets(topic: &Topic, moves: &[Reassignment]) -> Vec<Vec<i32>> {
+    let target = |partition: &highwater_client::Partition| {
+        let moving =
+            moves.iter().find(|one| one.partition.topic == topic.name && one.partition.partition == partition.index);
+        match moving {
+            Some(one) => one.replicas.iter().copied().filter(|id| !one.removing.contains(id)).collect(),
+            None => partition.replicas.clone(),
+        }
+    };
+    topic.partitions.iter().map(target).collect()
+}
+
+/// Returns the brokers that are not fenced.
+pub(super) async fn live_brokers(admin: &Admin) -> Result<Vec<Broker>, Failure> {
+    let cluster = admin.describe_cluster().await?;
+    Ok(cluster.brokers.into_iter().filter(|broker| !cluster.fenced.contains(&broker.id)).collect())
+}
+
+/// Starts the moves after which each of the topic's partitions has this many replicas.
+pub(super) async fn set(admin: &Admin, name: &str, partitions: usize, replicas: usize) -> Result<(), Failure> {
+    let topic = with_leaders(admin, name, partitions).await?;
+    let brokers = live_brokers(admin).await?;
+    let targets = targets(&topic, &admin.reassignments().await?);
+    let mut load: BTreeMap<i32, usize> = BTreeMap::new();
+    targets.iter().flatten().for_each(|id| *load.entry(*id).or_default() += 1);
+    for (partition, mut target) in topic.partitions.iter().zip(targets).filter(|(_, target)| target.len() != replicas) {
+        // The replicas that stay are those in sync, in their order.
+        target.sort_by_key(|id| !partition.isr.contains(id));
+        target.truncate(replicas);
+        while target.len() < replicas {
+            let next = next_broker(&brokers, &target, &load);
+            let next = next.ok_or_else(|| Failure::error(format!("too few brokers are alive for {name}")))?;
+            *load.entry(next).or_default() += 1;
+            target.push(next);
+        }
+        admin.reassign(&TopicPartition::new(name, partition.index), Some(&target)).await?;
+    }
+    eprintln!("the replicas of {name} are moving: see `highwater partition list --topic {}`", acl::quoted(name));
+    Ok(())
+}
+
+/// Chooses a broker in the rack that the partition uses least, and there the one with the fewest replicas of the topic.
+fn next_broker(brokers: &[Broker], target: &[i32], load: &BTreeMap<i32, usize>) -> Option<i32> {
+    let in_rack =
+        |broker: &Broker| brokers.iter().filter(|one| one.rack == broker.rack && target.contains(&one.id)).count();
+    let free = brokers.iter().filter(|broker| !target.contains(&broker.id));
+    free.min_by_key(|broker| (in_rack(broker), load.get(&broker.id))).map(|broker| broker.id)
+}
+
+/// Waits until a topic has its new partitions, and leaders that new replicas can copy from.
+async fn with_leaders(admin: &Admin, name: &str, partitions: usize) -> Result<Topic, Failure> {
+    let deadline = Instant::now() + LEADERS_WITHIN;
+    loop {
+        let topic = admin.describe_topic(name).await?;
+        if topic.partitions.len() >= partitions && topic.partitions.iter().all(|partition| partition.leader >= 0) {
+            return Ok(topic);
+        }
+        if Instant::now() >= deadline {
+            return Err(Failure::TimedOut(format!(
+                "partitions of {name} have no leader: see `highwater cluster health`"
+            )));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,147 @@
+//! The way to one address: its name, its port, the protocol, the certificate, and the login.
+
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::time::{Duration, SystemTime};
+
+use futures_util::future::select_ok;
+use highwater_client::{Error, Kind, Probe, Prober};
+use highwater_protocol::message::{MetadataRequest, MetadataResponse};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::timeout;
+
+use super::finding::Finding;
+use crate::health::EXPIRY_NOTICE;
+
+/// An address at which a broker accepts this client.
+pub(super) struct Reached {
+    pub(super) address: String,
+    /// Whether the address is one of this host's loopback.
+    pub(super) is_local: bool,
+    pub(super) probe: Probe,
+    /// The brokers and the cluster's id, without topics.
+    pub(super) metadata: MetadataResponse,
+}
+
+/// Takes the steps to an address until one fails. That one is the last finding.
+pub(super) async fn reach(prober: &Prober, address: &str, patience: Duration) -> (Vec<Finding>, Option<Reached>) {
+    let mut findings = Vec::new();
+    let reached = steps(prober, address, patience, &mut findings).await;
+    let reached = reached.map_err(|problem| findings.push(problem)).ok();
+    (findings, reached)
+}
+
+async fn steps(
+    prober: &Prober,
+    address: &str,
+    patience: Duration,
+    findings: &mut Vec<Finding>,
+) -> Result<Reached, Finding> {
+    let candidates = resolve(address, patience, findings).await?;
+    let open = connect(&candidates, patience).await?;
+    findings.push(Finding::ok("port", format!("{open} accepts connections")));
+    let probe = match prober.open(address).await {
+        Ok(probe) => probe,
+        Err(error) => return Err(explain(&error, open, patience).await),
+    };
+    let tls = if prober.has_tls() { "with" } else { "without" };
+    findings.push(Finding::ok("protocol", format!("{address} speaks Kafka's protocol, {tls} TLS")));
+    findings.extend(probe.certificate_expiry().map(|expiry| certificate(address, expiry)));
+    let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
+    let metadata = match probe.call(&request, i16::MAX).await {
+        Ok(metadata) => metadata,
+        Err(error) => {
+            let missing = prober.missing_login(address).await;
+            return Err(missing.map_or_else(
+                || Finding::problem("protocol", error.to_string()).advice("See the broker's log"),
+                |missing| Finding::problem("login", missing.to_string()),
+            ));
+        }
+    };
+    let login = match prober.user() {
+        Some("") => "accepts the token".to_owned(),
+        Some(user) => format!("accepts the user {user}"),
+        None => "accepts this client without a password".to_owned(),
+    };
+    findings.push(Finding::ok("login", format!("{address} {login}")));
+    Ok(Reached { address: address.to_owned(), is_local: open.ip().is_loopback(), probe, metadata })
+}
+
+async fn resolve(address: &str, patience: Duration, findings: &mut Vec<Finding>) -> Result<Vec<SocketAddr>, Finding> {
+    if let Ok(numeric) = address.parse() {
+        return Ok(vec![numeric]);
+    }
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    let found = timeout(patience, lookup_host(address)).await.unwrap_or_else(|late| Err(late.into()));
+    let some = |found: Vec<SocketAddr>| if found.is_empty() { Err(ErrorKind::NotFound.into()) } else { Ok(found) };
+    let found = found.map(Iterator::collect).and_then(some).map_err(|error| {
+        Finding::problem("name", format!("this host cannot resolve {host}: {error}"))
+            .advice("Check the spelling. The name of a container or a pod resolves only inside its network")
+    })?;
+    let ips: Vec<String> = found.iter().map(|one| one.ip().to_string()).collect();
+    findings.push(Finding::ok("name", format!("{host} is {}", ips.join(", "))));
+    Ok(found)
+}
+
+/// Returns the first of the addresses that accepts a connection.
+async fn connect(candidates: &[SocketAddr], patience: Duration) -> Result<SocketAddr, Finding> {
+    let all = candidates.iter().map(ToString::to_string).collect::<Vec<_>>().join(" or ");
+    let attempt = |one: &SocketAddr| {
+        let one = *one;
+        Box::pin(async move { TcpStream::connect(one).await.map(|_| one) })
+    };
+    let problem = |text: String, advice: &str| Err(Finding::problem("port", text).advice(advice));
+    match timeout(patience, select_ok(candidates.iter().map(attempt))).await {
+        Ok(Ok((open, _))) => Ok(open),
+        Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => problem(
+            format!("nothing listens at {all}"),
+            "Check the port, and that the node runs. For other hosts it needs --kafka 0.0.0.0:9092, in a container a published port",
+        ),
+        Ok(Err(error)) => problem(format!("cannot reach {all}: {error}"), "Check the address, routes and firewalls"),
+        Err(_) => problem(
+            format!("no answer from {all} within {patience:?}"),
+            "Check that the host is up, and that no firewall drops the packets",
+        ),
+    }
+}
+
+/// Explains why an open port does not accept this client. The client's errors about TLS say what to do.
+async fn explain(error: &Error, address: SocketAddr, patience: Duration) -> Finding {
+    let problem = Finding::problem("protocol", error.to_string());
+    match error.kind() {
+        Kind::Login => Finding { step: "login", ..problem }
+            .advice("If a password or a token was rejected, the audit log of the node has the reason"),
+        Kind::TimedOut => {
+            problem.advice("The broker is paused or overloaded, or this is a proxy without a broker behind it")
+        }
+        _ => match timeout(patience, other_protocol(address)).await {
+            Ok(Some(other)) => Finding::problem("protocol", format!("{address} speaks {other}"))
+                .advice("Use the port for Kafka's clients, usually 9092"),
+            _ => problem,
+        },
+    }
+}
+
+/// Recognises the other ports of a node. A server answers the preface of HTTP/2 with its settings (RFC 9113, 3.4).
+async fn other_protocol(address: SocketAddr) -> Option<&'static str> {
+    let answer = |request: &'static [u8]| async move {
+        let (mut stream, mut start) = (TcpStream::connect(address).await.ok()?, [0; 9]);
+        stream.write_all(request).await.ok()?;
+        stream.read_exact(&mut start).await.ok().map(|_| start)
+    };
+    if answer(b"HEAD /healthz HTTP/1.0\r\n\r\n").await.is_some_and(|start| start.starts_with(b"HTTP/")) {
+        return Some("HTTP, as the port for metrics and the console does");
+    }
+    let settings = answer(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await?;
+    matches!(settings, [0, _, _, 4, 0, 0, 0, 0, 0]).then_some("HTTP/2, as the port between nodes does")
+}
+
+fn certificate(address: &str, expiry: SystemTime) -> Finding {
+    let date = jiff::Timestamp::try_from(expiry).unwrap_or(jiff::Timestamp::MAX).strftime("%Y-%m-%d");
+    let text = format!("the certificate of {address} is trusted, and valid until {date}");
+    if expiry >= SystemTime::now() + EXPIRY_NOTICE {
+        return Finding::ok("certificate", text);
+    }
+    Finding::warning("certificate", text).advice("Renew it soon: see `highwater certificates --help`")
+}

@@ -1,0 +1,161 @@
+//! The brokers of the cluster: their advertised addresses, their versions, and the controller's clock.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use highwater_client::admin::FORMATS;
+use highwater_client::{Broker, ErrorCode, Prober};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::message::describe_quorum_request::{PartitionData, TopicData};
+use highwater_protocol::message::metadata_response::MetadataResponseBroker;
+use highwater_protocol::message::{ApiVersionsRequest, DescribeQuorumRequest};
+
+use super::address::{self, Reached};
+use super::finding::{Finding, Outcome};
+use crate::{now_ms, output};
+
+/// The requests that a producer and a consumer in a group need.
+const NEEDED: [ApiKey; 7] = [
+    ApiKey::Produce,
+    ApiKey::Fetch,
+    ApiKey::ListOffsets,
+    ApiKey::FindCoordinator,
+    ApiKey::JoinGroup,
+    ApiKey::OffsetFetch,
+    ApiKey::OffsetCommit,
+];
+/// A difference of clocks that is named: the default of `sasl.oauthbearer.clock.skew.seconds`.
+const NOTABLE_SKEW_S: i64 = 30;
+/// How far a timestamp may be ahead: the default of `message.timestamp.after.max.ms`.
+const REJECTED_SKEW_S: i64 = 3600;
+const ADVERTISE: &str = "Clients connect to the address that a broker advertises. If this one runs, give it one that this host \
+                         reaches: --advertise, or --external (HIGHWATER_EXTERNAL) for clients outside its network";
+
+/// The brokers that accept this client at their advertised addresses, by id.
+pub(super) type Brokers = BTreeMap<i32, Reached>;
+
+/// Checks that all bootstrap addresses belong to the same cluster.
+pub(super) fn one_cluster(bootstrap: &[Reached]) -> Option<Finding> {
+    let first = bootstrap.first()?;
+    let other = bootstrap.iter().find(|other| other.metadata.cluster_id != first.metadata.cluster_id)?;
+    let text = format!("{} and {} belong to different clusters", first.address, other.address);
+    let advice = "Remove one of them. If they should be one cluster, a node was first started without --nodes";
+    Some(Finding::problem("cluster", text).advice(advice))
+}
+
+/// Connects to each broker at the address that it advertises.
+pub(super) async fn advertised(
+    prober: &Prober,
+    first: &Reached,
+    patience: Duration,
+    findings: &mut Vec<Finding>,
+) -> Brokers {
+    let broker =
+        |one: &MetadataResponseBroker| Broker { id: one.node_id, host: one.host.clone(), port: one.port, rack: None };
+    let mut all: Vec<Broker> = first.metadata.brokers.iter().map(broker).collect();
+    all.sort_by_key(|broker| broker.id);
+    let id = first.metadata.cluster_id.as_deref().unwrap_or("without an id");
+    let text = format!("cluster {id} lists {} for clients", output::count(all.len(), "broker"));
+    findings.push(if first.metadata.controller_id < 0 || all.is_empty() {
+        Finding::problem("cluster", format!("{text}, and has no controller")).advice("See `highwater cluster health`")
+    } else {
+        Finding::ok("cluster", text)
+    });
+    let attempts = all.iter().map(|broker| async { address::reach(prober, &broker.address(), patience).await });
+    let mut brokers = Brokers::new();
+    for (broker, (steps, reached)) in all.iter().zip(join_all(attempts).await) {
+        let finding = judge(broker, &all, first, steps, reached.as_ref());
+        brokers.extend(reached.filter(|_| finding.outcome != Outcome::Problem).map(|reached| (broker.id, reached)));
+        findings.push(finding);
+    }
+    brokers
+}
+
+/// Sums up the steps to a broker in one finding.
+fn judge(broker: &Broker, all: &[Broker], first: &Reached, steps: Vec<Finding>, reached: Option<&Reached>) -> Finding {
+    let (id, address) = (broker.id, broker.address());
+    let advertises = format!("broker {id} advertises {address}");
+    if let Some(twin) = all.iter().find(|other| other.id != id && other.address() == address) {
+        let advice = "Give each broker an address of its own with --advertise: a shared one, such as a load balancer's, cannot work";
+        return Finding::problem("broker", format!("{advertises}, and so does broker {}", twin.id)).advice(advice);
+    }
+    if reached.is_some_and(|reached| reached.metadata.cluster_id != first.metadata.cluster_id) {
+        return Finding::problem("broker", format!("{advertises}, where another cluster answers")).advice(ADVERTISE);
+    }
+    let Some(step) = steps.into_iter().rfind(|step| step.outcome != Outcome::Ok) else {
+        return Finding::ok("broker", format!("{advertises}, and accepts this client there"));
+    };
+    let is_loopback = broker.host == "localhost" || broker.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+    let aside = if is_loopback && !first.is_local { ", which is the client's own host" } else { "" };
+    let advice = if matches!(step.step, "name" | "port") { Some(ADVERTISE.to_owned()) } else { step.advice };
+    Finding { step: "broker", outcome: step.outcome, text: format!("{advertises}{aside}: {}", step.text), advice }
+}
+
+/// Checks that the brokers have the requests that clients need, and run the same release.
+pub(super) async fn versions(first: &Reached, brokers: &Brokers) -> Option<Finding> {
+    let all: Vec<&Reached> = std::iter::once(first).chain(brokers.values()).collect();
+    if let Some(error) = all.iter().find_map(|one| NEEDED.iter().find_map(|key| one.probe.version(*key).err())) {
+        let advice =
+            "Upgrade the older side. If this is the port of a controller of Apache Kafka, use that of a broker";
+        return Some(Finding::problem("versions", error.to_string()).advice(advice));
+    }
+    let request = ApiVersionsRequest {
+        client_software_name: "highwater".to_owned(),
+        client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
+        ..ApiVersionsRequest::default()
+    };
+    // As in the first request of a connection: later versions may be newer than the broker.
+    let answers = join_all(all.iter().map(|one| one.probe.call(&request, 3))).await;
+    let mut releases = BTreeSet::new();
+    for answer in answers.into_iter().flatten() {
+        let formats = answer.supported_features.iter().find(|feature| feature.name == FORMATS);
+        let keys: Vec<_> = answer.api_keys.iter().map(|key| (key.api_key, key.min_version, key.max_version)).collect();
+        releases.insert((formats.map(|formats| formats.max_version), keys));
+    }
+    if releases.len() > 1 {
+        let advice = "That is expected during an upgrade: see `highwater cluster upgrade status`";
+        return Some(Finding::warning("versions", "the brokers run different releases".to_owned()).advice(advice));
+    }
+    let (_, keys) = releases.first()?;
+    let range = |key: &ApiKey| {
+        let (_, low, high) = keys.iter().find(|(number, ..)| *number == key.number())?;
+        Some(format!("{} {low}-{high}", key.name()))
+    };
+    let ranges: Vec<String> = [ApiKey::Produce, ApiKey::Fetch, ApiKey::JoinGroup].iter().filter_map(range).collect();
+    Some(Finding::ok("versions", format!("the brokers support what this client needs ({})", ranges.join(", "))))
+}
+
+/// Compares this host's clock with the controller's, the only one that Kafka's protocol shows: the leader of its Raft group reports
+/// the present as the time at which it heard from itself.
+pub(super) async fn clock(first: &Reached) -> Finding {
+    let partitions = vec![PartitionData { partition_index: 0 }];
+    let topics = vec![TopicData { topic_name: "__cluster_metadata".to_owned(), partitions }];
+    let before = now_ms();
+    let answer = match first.probe.call(&DescribeQuorumRequest { topics }, i16::MAX).await {
+        Ok(answer) => answer,
+        Err(error) => return Finding::skipped("clock", error.to_string()),
+    };
+    let after = now_ms();
+    let quorum = answer.topics.iter().flat_map(|topic| &topic.partitions).next();
+    let leader = quorum.and_then(|quorum| quorum.current_voters.iter().find(|one| one.replica_id == quorum.leader_id));
+    let Some(leader) = leader.filter(|leader| leader.last_fetch_timestamp >= 0) else {
+        let is_denied = answer.error_code == ErrorCode::ClusterAuthorizationFailed.number();
+        let why = if is_denied { "this client may not describe the cluster" } else { "no controller answers" };
+        return Finding::skipped("clock", format!("the clocks cannot be compared: {why}"));
+    };
+    let theirs = leader.last_fetch_timestamp;
+    let ahead_s = theirs.clamp(before, after.max(before)).saturating_sub(theirs) / 1000;
+    let direction = if ahead_s > 0 { "ahead of" } else { "behind" };
+    let text = format!("this host's clock is {} s {direction} that of broker {}", ahead_s.abs(), leader.replica_id);
+    match ahead_s {
+        REJECTED_SKEW_S.. => Finding::problem("clock", text)
+            .advice("Synchronize both clocks. Topics reject records that are more than an hour ahead"),
+        _ if ahead_s.abs() >= NOTABLE_SKEW_S => Finding::warning("clock", text)
+            .advice("Synchronize both clocks. Retention, offsets by time, tokens and certificates depend on them"),
+        _ => {
+            Finding::ok("clock", format!("this host and broker {} agree within {NOTABLE_SKEW_S} s", leader.replica_id))
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! A consumer group: the right to use it, its coordinator, its members, and its offsets.
+
+use std::ops::Range;
+
+use futures_util::future::join_all;
+use highwater_client::admin::{CommittedOffset, GroupDescription};
+use highwater_client::{ClientBuilder, ErrorCode, Prober};
+use highwater_protocol::message::HeartbeatRequest;
+
+use super::address::Reached;
+use super::brokers::Brokers;
+use super::finding::Finding;
+use super::topic::{self, Logs};
+use crate::{acl, output};
+
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+const FIRST_START: &str =
+    "A consumer starts where auto.offset.reset says: in most clients at the end, so that it sees only new records";
+
+/// Finds the coordinator with a heartbeat of a member that does not exist. That needs the same right as a join, and changes nothing.
+pub(super) async fn coordinator(
+    prober: &Prober,
+    first: &Reached,
+    brokers: &Brokers,
+    group: &str,
+) -> Result<Finding, Finding> {
+    let (group_id, member_id) = (group.to_owned(), "highwater-doctor".to_owned());
+    let request = HeartbeatRequest { group_id, generation_id: -1, member_id, group_instance_id: None };
+    let answers = join_all(brokers.values().map(|broker| broker.probe.call(&request, i16::MAX))).await;
+    let (mut is_unavailable, mut is_complete) = (false, brokers.len() == first.metadata.brokers.len());
+    for (id, answer) in brokers.keys().zip(answers) {
+        match answer.map(|answer| ErrorCode::from_number(answer.error_code)) {
+            Ok(ErrorCode::GroupAuthorizationFailed) => return Err(super::denied(prober, &format!("group:{group}"))),
+            Ok(ErrorCode::NotCoordinator) => {}
+            Ok(ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress) => is_unavailable = true,
+            Ok(_) => {
+                return Ok(Finding::ok(
+                    "group",
+                    format!("broker {id} coordinates {group}, and this client may use it"),
+                ));
+            }
+            Err(_) => is_complete = false,
+        }
+    }
+    let offsets_topic = topic::metadata(first, Some(OFFSETS_TOPIC)).await.unwrap_or_default();
+    let exists = offsets_topic.iter().any(|topic| topic.error_code == 0);
+    Err(if !is_complete {
+        Finding::skipped("group", format!("no broker that this client can use coordinates {group}"))
+    } else if exists || is_unavailable {
+        Finding::problem("group", format!("no broker coordinates {group}")).advice("See `highwater cluster health`")
+    } else {
+        let text =
+            format!("this client may use {group}; the first consumer of the cluster will create its coordinator");
+        Finding::ok("group", text).advice(FIRST_START)
+    })
+}
+
+/// Checks the members of a group that has a coordinator, and its offsets in a topic.
+pub(super) async fn examine(builder: ClientBuilder, group: &str, topic: Option<&str>, logs: &Logs) -> Vec<Finding> {
+    let asking = async {
+        let admin = builder.connect().await?.admin();
+        Ok::<_, highwater_client::Error>((admin.describe_group(group).await?, admin.group_offsets(group).await?))
+    };
+    match asking.await {
+        Ok((described, committed)) => {
+            let offsets = topic.filter(|_| !logs.is_empty()).map(|topic| offsets(&described, topic, &committed, logs));
+            std::iter::once(members(&described, topic)).chain(offsets).collect()
+        }
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {
+            vec![Finding::warning("members", format!("{group} has no members and no offsets yet")).advice(FIRST_START)]
+        }
+        Err(error) => vec![Finding::problem("members", error.to_string())],
+    }
+}
+
+fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
+    let GroupDescription { group, state, members, .. } = described;
+    let text = format!("{group} is {state}, with {}", output::count(members.len(), "member"));
+    let assigned = || members.iter().flat_map(|member| &member.partitions).filter(|(_, list)| !list.is_empty());
+    let idle = members.iter().filter(|member| member.partitions.iter().all(|(_, list)| list.is_empty())).count();
+    let warning = |detail: String, advice: &str| Finding::warning("members", format!("{text}{detail}")).advice(advice);
+    match topic {
+        _ if members.is_empty() => warning(String::new(), "No consumer runs: start one, and look into its log"),
+        _ if state != "Stable" => warning(String::new(), "If that lasts, look for members that restart or time out"),
+        Some(topic) if assigned().all(|(name, _)| name != topic) => {
+            warning(format!(", and none of them reads {topic}"), "Check the topics that the consumers subscribe to")
+        }
+        _ if idle > 0 => warning(
+            format!(", {idle} of them without a partition"),
+            "A partition has one member at a time: add partitions, or give consumers that need all records groups of their own",
+        ),
+        _ => Finding::ok("members", text),
+    }
+}
+
+fn offsets(described: &GroupDescription, topic: &str, committed: &[CommittedOffset], logs: &Logs) -> Finding {
+    let group = &described.group;
+    let with_log = |one: &CommittedOffset| Some((one.partition, one.offset, logs.get(&one.partition)?.clone()));
+    let known: Vec<_> = committed.iter().filter(|one| one.topic == topic).filter_map(with_log).collect();
+    let having = |is_it: fn(i64, &Range<i64>) -> bool| -> Vec<i32> {
+        known.iter().filter(|(_, offset, log)| is_it(*offset, log)).map(|(partition, ..)| *partition).collect()
+    };
+    let deleted = having(|offset, log| offset < log.start);
+    // Members may have committed more since the ends were read.
+    let beyond = if described.members.is_empty() { having(|offset, log| offset > log.end) } else { Vec::new() };
+    let lag = known.iter().map(|(_, offset, log)| log.end.saturating_sub(*offset).max(0)).fold(0, i64::saturating_add);
+    let reset = format!("`highwater group reset {} --topic {} --to start`", acl::quoted(group), acl::quoted(topic));
+    let warning = |text: String| Finding::warning("offsets", text);
+    if known.is_empty() {
+        warning(format!("{group} has committed no offset in {topic}")).advice(FIRST_START)
+    } else if !deleted.is_empty() {
+        warning(format!("records were deleted before {group} read them, in partitions {}", output::ranges(&deleted)))
+            .advice(format!("Consumers jump to where auto.offset.reset says, or fail. To read what is left: {reset}"))
+    } else if !beyond.is_empty() {
+        warning(format!("the offsets of {group} are beyond the end of partitions {}", output::ranges(&beyond)))
+            .advice(format!("Consumers jump to where auto.offset.reset says, or fail. To read what is there: {reset}"))
+    } else if lag == 0 {
+        Finding::ok("offsets", format!("{group} has read all of {topic}; to read it again, run {reset}"))
+    } else {
+        Finding::ok("offsets", format!("{group} is {} behind in {topic}", output::count(lag, "offset")))
+    }
+}

@@ -1,0 +1,175 @@
+//! A topic, as a consumer sees it: whether it exists, its leaders, the right to read it, and what there is to read.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use futures_util::future::join_all;
+use highwater_client::admin::Operation;
+use highwater_client::{Error, ErrorCode, Prober};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
+use highwater_protocol::message::fetch_response::PartitionData;
+use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use highwater_protocol::message::list_offsets_response::ListOffsetsPartitionResponse;
+use highwater_protocol::message::metadata_request::MetadataRequestTopic;
+use highwater_protocol::message::metadata_response::MetadataResponseTopic;
+use highwater_protocol::message::{FetchRequest, ListOffsetsRequest, MetadataRequest};
+
+use super::address::Reached;
+use super::brokers::Brokers;
+use super::denied;
+use super::finding::Finding;
+use crate::{acl, output, suggestion};
+
+/// The last version of Fetch that names topics.
+const FETCH_BY_NAME: i16 = 12;
+/// The timestamp in ListOffsets that stands for the log start.
+const EARLIEST: i64 = -2;
+
+/// Log start and high watermark of each partition that can be read.
+pub(super) type Logs = BTreeMap<i32, Range<i64>>;
+
+/// Checks a topic, and reads the first batch of each leader.
+pub(super) async fn examine(
+    prober: &Prober,
+    first: &Reached,
+    brokers: &Brokers,
+    name: &str,
+    findings: &mut Vec<Finding>,
+) -> Logs {
+    let topic = match find(prober, first, name).await {
+        Ok(topic) => topic,
+        Err(problem) => {
+            findings.push(problem);
+            return Logs::new();
+        }
+    };
+    findings.push(Finding::ok("topic", format!("{name} has {}", output::count(topic.partitions.len(), "partition"))));
+    let mut led: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
+    topic.partitions.iter().for_each(|one| led.entry(one.leader_id).or_default().push(one.partition_index));
+    led.values_mut().for_each(|partitions| partitions.sort_unstable());
+    findings.extend(leaders(&led, brokers));
+    let reads = led.iter().filter_map(|(leader, partitions)| Some(fetch(brokers.get(leader)?, name, partitions)));
+    let mut fetched = Vec::new();
+    for read in join_all(reads).await {
+        match read {
+            Ok(partitions) => fetched.extend(partitions),
+            Err(error) => findings.push(Finding::problem("records", error.to_string())),
+        }
+    }
+    fetched.sort_by_key(|partition| partition.partition_index);
+    let (read, failed): (Vec<_>, Vec<_>) = fetched.into_iter().partition(|partition| partition.error_code == 0);
+    findings.extend(failures(prober, name, &failed));
+    if !read.is_empty() {
+        let may_write = topic.topic_authorized_operations & (1 << Operation::Write.number()) != 0;
+        let is_known = topic.topic_authorized_operations >= 0;
+        let write = if may_write { ", and write to it" } else { ", but not write to it" };
+        findings
+            .push(Finding::ok("rights", format!("this client may read {name}{}", if is_known { write } else { "" })));
+        findings.push(records(name, &read));
+    }
+    read.iter().map(|one| (one.partition_index, one.log_start_offset..one.high_watermark)).collect()
+}
+
+/// Asks for a topic, or for all, and creates none.
+pub(super) async fn metadata(broker: &Reached, name: Option<&str>) -> Result<Vec<MetadataResponseTopic>, Error> {
+    /// The first version with the rights of the client.
+    const WITH_RIGHTS: i16 = 8;
+    let topic = |name: &str| vec![MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() }];
+    let request = MetadataRequest {
+        topics: name.map(topic),
+        allow_auto_topic_creation: false,
+        include_topic_authorized_operations: broker.probe.version(ApiKey::Metadata)? >= WITH_RIGHTS,
+        ..MetadataRequest::default()
+    };
+    Ok(broker.probe.call(&request, i16::MAX).await?.topics)
+}
+
+async fn find(prober: &Prober, first: &Reached, name: &str) -> Result<MetadataResponseTopic, Finding> {
+    let problem = |text| Finding::problem("topic", text);
+    let found = metadata(first, Some(name)).await.map_err(|error| problem(error.to_string()))?.pop();
+    let topic = found.ok_or_else(|| problem(format!("{} says nothing about {name}", first.address)))?;
+    match ErrorCode::from_number(topic.error_code) {
+        ErrorCode::None => Ok(topic),
+        ErrorCode::TopicAuthorizationFailed => Err(denied(prober, &format!("topic:{name}"))),
+        ErrorCode::UnknownTopicOrPartition | ErrorCode::InvalidTopicException => {
+            let all = metadata(first, None).await.unwrap_or_default();
+            let advice = match suggestion::nearest(name, all.iter().filter_map(|topic| topic.name.as_deref())) {
+                Some(near) => format!("Did you mean {near}?"),
+                None => format!("Create it with `highwater topic create {}`", acl::quoted(name)),
+            };
+            Err(problem(format!("topic {name} does not exist")).advice(advice))
+        }
+        code => Err(problem(format!("topic {name}: {code}"))),
+    }
+}
+
+fn leaders(led: &BTreeMap<i32, Vec<i32>>, brokers: &Brokers) -> Vec<Finding> {
+    let problem = |(leader, partitions): (&i32, &Vec<i32>)| {
+        let partitions = output::ranges(partitions);
+        if *leader < 0 {
+            let text = format!("no broker leads partitions {partitions}");
+            return Finding::problem("leaders", text).advice("See `highwater cluster health`");
+        }
+        Finding::skipped(
+            "leaders",
+            format!("this client cannot use broker {leader}, which leads partitions {partitions}"),
+        )
+    };
+    let found: Vec<Finding> = led.iter().filter(|(leader, _)| !brokers.contains_key(leader)).map(problem).collect();
+    if found.is_empty() {
+        return vec![Finding::ok("leaders", "each partition has a leader that this client reaches".to_owned())];
+    }
+    found
+}
+
+/// Fetches from the start of partitions, without waiting. The broker sends one batch at most.
+async fn fetch(leader: &Reached, name: &str, partitions: &[i32]) -> Result<Vec<PartitionData>, Error> {
+    let start =
+        |index: &i32| ListOffsetsPartition { partition_index: *index, timestamp: EARLIEST, ..Default::default() };
+    let topics = vec![ListOffsetsTopic { name: name.to_owned(), partitions: partitions.iter().map(start).collect() }];
+    let starts =
+        leader.probe.call(&ListOffsetsRequest { replica_id: -1, topics, ..Default::default() }, i16::MAX).await?;
+    let from = |start: &ListOffsetsPartitionResponse| FetchPartition {
+        partition: start.partition_index,
+        fetch_offset: start.offset.max(0),
+        partition_max_bytes: 1,
+        ..FetchPartition::default()
+    };
+    let partitions = starts.topics.iter().flat_map(|topic| &topic.partitions).map(from).collect();
+    let topics = vec![FetchTopic { topic: name.to_owned(), partitions, ..FetchTopic::default() }];
+    let fetched =
+        leader.probe.call(&FetchRequest { max_bytes: 1, topics, ..Default::default() }, FETCH_BY_NAME).await?;
+    Ok(fetched.responses.into_iter().flat_map(|topic| topic.partitions).collect())
+}
+
+/// Returns one problem for each error code.
+fn failures(prober: &Prober, name: &str, failed: &[PartitionData]) -> Vec<Finding> {
+    let mut by_code: BTreeMap<i16, Vec<i32>> = BTreeMap::new();
+    failed.iter().for_each(|one| by_code.entry(one.error_code).or_default().push(one.partition_index));
+    let problem = |(code, partitions): (i16, Vec<i32>)| match ErrorCode::from_number(code) {
+        ErrorCode::TopicAuthorizationFailed => denied(prober, &format!("topic:{name}")),
+        code => Finding::problem("records", format!("cannot read partitions {}: {code}", output::ranges(&partitions)))
+            .advice("Try again, in case a leader has just changed; then see `highwater cluster health`"),
+    };
+    by_code.into_iter().map(problem).collect()
+}
+
+fn records(name: &str, read: &[PartitionData]) -> Finding {
+    let is_held = |one: &&PartitionData| (0..one.high_watermark).contains(&one.last_stable_offset);
+    let held: Vec<i32> = read.iter().filter(is_held).map(|one| one.partition_index).collect();
+    let span = |one: &PartitionData| one.high_watermark.saturating_sub(one.log_start_offset);
+    let offsets = read.iter().map(span).fold(0, i64::saturating_add);
+    if !held.is_empty() {
+        let text =
+            format!("consumers of committed records wait for a transaction in partitions {}", output::ranges(&held));
+        let advice = format!("If that lasts, see `highwater txn list --topic {}`", acl::quoted(name));
+        Finding::warning("records", text).advice(advice)
+    } else if offsets > 0 {
+        Finding::ok("records", format!("{name} has {} to read", output::count(offsets, "offset")))
+    } else if read.iter().any(|one| one.high_watermark > 0) {
+        Finding::warning("records", format!("all records of {name} were deleted, by retention or a trim"))
+    } else {
+        Finding::warning("records", format!("no record was written to {name} yet"))
+    }
+}

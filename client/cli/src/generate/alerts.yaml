@@ -1,0 +1,89 @@
+# Printed by `highwater generate prometheus-alerts`. Name this file in `rule_files` of Prometheus.
+groups:
+  - name: "<job>"
+    rules:
+      - alert: HighwaterNodeSilent
+        expr: up{job="<job>"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} is silent, or has not finished its start"
+          description: "Run `highwater cluster health` to see what follows from it."
+      - alert: HighwaterNotScraped
+        expr: absent(up{job="<job>"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus knows no node of this job, so no other alert can fire"
+          description: "Scrape /metrics on the HTTP port of each node under this job name."
+      - alert: HighwaterPartitionsOffline
+        expr: count by (job) (min by (job, topic, partition) (highwater_partition_serving{job="<job>"}) == 0)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions have no leader, or an offline replica"
+          description: "Run `highwater cluster health`."
+      # A silent node is the cause, and has its own alert.
+      - alert: HighwaterReplicasBehind
+        expr: >-
+          count by (job) (max by (job, topic, partition) (kafka_topic_partition_under_replicated_partition{job="<job>"}) == 1)
+          unless on (job) up{job="<job>"} == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions have replicas that are not in sync"
+          description: "Run `highwater cluster health`. Do not stop a node now."
+      - alert: HighwaterDiskNearlyFull
+        expr: highwater_disk_free_bytes{job="<job>"} < 512 * 1024 * 1024
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} has {{ $value | humanize1024 }}B free"
+          description: "Below log.free.space.floor.bytes, it rejects records. Add space, or see `highwater topic list --size`."
+      - alert: HighwaterDiskFilling
+        expr: predict_linear(highwater_disk_free_bytes{job="<job>"}[1h], 6 * 3600) < 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of node {{ $labels.instance }} will be full within 6 hours"
+          description: "Add space, or lower the retention of a topic: `highwater topic list --size` shows the largest."
+      - alert: HighwaterFlushesSlow
+        expr: histogram_quantile(0.99, rate(highwater_flush_seconds_bucket{job="<job>"}[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Flushes of node {{ $labels.instance }} take up to {{ $value | humanizeDuration }}"
+          description: "Producers with acks=all wait for them. The disk is overloaded or failing."
+      - alert: HighwaterRecordsLost
+        expr: sum by (job, instance) (highwater_partition_lost_page_cache{job="<job>"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} replicas of node {{ $labels.instance }} lost records in a power loss"
+          description: "They were acknowledged with flush.mode=os. The node's log has the offsets."
+      - alert: HighwaterGroupBehind
+        expr: max by (job, consumergroup, topic) (highwater_consumergroup_lag_seconds{job="<job>"}) > 600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          description: "Run `highwater group lag`, and `highwater doctor` with --topic and --group."
+      - alert: HighwaterTransactionOpen
+        expr: highwater_transaction_oldest_seconds{job="<job>"} > 90
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A transaction has been open for {{ $value | humanizeDuration }}"
+          description: "Consumers of committed records wait for it. Run `highwater txn list --state open`."
+      - alert: HighwaterCertificateExpiring
+        expr: highwater_tls_certificate_expiry_seconds{job="<job>"} - time() < 30 * 24 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.file }} of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Renew it: see `highwater certificates --help`."
+      - alert: HighwaterSecurityNotEnforced
+        expr: highwater_security_enforced{job="<job>"} == 0
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} has rejected no client for a day, because of security.enforce=false"
+          description: "Restart it without that setting once all clients log in."

@@ -1,0 +1,107 @@
+//! The dashboard for Grafana. Each selector of its queries gets the job that the viewer chooses.
+
+use serde_json::{Value, json};
+
+/// The width of Grafana's grid.
+const COLUMNS: usize = 24;
+
+/// Numbers in the first row: title, query, and whether any value above 0 is bad.
+const NUMBERS: [(&str, &str, bool); 6] = [
+    ("Brokers", "max(kafka_brokers{})", false),
+    ("Silent nodes", "count(up{} == 0) or vector(0)", true),
+    ("Offline partitions", "count(min by (topic, partition) (highwater_partition_serving{}) == 0) or vector(0)", true),
+    (
+        "Partitions with replicas behind",
+        "sum(max by (topic, partition) (kafka_topic_partition_under_replicated_partition{})) or vector(0)",
+        true,
+    ),
+    ("Partitions", "sum(max by (topic) (kafka_topic_partitions{})) or vector(0)", false),
+    ("Client connections", "sum(highwater_connections{})", false),
+];
+
+/// Charts, three in a row: title, Grafana's unit, query, and legend.
+const CHARTS: [(&str, &str, &str, &str); 12] = [
+    (
+        "Records written",
+        "cps",
+        // Each leader has a series of its own, so a partition is joined before its rate is taken.
+        "sum by (topic) (rate((max by (topic, partition) (kafka_topic_partition_current_offset{}))[$__rate_interval:]))",
+        "{{topic}}",
+    ),
+    ("Bytes received", "binBps", "rate(highwater_request_bytes_total{}[$__rate_interval])", "{{instance}}"),
+    ("Bytes sent", "binBps", "rate(highwater_response_bytes_total{}[$__rate_interval])", "{{instance}}"),
+    ("Requests", "reqps", "sum by (api) (rate(highwater_requests_total{}[$__rate_interval])) > 0", "{{api}}"),
+    (
+        "Produce, 99th percentile",
+        "s",
+        "histogram_quantile(0.99, rate(highwater_request_seconds_bucket{api=\"Produce\"}[$__rate_interval]))",
+        "{{instance}}",
+    ),
+    (
+        "Flush, 99th percentile",
+        "s",
+        "histogram_quantile(0.99, rate(highwater_flush_seconds_bucket{}[$__rate_interval]))",
+        "{{instance}}",
+    ),
+    (
+        "Lag in records",
+        "short",
+        "max by (consumergroup, topic) (kafka_consumergroup_lag_sum{})",
+        "{{consumergroup}} {{topic}}",
+    ),
+    (
+        "Lag in time",
+        "s",
+        "max by (consumergroup, topic) (highwater_consumergroup_lag_seconds{})",
+        "{{consumergroup}} {{topic}}",
+    ),
+    ("Oldest open transaction", "s", "highwater_transaction_oldest_seconds{}", "{{instance}}"),
+    ("Free disk space", "bytes", "highwater_disk_free_bytes{}", "{{instance}}"),
+    ("Largest topics, with all replicas", "bytes", "topk(10, sum by (topic) (highwater_log_bytes{}))", "{{topic}}"),
+    ("Partitions led", "short", "count by (instance) (kafka_topic_partition_leader{})", "{{instance}}"),
+];
+
+/// Returns the dashboard.
+pub(super) fn dashboard() -> Value {
+    let source = json!({ "type": "prometheus", "uid": "${source}" });
+    let number = |(position, (title, query, is_alarm)): (usize, (&str, &str, bool))| {
+        let width = COLUMNS / NUMBERS.len();
+        let steps = match is_alarm {
+            true => json!([{ "color": "green", "value": null }, { "color": "red", "value": 1 }]),
+            false => json!([{ "color": "text", "value": null }]),
+        };
+        json!({
+            "id": position + 1, "type": "stat", "title": title, "datasource": source,
+            "gridPos": { "x": position * width, "y": 0, "w": width, "h": 4 },
+            "fieldConfig": { "defaults": { "thresholds": { "mode": "absolute", "steps": steps } }, "overrides": [] },
+            "targets": [{ "refId": "A", "expr": of_job(query), "instant": true }],
+        })
+    };
+    let chart = |(position, (title, unit, query, legend)): (usize, (&str, &str, &str, &str))| {
+        let width = COLUMNS / 3;
+        json!({
+            "id": NUMBERS.len() + position + 1, "type": "timeseries", "title": title, "datasource": source,
+            "gridPos": { "x": position % 3 * width, "y": 4 + position / 3 * 8, "w": width, "h": 8 },
+            "fieldConfig": { "defaults": { "unit": unit, "min": 0 }, "overrides": [] },
+            "targets": [{ "refId": "A", "expr": of_job(query), "legendFormat": legend }],
+        })
+    };
+    let panels = NUMBERS.into_iter().enumerate().map(number).chain(CHARTS.into_iter().enumerate().map(chart));
+    json!({
+        "uid": "highwater", "title": "Highwater", "tags": ["highwater", "kafka"], "schemaVersion": 39,
+        "time": { "from": "now-1h", "to": "now" }, "refresh": "30s", "graphTooltip": 1,
+        "templating": { "list": [
+            { "name": "source", "label": "Prometheus", "type": "datasource", "query": "prometheus" },
+            {
+                "name": "job", "label": "Job", "type": "query", "datasource": source, "refresh": 2,
+                "query": "label_values(highwater_connections, job)",
+            },
+        ] },
+        "panels": panels.collect::<Vec<_>>(),
+    })
+}
+
+/// Adds the job to the selector of a query.
+fn of_job(query: &str) -> String {
+    query.replace('{', "{job=\"$job\",").replace(",}", "}")
+}

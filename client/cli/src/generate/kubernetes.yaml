@@ -1,0 +1,138 @@
+# Printed by `highwater generate kubernetes`. Clients in the cluster connect to <name>.<namespace>.svc:9092.
+# The pod <name>-0 is node 1, and so on. Pods are restarted by hand, one at a time: see docs/deployment.md of Highwater.
+# #if tls
+# Create the certificate first. All nodes share it, and it is also the administrator's: #if tls
+#   highwater certificates tls --nodes <name>.<namespace>.svc --host <hosts> #if tls
+#   kubectl -n <namespace> create secret generic <name>-tls --from-file tls/<name>.<namespace>.svc #if tls
+---
+# Gives each pod a name. Nodes must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: "<name>-nodes"
+  namespace: "<namespace>"
+  labels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+  ports:
+    - { name: kafka, port: 9092, targetPort: kafka }
+    - { name: peer, port: 9093, targetPort: peer }
+    - { name: http, port: 8080, targetPort: http }
+---
+# The first address of clients: any node that is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: "<name>"
+  namespace: "<namespace>"
+  labels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+spec:
+  selector: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+  ports:
+    - { name: kafka, port: 9092, targetPort: kafka }
+    - { name: http, port: 8080, targetPort: http }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: "<name>"
+  namespace: "<namespace>"
+  labels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: "<name>"
+  namespace: "<namespace>"
+  labels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+spec:
+  replicas: <nodes>
+  serviceName: "<name>-nodes"
+  # No node is ready before a majority runs.
+  podManagementPolicy: Parallel
+  # A node is ready before its replicas have caught up, so a rolling update would stop the next one too early.
+  updateStrategy: { type: OnDelete }
+  selector:
+    matchLabels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+      annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8080" }
+    spec:
+      # A stop transfers leaderships and flushes all logs.
+      terminationGracePeriodSeconds: 90
+      automountServiceAccountToken: false
+      # A service named "kafka" would set variables that look like settings.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          <apart>
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
+      containers:
+        - name: highwater
+          image: "<image>"
+          args: [serve]
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # A node finds itself in this list by its host name. Its id is its position.
+            - name: HIGHWATER_NODES
+              value: "<hosts>"
+            - name: HIGHWATER_NODE__ADVERTISE
+              value: "$(POD_NAME).<name>-nodes.<namespace>.svc:9092"
+            - name: HIGHWATER_TLS #if tls
+              value: /run/tls #if tls
+          ports:
+            - { name: kafka, containerPort: 9092 }
+            - { name: peer, containerPort: 9093 }
+            - { name: http, containerPort: 8080 }
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          # The node answers this during a long recovery, too.
+          livenessProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # Most of the memory is page cache, from which consumers read.
+          resources:
+            requests: { cpu: 500m, memory: 1Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/highwater }
+            - { name: tls, mountPath: /run/tls, readOnly: true } #if tls
+      volumes: #if tls
+        - name: tls #if tls
+          secret: { secretName: "<name>-tls", defaultMode: 288 } # 0440 #if tls
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]<class>
+        resources:
+          requests: { storage: <storage> }

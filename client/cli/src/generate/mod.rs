@@ -1,0 +1,234 @@
+//! `highwater generate`: prints files that run and watch a cluster.
+//!
+//! The templates are beside this file. Values are checked for the characters that their kind may have, so none needs escaping.
+
+mod dashboard;
+
+use crate::failure::Failure;
+use crate::{output, units};
+
+/// The most nodes of a compose file, which all run on one host.
+const MAX_CONTAINERS: u16 = 9;
+/// The most pods. With more, the list of nodes might not fit into a variable.
+const MAX_PODS: u16 = 500;
+/// Marks a line of a template that is only for TLS.
+const IF_TLS: &str = " #if tls";
+
+/// The files that can be generated.
+#[derive(clap::Subcommand, Clone, Debug)]
+pub enum Generate {
+    /// Print manifests for `kubectl apply`: a StatefulSet, its services, and a disruption budget.
+    #[command(alias = "k8s")]
+    Kubernetes(KubernetesArguments),
+    /// Print a service for systemd. Without options, it is that of the Debian package.
+    Systemd(SystemdArguments),
+    /// Print a file for `docker compose`, with a cluster on one host.
+    Compose(ComposeArguments),
+    /// Print alerting rules for Prometheus.
+    PrometheusAlerts(AlertsArguments),
+    /// Print a dashboard for Grafana, as JSON to import.
+    GrafanaDashboard,
+}
+
+/// Arguments of `generate kubernetes`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct KubernetesArguments {
+    /// Run this many nodes.
+    #[arg(long, value_name = "N", default_value = "3", value_parser = count(MAX_PODS))]
+    nodes: u16,
+    /// Run this image, from a registry that the cluster can pull from.
+    #[arg(long, default_value = concat!("highwater:", env!("CARGO_PKG_VERSION")), value_parser = image)]
+    image: String,
+    /// Give each node a volume of this size.
+    #[arg(long, value_name = "SIZE", default_value = "100Gi", value_parser = quantity)]
+    storage: String,
+    /// Take the volumes from this storage class, instead of the default one.
+    #[arg(long, value_name = "NAME", value_parser = word("-.", "a storage class"))]
+    storage_class: Option<String>,
+    /// Put everything into this namespace.
+    #[arg(long, default_value = "default", value_parser = label(63))]
+    namespace: String,
+    /// Give this name to the StatefulSet and the service for clients. The other names begin with it.
+    // Kubernetes adds 11 characters to it for a label of each pod.
+    #[arg(long, default_value = "highwater", value_parser = label(52))]
+    name: String,
+    /// Turn on TLS, logins and ACLs, with the certificate in the secret NAME-tls. The output says how to create it.
+    #[arg(long)]
+    tls: bool,
+    /// Let several nodes run on one host if there are too few, as in a cluster for tests.
+    #[arg(long)]
+    share_hosts: bool,
+}
+
+/// Arguments of `generate systemd`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct SystemdArguments {
+    /// Join the cluster of these hosts, and accept clients from other hosts: HOST,HOST,HOST or ID=HOST:PORT,ID=HOST:PORT.
+    #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = host)]
+    nodes: Vec<String>,
+    /// Turn on TLS, logins and ACLs, with the node's certificate in /etc/highwater/tls.
+    #[arg(long)]
+    tls: bool,
+}
+
+/// Arguments of `generate compose`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct ComposeArguments {
+    /// Run this many nodes.
+    #[arg(long, value_name = "N", default_value = "3", value_parser = count(MAX_CONTAINERS))]
+    nodes: u16,
+    /// Run this image, unless the variable IMAGE names another.
+    #[arg(long, default_value = "highwater", value_parser = image)]
+    image: String,
+    /// Name the nodes NAME-1, NAME-2 and so on.
+    #[arg(long, default_value = "hw", value_parser = label(61))]
+    name: String,
+    /// Turn on TLS, logins and ACLs, with the certificates in ./tls. The output says how to create them.
+    #[arg(long)]
+    tls: bool,
+}
+
+/// Arguments of `generate prometheus-alerts`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct AlertsArguments {
+    /// Watch the nodes that Prometheus scrapes under this job name.
+    #[arg(long, value_name = "NAME", default_value = "highwater", value_parser = word("-._/:", "a job"))]
+    job: String,
+}
+
+/// Runs a command.
+pub(crate) fn run(generate: Generate) -> Result<(), Failure> {
+    let text = match generate {
+        Generate::Kubernetes(arguments) => kubernetes(&arguments),
+        Generate::Systemd(arguments) => systemd(&arguments),
+        Generate::Compose(arguments) => compose(&arguments),
+        Generate::PrometheusAlerts(arguments) => fill(include_str!("alerts.yaml"), &[("job", &arguments.job)], false),
+        Generate::GrafanaDashboard => format!("{:#}\n", dashboard::dashboard()),
+    };
+    output::write(text.as_bytes())
+}
+
+fn kubernetes(arguments: &KubernetesArguments) -> String {
+    let KubernetesArguments { nodes, image, storage, namespace, name, .. } = arguments;
+    warn_about_two(usize::from(*nodes));
+    let hosts: Vec<String> =
+        (0..*nodes).map(|ordinal| format!("{name}-{ordinal}.{name}-nodes.{namespace}.svc")).collect();
+    let class = arguments.storage_class.as_ref().map(|class| format!("\n        storageClassName: \"{class}\""));
+    let apart = if arguments.share_hosts {
+        "preferredDuringSchedulingIgnoredDuringExecution:\n            - weight: 100\n              podAffinityTerm:"
+    } else {
+        "requiredDuringSchedulingIgnoredDuringExecution:\n            -"
+    };
+    let values = [
+        ("nodes", &*nodes.to_string()),
+        ("hosts", &hosts.join(",")),
+        ("image", image),
+        ("storage", storage),
+        ("class", &class.unwrap_or_default()),
+        ("apart", apart),
+        ("namespace", namespace),
+        ("name", name),
+    ];
+    fill(include_str!("kubernetes.yaml"), &values, arguments.tls)
+}
+
+fn systemd(SystemdArguments { nodes, tls }: &SystemdArguments) -> String {
+    warn_about_two(nodes.len());
+    let cluster =
+        if nodes.is_empty() { String::new() } else { format!(" --kafka 0.0.0.0:9092 --nodes {}", nodes.join(",")) };
+    let tls = if *tls { " --tls /etc/highwater/tls" } else { "" };
+    fill(include_str!("highwater.service"), &[("flags", &format!("{cluster}{tls}"))], false)
+}
+
+fn compose(ComposeArguments { nodes, image, name, tls }: &ComposeArguments) -> String {
+    warn_about_two(usize::from(*nodes));
+    // 69092 is no port.
+    let port = |id: u16| if id <= 5 { id * 10_000 + 9092 } else { 19_092 + id };
+    let each =
+        |separator: &str, text: &dyn Fn(u16) -> String| (1..=*nodes).map(text).collect::<Vec<_>>().join(separator);
+    let service = |id: u16| {
+        let (host, port) = (format!("{name}-{id}"), port(id));
+        let http = if id == 1 { ", \"${HTTP_PORT:-8080}:8080\"" } else { "" };
+        let certificate = if *tls { format!(", \"${{TLS:-./tls}}/{host}:/run/tls:ro\"") } else { String::new() };
+        format!(
+            "  {host}: {{ <<: *node, hostname: {host}, volumes: [\"{host}:/var/lib/highwater\"{certificate}], \
+             ports: [\"{port}:{port}\"{http}], environment: {{ <<: *environment, HIGHWATER_EXTERNAL: \"localhost:{port}\" }} }}"
+        )
+    };
+    let values = [
+        ("image", image.as_str()),
+        ("hosts", &each(",", &|id| format!("{name}-{id}"))),
+        ("inside", &each(",", &|id| format!("{name}-{id}:9092"))),
+        ("outside", &each(",", &|id| format!("localhost:{}", port(id)))),
+        ("services", &each("\n", &service)),
+        ("volumes", &each(", ", &|id| format!("{name}-{id}: {{}}"))),
+    ];
+    fill(include_str!("compose.yaml"), &values, *tls)
+}
+
+fn warn_about_two(nodes: usize) {
+    if nodes == 2 {
+        eprintln!("a cluster of two nodes stops while one of them is silent: use three");
+    }
+}
+
+/// Replaces each `<key>` of a template, and keeps or drops its lines for TLS.
+fn fill(template: &str, values: &[(&str, &str)], has_tls: bool) -> String {
+    let lines = template.lines().filter(|line| has_tls || !line.ends_with(IF_TLS));
+    let text: String = lines.flat_map(|line| [line.trim_end_matches(IF_TLS), "\n"]).collect();
+    values.iter().fold(text, |text, (key, value)| text.replace(&format!("<{key}>"), value))
+}
+
+fn count(limit: u16) -> impl Fn(&str) -> Result<u16, String> + Clone {
+    move |text| {
+        let count = text.trim().parse().ok().filter(|count| (1..=limit).contains(count));
+        count.ok_or_else(|| format!("write a number from 1 to {limit}"))
+    }
+}
+
+/// Returns a parser for a word of letters, digits and these signs.
+fn word(signs: &'static str, what: &'static str) -> impl Fn(&str) -> Result<String, String> + Clone {
+    move |text| {
+        let text = text.trim();
+        let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || signs.contains(letter);
+        if text.starts_with(|first: char| first != '-') && text.chars().all(is_allowed) {
+            return Ok(text.to_owned());
+        }
+        Err(format!("write the name of {what}, with letters, digits and {signs}"))
+    }
+}
+
+fn image(text: &str) -> Result<String, String> {
+    word("-._/:@", "an image")(text)
+}
+
+fn host(text: &str) -> Result<String, String> {
+    if text.trim().bytes().all(|byte| byte.is_ascii_digit()) {
+        return Err("write the hosts of the nodes, as in a.example,b.example,c.example".to_owned());
+    }
+    word("-._:=@[]", "a host")(text)
+}
+
+/// Returns a parser for a part of a host name, as Kubernetes wants it.
+fn label(limit: usize) -> impl Fn(&str) -> Result<String, String> + Clone {
+    move |text| {
+        let text = text.trim();
+        let is_allowed = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-';
+        let has_ends = text.starts_with(|first: char| first.is_ascii_lowercase()) && !text.ends_with('-');
+        if has_ends && text.len() <= limit && text.chars().all(is_allowed) {
+            return Ok(text.to_owned());
+        }
+        Err(format!("write at most {limit} small letters, digits and '-', with a letter first and no '-' last"))
+    }
+}
+
+/// Parses the size of a volume, also as Kubernetes writes it, and returns it so.
+fn quantity(text: &str) -> Result<String, String> {
+    let text = text.trim();
+    let mebibytes = units::size(&if text.ends_with('i') { format!("{text}B") } else { text.to_owned() })? >> 20;
+    match mebibytes {
+        ..1024 => Err("a node needs at least 1GiB: write a unit, as in 100GiB".to_owned()),
+        _ if mebibytes % 1024 == 0 => Ok(format!("{}Gi", mebibytes / 1024)),
+        _ => Ok(format!("{mebibytes}Mi")),
+    }
+}

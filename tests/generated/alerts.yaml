@@ -1,0 +1,16 @@
+# For `promtool test rules`: a silent node is one alert, and replicas that are behind without one are another.
+rule_files: [rules.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x60 }
+      - { series: 'up{job="highwater",instance="b"}', values: 0x29 1x30 }
+      - { series: 'kafka_topic_partition_under_replicated_partition{job="highwater",instance="a",topic="t",partition="0"}', values: 1x60 }
+      - { series: 'kafka_topic_partition_under_replicated_partition{job="highwater",instance="a",topic="t",partition="1"}', values: 1x60 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{ labels: '{alertname="HighwaterNodeSilent"}', value: 1 }]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{ labels: '{alertname="HighwaterReplicasBehind"}', value: 1 }]

@@ -1,0 +1,78 @@
+//! `highwater generate`. `tests/generated/run` gives its output to the programs that read it.
+
+use highwater_tests::certificates::Certificates;
+use highwater_tests::http;
+use serde_json::Value;
+
+use crate::test_broker::{OK, TestBroker, USAGE, finish, spawn_with};
+
+fn generate(arguments: &[&str]) -> String {
+    let done = finish(spawn_with(&[&["generate"], arguments].concat(), &[]), b"");
+    assert_eq!(done.code, OK, "{arguments:?}: {}", done.stderr);
+    done.text().to_owned()
+}
+
+#[test]
+fn the_compose_file_of_the_repository_is_the_generated_one() {
+    let file = include_str!("../../../broker/container/compose.yaml");
+    assert!(generate(&["compose"]) == file, "run `highwater generate compose > broker/container/compose.yaml`");
+}
+
+#[test]
+fn options_reach_the_files() {
+    let pods = ["kubernetes", "--nodes", "2", "--name", "no", "--namespace", "shop", "--storage", "1536MiB", "--tls"];
+    for (arguments, parts) in [
+        (
+            &pods[..],
+            &["\"no-0.no-nodes.shop.svc,no-1.no-nodes.shop.svc\"", "name: \"no\"", "storage: 1536Mi", "\"no-tls\""][..],
+        ),
+        (&["compose", "--nodes", "6", "--tls"], &["\"59092:59092\"", "\"19098:19098\"", "/hw-6:/run/tls:ro"]),
+        (&["systemd", "--nodes", "a, b,c", "--tls"], &["--nodes a,b,c --tls /etc/highwater/tls\n"]),
+        (&["systemd"], &["serve --config /etc/highwater/highwater.toml\n"]),
+        (&["prometheus-alerts", "--job", "shop/kafka"], &["up{job=\"shop/kafka\"} == 0"]),
+    ] {
+        let text = generate(arguments);
+        assert!(parts.iter().all(|part| text.contains(part)) && !text.contains("#if"), "{arguments:?}: {text}");
+    }
+    assert!(!generate(&["kubernetes"]).to_lowercase().contains("tls"));
+}
+
+#[test]
+fn a_value_that_would_change_the_structure_of_a_file_is_rejected() {
+    for (arguments, why) in [
+        (["kubernetes", "--name", "Shop"], "small letters"),
+        (["kubernetes", "--namespace", "a\nb: c"], "small letters"),
+        (["kubernetes", "--image", "a\" #"], "the name of an image"),
+        (["kubernetes", "--storage", "100"], "at least 1GiB"),
+        (["kubernetes", "--nodes", "501"], "from 1 to 500"),
+        (["compose", "--image", "${HOME}"], "the name of an image"),
+        (["compose", "--nodes", "0"], "from 1 to 9"),
+        (["systemd", "--nodes", "a %h"], "the name of a host"),
+        (["systemd", "--nodes", "3"], "write the hosts"),
+        (["prometheus-alerts", "--job", "a\"}"], "the name of a job"),
+    ] {
+        let done = finish(spawn_with(&[&["generate"], &arguments[..]].concat(), &[]), b"");
+        assert!(done.code == USAGE && done.stderr.contains(why), "{arguments:?}: {}", done.stderr);
+    }
+}
+
+#[test]
+fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
+    let certificates = Certificates::new(&["127.0.0.1".to_owned()]);
+    let tls = certificates.text("127.0.0.1");
+    let broker = TestBroker::with_settings(&[("tls.dir", &tls), ("offsets.topic.num.partitions", "1")]);
+    broker.ok(&["produce", "t", "--create", "--tls", &tls], "v\n");
+    broker.ok(&["group", "reset", "g", "-t", "t", "--to", "start", "--yes", "--tls", &tls], "");
+    let (_, page) = http::get(broker.process.http(), "/metrics").expect("answers");
+    let dashboard = generate(&["grafana-dashboard"]);
+    assert!(serde_json::from_str::<Value>(&dashboard).expect("JSON")["panels"].is_array());
+    for text in [generate(&["prometheus-alerts"]), dashboard] {
+        let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+        let metrics: Vec<&str> =
+            words.filter(|word| word.starts_with("kafka_") || word.starts_with("highwater_")).collect();
+        assert!(metrics.len() >= 10, "the metrics were found: {metrics:?}");
+        for metric in metrics {
+            assert!(page.lines().any(|line| line.split(['{', ' ']).next() == Some(metric)), "no sample of {metric}");
+        }
+    }
+}
