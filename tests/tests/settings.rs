@@ -146,3 +146,14 @@ fn a_compacted_topic_takes_no_record_without_a_key() {
     node.set("cleanup.policy", "delete");
     node.produce(batch(Compression::None, &[keyless])).expect("taken");
 }
+
+#[test]
+fn a_protected_topic_can_be_trimmed_but_not_deleted() {
+    let mut node = Node::with(&[("delete.protection", "true")]);
+    node.produce(batch(Compression::None, &[Record::new(Some("key"), Some("value"), now())])).expect("is accepted");
+    assert_eq!(calls::delete_topic(&mut node.wire, TOPIC).expect("answers"), Err(ErrorCode::PolicyViolation));
+    assert_eq!(node.records().len(), 1);
+    assert_eq!(calls::delete_records(&mut node.wire, TOPIC, 0, 1).expect("answers"), Ok(1));
+    node.set("delete.protection", "false");
+    assert_eq!(calls::delete_topic(&mut node.wire, TOPIC).expect("answers"), Ok(()));
+}

@@ -261,6 +261,14 @@ pub const ACCEPTED: &[Accepted] = &[
     stays(
         None,
         "*",
+        "*configs[delete.protection]",
+        ("absent", "{*"),
+        Reason::Design,
+        "This topic setting protects a topic from deletion.",
+    ),
+    stays(
+        None,
+        "*",
         "*configs[flush.mode]",
         ("absent", "{*"),
         Reason::Design,

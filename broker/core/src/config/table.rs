@@ -12,6 +12,7 @@ pub const TOPIC: &[ConfigDef] = &[
     ConfigDef { name: "compression.lz4.level", kind: Int, default: Some("9"), read_only: false, sensitive: false, doc: "Has no effect: the LZ4 encoder has only one level." },
     ConfigDef { name: "compression.type", kind: Text, default: Some("producer"), read_only: false, sensitive: false, doc: "producer keeps batches as they were sent; with any other value the broker recompresses them." },
     ConfigDef { name: "compression.zstd.level", kind: Int, default: Some("3"), read_only: false, sensitive: false, doc: "The zstd level that the broker compresses with." },
+    ConfigDef { name: "delete.protection", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether requests to delete the topic are rejected. Retention and DeleteRecords still delete its records." },
     ConfigDef { name: "delete.retention.ms", kind: Long, default: Some("86400000"), read_only: false, sensitive: false, doc: "How long compaction keeps tombstones, in milliseconds." },
     ConfigDef { name: "errors.deadletterqueue.group.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Has no effect: share and streams groups are not supported yet." },
     ConfigDef { name: "file.delete.delay.ms", kind: Long, default: Some("60000"), read_only: false, sensitive: false, doc: "Has no effect: files are deleted as soon as the deletion is committed and no reader uses them." },

@@ -12,6 +12,7 @@ use highwater_protocol::message::{
 };
 
 use super::change::Change;
+use super::deletion::check_protection;
 use super::image::{Image, ResourceType};
 use super::topics::{check_topic_name, duplicates};
 use super::{Rejection, Reply, error_fields};
@@ -150,6 +151,7 @@ fn config_changes(
     }
     if kind == ResourceType::Topic {
         check_topic(&after).map_err(|reason| (ErrorCode::InvalidConfig, reason))?;
+        check_protection(image, &after)?;
     }
     check_existence(image, kind, wanted.resource)?;
     let removed = now.keys().filter(|name| !after.contains_key(*name)).map(|name| (name, None));

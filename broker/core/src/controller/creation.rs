@@ -9,6 +9,7 @@ use highwater_protocol::message::{CreateTopicsRequest, CreateTopicsResponse};
 use uuid::Uuid;
 
 use super::change::{Change, Kind, PartitionChange, TopicChange};
+use super::deletion::check_protection;
 use super::image::{Image, ResourceType};
 use super::placement::{Placement, check_new_partition};
 use super::topics::{ExistingNames, check_absent, check_name, duplicates};
@@ -145,6 +146,7 @@ fn new_topic(
         settings.insert(config.name.clone(), value.to_owned());
     }
     check_topic(&settings).map_err(|reason| (ErrorCode::InvalidConfig, reason))?;
+    check_protection(image, &settings)?;
     placement.start_topic(&[]);
     let partitions = if topic.assignments.is_empty() {
         let (count, replication_factor) = partition_and_replica_counts(image, topic, fixed, placement)?;

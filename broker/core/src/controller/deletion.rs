@@ -1,4 +1,4 @@
-//! DeleteTopics.
+//! DeleteTopics, and the topic setting `delete.protection`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,9 +8,12 @@ use highwater_protocol::message::{DeleteTopicsRequest, DeleteTopicsResponse};
 use uuid::Uuid;
 
 use super::change::{Change, Kind};
-use super::image::{Image, Topic};
+use super::image::{Image, ResourceType, Topic};
 use super::topics::is_internal;
 use super::{Rejection, Reply, error_fields};
+use crate::config::Settings;
+
+const PROTECTION: &str = "delete.protection";
 
 /// Deletes topics. A topic that appears repeated, by name or by id, is not deleted and gets one result, because it is not
 /// clear which one was meant.
@@ -87,5 +90,27 @@ fn find_topic<'a>(image: &'a Image, name: Option<&str>, id: Uuid) -> Result<&'a 
     if is_internal(&topic.name) {
         return Err((ErrorCode::InvalidRequest, format!("topic {} is internal and cannot be deleted", topic.name)));
     }
+    if is_protected(image.settings(ResourceType::Topic, &topic.name)) {
+        let name = &topic.name;
+        let lift = format!("highwater topic alter {name} --unset {PROTECTION}");
+        return Err((
+            ErrorCode::PolicyViolation,
+            format!("topic {name} has {PROTECTION}=true; to delete it, first run `{lift}`"),
+        ));
+    }
     Ok(topic)
+}
+
+/// Checks that a topic gets protection only if no broker would ignore it. `false` is always allowed, because clients copy
+/// all settings from one topic to another.
+pub(super) fn check_protection(image: &Image, settings: &Settings) -> Result<(), Rejection> {
+    if image.has_operations() || !is_protected(settings) {
+        return Ok(());
+    }
+    let what = "upgrade all brokers, then run `highwater cluster upgrade finish`";
+    Err((ErrorCode::UnsupportedVersion, format!("{PROTECTION}=true needs highwater.version 4: {what}")))
+}
+
+fn is_protected(settings: &Settings) -> bool {
+    settings.get(PROTECTION).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
 }
