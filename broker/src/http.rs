@@ -4,10 +4,13 @@
 mod browser;
 mod caller;
 mod error;
+mod events;
 mod extract;
 mod listener;
 mod login;
+mod records;
 mod session;
+mod ticket;
 
 use std::sync::{Arc, OnceLock};
 
@@ -15,7 +18,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
-use axum::routing::get;
+use axum::routing::{get, post};
 use axum::{Router, middleware};
 use highwater_node::Partition;
 use highwater_protocol::error_code::ErrorCode;
@@ -24,6 +27,7 @@ use tokio::sync::watch;
 
 use self::error::HttpError;
 use self::listener::{HttpListener, Remote};
+use self::records::Records;
 use self::session::BrowserSessions;
 use crate::api::leaderless::leaderless_reason;
 use crate::lag::GroupLags;
@@ -49,11 +53,13 @@ pub(crate) struct Port {
     /// Limits the logins in progress.
     entrance: Arc<Entrance>,
     sessions: Arc<BrowserSessions>,
+    records: Arc<Records>,
 }
 
 impl Port {
     pub(crate) fn new(started: StartedShell, peers: Option<PeerPort>, stopping: watch::Receiver<bool>) -> Self {
-        Self { started, peers, stopping, entrance: Arc::new(Entrance::new(None, None)), sessions: Arc::default() }
+        let (entrance, records) = (Arc::new(Entrance::new(None, None)), Arc::new(Records::new()));
+        Self { started, peers, stopping, entrance, sessions: Arc::default(), records }
     }
 
     /// Returns the node, once it is ready.
@@ -82,6 +88,8 @@ fn router(port: Port) -> Router {
         .with_state(Arc::clone(&port.started));
     Router::new()
         .route("/v1/session", get(session::describe).post(session::create).delete(session::delete))
+        .route("/v1/tickets", post(ticket::create))
+        .merge(records::router())
         .layer(middleware::from_fn_with_state(port.clone(), browser::add_headers))
         .with_state(port)
         .merge(probes)

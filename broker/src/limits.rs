@@ -139,5 +139,36 @@ pub(crate) const HTTP_JSON_BYTES: usize = 1 << 20;
 pub(crate) const HTTP_SESSIONS: usize = 10_000;
 pub(crate) const HTTP_SESSIONS_PER_USER: usize = 100;
 pub(crate) const HTTP_SESSION_TIME: Duration = Duration::from_secs(12 * 60 * 60);
+/// Topics of one ticket, which has to fit into a URL.
+pub(crate) const TICKET_TOPICS: usize = 100;
+/// Size and number of the records in one HTTP request or response.
+pub(crate) const HTTP_BODY_BYTES: usize = 10 << 20;
+pub(crate) const HTTP_RECORDS: usize = 10_000;
+/// Producers that the node keeps for HTTP callers, and for how long. Further requests get one each.
+pub(crate) const HTTP_PRODUCERS: usize = 256;
+pub(crate) const HTTP_PRODUCER_TIME: Duration = Duration::from_secs(300);
+/// How long they try to write a record.
+pub(crate) const HTTP_DELIVERY_TIME: Duration = Duration::from_secs(20);
+/// Bytes of a log that an HTTP route reads at a time, and the largest batch after decompression.
+pub(crate) const HTTP_CHUNK_BYTES: usize = 512 * 1024;
+pub(crate) const HTTP_INFLATED_BYTES: usize = 64 << 20;
+/// How long a read over HTTP may wait for records, and each of its fetches.
+pub(crate) const HTTP_READ_WAIT_MS: u64 = 60_000;
+pub(crate) const HTTP_FETCH_WAIT: Duration = Duration::from_secs(1);
+/// How long it waits for a partition without a leader, and how often it tries.
+pub(crate) const HTTP_LEADER_WAIT: Duration = Duration::from_secs(2);
+pub(crate) const HTTP_LEADER_RETRY: Duration = Duration::from_millis(50);
+/// Bytes of Server-Sent Events that wait for one reader, and the longest pause in a stream, which proxies must not close.
+pub(crate) const EVENT_BYTES: usize = 1 << 20;
+pub(crate) const EVENT_KEEPALIVE: Duration = Duration::from_secs(15);
+/// Tails of a node, the partitions that one may ask for, and how long its reader may hold it up before it skips records.
+pub(crate) const TAILS: usize = 1000;
+pub(crate) const TAIL_PARTITIONS: usize = 1000;
+pub(crate) const TAIL_PATIENCE: Duration = Duration::from_secs(1);
+/// Searches of a node, and the bytes of matches that wait in one of them for those of other partitions.
+pub(crate) const SEARCHES: usize = 16;
+pub(crate) const SEARCH_MATCH_BYTES: usize = 8 << 20;
+/// Conditions of one search or tail.
+pub(crate) const FILTERS: usize = 16;
 
 const _: () = assert!(READ_BYTES >= SENDFILE_BYTES, "a read must hold at least what is not worth a sendfile");

@@ -86,7 +86,6 @@ fn remote(request: &Parts) -> Remote {
     request.extensions.get::<ConnectInfo<Remote>>().expect("the server adds it to each request").0
 }
 
-#[allow(dead_code, reason = "the routes that use them follow")]
 impl Caller {
     pub(super) fn new(port: &Port, address: SocketAddr, login: Option<Login>) -> Result<Self, HttpError> {
         let mut session = Session::anonymous(address.ip());
@@ -216,5 +215,13 @@ impl Caller {
             () = invalid => {}
             _ = stopping.wait_for(|is_stopping| *is_stopping) => {}
         }
+    }
+
+    /// Says why [`Self::ended`] has completed.
+    pub(crate) fn why_ended(&self) -> HttpError {
+        if *self.port.stopping.borrow() {
+            return HttpError::new(ErrorCode::BrokerNotAvailable, "the node is stopping");
+        }
+        HttpError::needs_login("the login has ended: log in again")
     }
 }

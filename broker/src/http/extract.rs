@@ -2,6 +2,7 @@
 //! memory budget.
 
 use std::fmt::Display;
+use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -61,11 +62,42 @@ impl Query {
     }
 
     /// Parses the last value of a parameter. An empty one counts as none.
-    #[allow(dead_code, reason = "the routes that use it follow")]
     pub(crate) fn parse<T: FromStr<Err: Display>>(&self, name: &str) -> Result<Option<T>, HttpError> {
         let value = self.get(name).map(str::trim).filter(|value| !value.is_empty());
         let parse = |value: &str| value.parse().map_err(|why| HttpError::invalid(format!("{name}={value}: {why}")));
         value.map(parse).transpose()
+    }
+
+    /// Parses a number that has limits.
+    pub(crate) fn within<T>(&self, name: &str, limits: RangeInclusive<T>) -> Result<Option<T>, HttpError>
+    where
+        T: FromStr<Err: Display> + PartialOrd + Display,
+    {
+        match self.parse(name) {
+            Ok(number) if number.as_ref().is_none_or(|number| limits.contains(number)) => Ok(number),
+            _ => Err(self.wrong(name, &format!("{} to {}", limits.start(), limits.end()))),
+        }
+    }
+
+    /// Returns what the word in a parameter stands for.
+    pub(crate) fn choose<T: Copy>(&self, name: &str, words: &[(&str, T)]) -> Result<Option<T>, HttpError> {
+        let Some(given) = self.parse::<String>(name)? else { return Ok(None) };
+        match words.iter().find(|(word, _)| word.eq_ignore_ascii_case(&given)) {
+            Some((_, meaning)) => Ok(Some(*meaning)),
+            None => Err(self.wrong(name, &words.iter().map(|(word, _)| *word).collect::<Vec<_>>().join(" or "))),
+        }
+    }
+
+    fn wrong(&self, name: &str, wanted: &str) -> HttpError {
+        HttpError::invalid(format!("{name}={}: write {wanted}", self.get(name).unwrap_or_default()))
+    }
+
+    /// Rejects parameters that are in none of these lists. Otherwise a misspelt filter would match all records.
+    pub(crate) fn allow(&self, lists: &[&[&str]]) -> Result<(), HttpError> {
+        let known = lists.concat();
+        let Some((name, _)) = self.0.iter().find(|(name, _)| !known.contains(&name.as_str())) else { return Ok(()) };
+        let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
+        Err(HttpError::invalid(format!("unknown parameter {name}: this request has {known}")))
     }
 }
 

@@ -371,7 +371,9 @@ fn read_partition(
     }
 }
 
-fn aborted_transaction(aborted: highwater_storage::index::aborted::AbortedTransaction) -> AbortedTransaction {
+pub(crate) fn aborted_transaction(
+    aborted: highwater_storage::index::aborted::AbortedTransaction,
+) -> AbortedTransaction {
     AbortedTransaction { producer_id: aborted.producer_id, first_offset: aborted.first_offset.0 }
 }
 

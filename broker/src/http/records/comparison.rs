@@ -1,0 +1,129 @@
+//! The filter `where`: compares one field of a JSON value, as in `price > 400`.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use serde_json::value::RawValue;
+
+/// Each operator, with the outcomes that fulfil it. `None` is that of values of different types. Longer ones come first.
+const OPERATORS: [(&str, &[Option<Ordering>]); 7] = [
+    ("==", &[Some(Ordering::Equal)]),
+    ("!=", &[Some(Ordering::Less), Some(Ordering::Greater), None]),
+    ("<=", &[Some(Ordering::Less), Some(Ordering::Equal)]),
+    (">=", &[Some(Ordering::Greater), Some(Ordering::Equal)]),
+    ("=", &[Some(Ordering::Equal)]),
+    ("<", &[Some(Ordering::Less)]),
+    (">", &[Some(Ordering::Greater)]),
+];
+const OPERATOR_SIGNS: [char; 4] = ['=', '!', '<', '>'];
+
+/// A field, an operator and a literal.
+pub(super) struct Comparison {
+    path: String,
+    accepts: &'static [Option<Ordering>],
+    literal: Literal,
+}
+
+enum Literal {
+    Number(Decimal),
+    Text(String),
+    /// `true`, `false` or `null`.
+    Word(String),
+}
+
+impl FromStr for Comparison {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        const FORM: &str = "write FIELD OPERATOR VALUE, as in price > 400; the operators are = != < <= > >=";
+        let (path, rest) = text.split_at(text.find(OPERATOR_SIGNS).ok_or(FORM)?);
+        let (operator, accepts) = OPERATORS.into_iter().find(|(operator, _)| rest.starts_with(operator)).ok_or(FORM)?;
+        let path = path.trim().replace('[', ".").replace(']', "");
+        let (path, literal) = (path.trim_start_matches("$.").trim_start_matches('.'), rest[operator.len()..].trim());
+        if path.is_empty() || literal.is_empty() || literal.starts_with(OPERATOR_SIGNS) {
+            return Err(FORM);
+        }
+        let literal = Literal::parse(literal, operator.starts_with(['<', '>']))?;
+        Ok(Self { path: path.to_owned(), accepts, literal })
+    }
+}
+
+impl Literal {
+    fn parse(text: &str, is_ordered: bool) -> Result<Self, &'static str> {
+        let in_single_quotes = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
+        let in_single_quotes = in_single_quotes.filter(|inner| !inner.contains('\'')).map(str::to_owned);
+        if let Some(quoted) = serde_json::from_str(text).ok().or(in_single_quotes) {
+            return Ok(Self::Text(quoted));
+        }
+        match Decimal::parse(text) {
+            Some(number) => Ok(Self::Number(number)),
+            None if text.contains(OPERATOR_SIGNS) => Err("write one comparison, and repeat `where` for another"),
+            None if text.starts_with(['"', '\'']) => Err("the quotes around the text do not match"),
+            None if is_ordered => Err("compare with a number such as 412.5, or with a text in quotes"),
+            None if ["true", "false", "null"].contains(&text) => Ok(Self::Word(text.to_owned())),
+            None => Ok(Self::Text(text.to_owned())),
+        }
+    }
+}
+
+impl Comparison {
+    /// Whether a value is JSON, has the field, and the comparison holds.
+    pub(super) fn matches(&self, value: &[u8]) -> bool {
+        let json = str::from_utf8(value).unwrap_or_default().trim_start_matches('\u{feff}');
+        let Some(field) = find(json, &self.path) else { return false };
+        let text = field.starts_with('"').then(|| serde_json::from_str::<String>(field).ok()).flatten();
+        let outcome = match &self.literal {
+            // Programs often write amounts and ids as text, so that they stay exact.
+            Literal::Number(number) => Decimal::parse(text.as_deref().unwrap_or(field)).map(|own| own.compare(number)),
+            Literal::Text(other) => text.map(|text| text.cmp(other)),
+            Literal::Word(word) => (field == word).then_some(Ordering::Equal),
+        };
+        self.accepts.contains(&outcome)
+    }
+}
+
+/// Returns the JSON at a path. A name may contain dots itself, as in `{"http.status":200}`.
+fn find<'a>(json: &'a str, path: &str) -> Option<&'a str> {
+    let below = |name: &str, value: &'a RawValue| match path.strip_prefix(name)? {
+        "" => Some(value.get()),
+        rest => find(value.get(), rest.strip_prefix('.')?),
+    };
+    if json.trim_start().starts_with('[') {
+        let index = path.split('.').next()?;
+        let items: Vec<&RawValue> = serde_json::from_str(json).ok()?;
+        return below(index, items.get(index.parse::<usize>().ok()?)?);
+    }
+    let fields: BTreeMap<String, &RawValue> = serde_json::from_str(json).ok()?;
+    fields.into_iter().find_map(|(name, value)| below(&name, value))
+}
+
+/// A number of any size and precision: `sign × 0.digits × 10^exponent`. The digits neither begin nor end with a zero.
+struct Decimal {
+    sign: i8,
+    exponent: i64,
+    digits: String,
+}
+
+impl Decimal {
+    fn parse(text: &str) -> Option<Self> {
+        let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
+        let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+        let all = [whole, fraction].concat();
+        if all.is_empty() || !all.bytes().all(|byte| byte.is_ascii_digit()) {
+            return None;
+        }
+        let (exponent, digits) = (i64::from(exponent.parse::<i32>().ok()?), all.trim_start_matches('0'));
+        if digits.is_empty() {
+            return Some(Self { sign: 0, exponent: 0, digits: String::new() });
+        }
+        let exponent = exponent + i64::try_from(digits.len()).ok()? - i64::try_from(fraction.len()).ok()?;
+        Some(Self { sign, exponent, digits: digits.trim_end_matches('0').to_owned() })
+    }
+
+    fn compare(&self, other: &Self) -> Ordering {
+        let size = (self.exponent, &self.digits).cmp(&(other.exponent, &other.digits));
+        self.sign.cmp(&other.sign).then(if self.sign < 0 { size.reverse() } else { size })
+    }
+}

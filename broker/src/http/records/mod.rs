@@ -1,0 +1,83 @@
+//! The routes that write, read, follow and search records.
+//!
+//! All of them use Kafka's requests, as the caller. The one exception is a search, which reads the local replica if there is
+//! one, and checks rights and quotas itself.
+
+mod comparison;
+mod cursor;
+mod filter;
+mod format;
+mod position;
+mod produce;
+mod read;
+mod reader;
+mod scan;
+mod search;
+mod tail;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::{get, post};
+use highwater_core::controller::image::Topic;
+use highwater_protocol::acl::{Operation, ResourceType};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
+use tokio::sync::Semaphore;
+
+use self::produce::Producers;
+use super::Port;
+use super::caller::Caller;
+use super::error::HttpError;
+use crate::heavy_tasks::HeavyTasks;
+use crate::limits::{SEARCHES, TAILS};
+
+/// What these routes share.
+pub(super) struct Records {
+    producers: Producers,
+    tails: Arc<Semaphore>,
+    searches: Arc<Semaphore>,
+    /// Searches that may use a core at the same time.
+    search_cores: Semaphore,
+    /// Decodes what reads and tails have fetched. Producers have their own, so that they never wait behind readers.
+    decoding: HeavyTasks,
+}
+
+impl Records {
+    pub(super) fn new() -> Self {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        Self {
+            producers: Producers::default(),
+            tails: Arc::new(Semaphore::new(TAILS)),
+            searches: Arc::new(Semaphore::new(SEARCHES)),
+            search_cores: Semaphore::new((cores / 2).max(1)),
+            decoding: HeavyTasks::new(),
+        }
+    }
+
+    async fn decode<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, HttpError> {
+        let done = self.decoding.run(0, work).await;
+        done.ok_or_else(|| {
+            HttpError::new(ErrorCode::UnknownServerError, "failed to decode records: see the node's log")
+        })
+    }
+}
+
+pub(super) fn router() -> Router<Port> {
+    Router::new()
+        .route("/v1/topics/{topic}/records", post(produce::produce))
+        .route("/v1/topics/{topic}/partitions/{partition}/records", get(read::records))
+        .route("/v1/topics/{topic}/partitions/{partition}/records/{offset}/value", get(read::value))
+        .route("/v1/topics/{topic}/search", get(search::search))
+        .route("/v1/tail", get(tail::tail))
+}
+
+/// Finds a topic. Only a caller with the right learns whether it exists.
+fn find_topic(caller: &Caller, key: ApiKey, operation: Operation, name: &str) -> Result<Arc<Topic>, HttpError> {
+    caller.require(key, operation, ResourceType::Topic, name)?;
+    caller.shell.image().topic(name).cloned().ok_or_else(|| no_topic(name))
+}
+
+fn no_topic(name: &str) -> HttpError {
+    HttpError::new(ErrorCode::UnknownTopicOrPartition, format!("topic {name} does not exist"))
+}

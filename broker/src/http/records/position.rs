@@ -1,0 +1,33 @@
+//! The parameter `from`: a point between two records of a partition.
+
+use std::str::FromStr;
+
+/// Where reading begins.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Position {
+    Earliest,
+    Latest,
+    Offset(i64),
+    /// This many offsets before the end.
+    BeforeEnd(i64),
+    /// Before the first record with this timestamp or a later one.
+    Time(i64),
+}
+
+impl FromStr for Position {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let number = |digits: &str| digits.parse().ok().filter(|number| *number >= 0);
+        // In a query, the plus of a time zone stands for a space unless it is encoded.
+        let time = || text.parse().or_else(|_| text.replace(' ', "+").parse::<jiff::Timestamp>()).ok();
+        let parsed = match (text.to_lowercase().as_str(), text.split_at_checked(1)) {
+            ("earliest", _) => Some(Self::Earliest),
+            ("latest", _) => Some(Self::Latest),
+            (_, Some(("-", count))) => number(count).map(Self::BeforeEnd),
+            (_, Some(("@", ms))) => number(ms).map(Self::Time),
+            _ => number(text).map(Self::Offset).or_else(|| Some(Self::Time(time()?.as_millisecond().max(0)))),
+        };
+        parsed.ok_or("write earliest, latest, an offset, -COUNT, @MILLISECONDS or a time such as 2026-12-25T18:00:00Z")
+    }
+}

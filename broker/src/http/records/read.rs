@@ -1,0 +1,124 @@
+//! Reads the records of one partition from a position, or one whole value. The node keeps no state between requests.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::response::{IntoResponse, Response};
+use highwater_protocol::error_code::ErrorCode;
+use tokio::time::Instant;
+
+use super::filter::Filter;
+use super::format::{self, Format};
+use super::position::Position;
+use super::reader::{self, Located, Reader, TopicPartition};
+use super::scan::{Direction, Scan};
+use crate::http::Port;
+use crate::http::error::HttpError;
+use crate::http::extract::Query;
+use crate::http::ticket::ReadingCaller;
+use crate::limits::{HTTP_BODY_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_WAIT, HTTP_READ_WAIT_MS, HTTP_RECORDS};
+
+const DEFAULT_MAX: usize = 100;
+
+/// `GET …/records`
+pub(super) async fn records(
+    State(port): State<Port>,
+    caller: ReadingCaller,
+    Path((topic, partition)): Path<(String, String)>,
+    query: Query,
+) -> Result<Response, HttpError> {
+    query.allow(&[&["from", "max", "wait_ms"], format::PARAMETERS, reader::PARAMETERS])?;
+    let (format, from) = (Format::of(&query)?, query.parse("from")?.unwrap_or(Position::Earliest));
+    let max = query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX);
+    let deadline = Instant::now() + Duration::from_millis(query.within("wait_ms", 0..=HTTP_READ_WAIT_MS)?.unwrap_or(0));
+    let reader = Reader::new(caller, &query).await?;
+    let partition = find_partition(&reader, &topic, &partition)?;
+    let located = reader.locate(std::slice::from_ref(&partition), from, HTTP_LEADER_WAIT).await.remove(0);
+    let Located { offset: mut next, mut log } = located?;
+    let mut found: Vec<Vec<u8>> = Vec::new();
+    loop {
+        let wait = if found.is_empty() { deadline.saturating_duration_since(Instant::now()) } else { Duration::ZERO };
+        let chunk = tokio::select! {
+            fetched = reader.fetch_one(&partition, next, wait.min(HTTP_FETCH_WAIT)) => fetched,
+            () = reader.caller.ended() => Err(reader.caller.why_ended()),
+        };
+        let chunk = chunk.map_err(|error| explain(error, &partition, next, &log))?;
+        log.end = chunk.end;
+        let (partition, max) = (partition.clone(), max - found.len());
+        let mut room = HTTP_BODY_BYTES.saturating_sub(found.iter().map(Vec::len).sum());
+        let decode = move || {
+            let (filter, mut more) = (&Filter::default(), Vec::new());
+            let scan =
+                Scan { partition: &partition, range: next..i64::MAX, direction: Direction::Forward, filter, max };
+            let scanned = scan.run(chunk, |record| {
+                let json = format.json(&partition, &record);
+                room = room.saturating_sub(json.len());
+                more.push(json);
+                room > 0
+            });
+            (room == 0 || more.len() == max, more, scanned)
+        };
+        let (is_full, more, scanned) = port.records.decode(decode).await?;
+        match scanned.failure {
+            Some(failure) if found.is_empty() => return Err(failure),
+            Some(_) => break,
+            None => next = scanned.position,
+        }
+        found.extend(more);
+        if is_full || next >= log.end && (!found.is_empty() || Instant::now() >= deadline) {
+            break;
+        }
+    }
+    let rest = format!("],\"next\":\"{next}\",\"start\":\"{}\",\"end\":\"{}\"}}\n", log.start, log.end);
+    let body = [b"{\"records\":[".as_slice(), &found.join(&b','), rest.as_bytes()].concat();
+    Ok(([(CONTENT_TYPE, "application/json")], body).into_response())
+}
+
+/// `GET …/records/{offset}/value`. It is an attachment, so that no browser takes it for a page of this site.
+pub(super) async fn value(
+    State(port): State<Port>,
+    caller: ReadingCaller,
+    Path((topic, partition, offset)): Path<(String, String, String)>,
+    query: Query,
+) -> Result<Response, HttpError> {
+    query.allow(&[reader::PARAMETERS])?;
+    let reader = Reader::new(caller, &query).await?;
+    let partition = find_partition(&reader, &topic, &partition)?;
+    let missing = HttpError::new(ErrorCode::ResourceNotFound, format!("{partition} has no record at offset {offset}"));
+    let Ok(offset) = offset.parse::<i64>() else { return Err(missing) };
+    let chunk = match reader.fetch_one(&partition, offset, Duration::ZERO).await {
+        Err(error) if error.code == ErrorCode::OffsetOutOfRange => return Err(missing),
+        fetched => fetched?,
+    };
+    let disposition = format!("attachment; filename=\"{partition}-{offset}.bin\"");
+    let decode = move || {
+        let (range, filter, mut found) = (offset..offset.saturating_add(1), &Filter::default(), None);
+        let scan = Scan { partition: &partition, range, direction: Direction::Forward, filter, max: 1 };
+        let failure = scan.run(chunk, |record| found.replace(record).is_none()).failure;
+        found.ok_or(failure.unwrap_or(missing))
+    };
+    let headers = [(CONTENT_TYPE, "application/octet-stream".to_owned()), (CONTENT_DISPOSITION, disposition)];
+    Ok(match port.records.decode(decode).await??.value {
+        Some(value) => (headers, value).into_response(),
+        None => StatusCode::NO_CONTENT.into_response(),
+    })
+}
+
+fn find_partition(reader: &Reader, topic: &str, number: &str) -> Result<TopicPartition, HttpError> {
+    let topic = reader.topic(topic)?;
+    if number.parse::<i32>().is_err() {
+        return Err(HttpError::invalid(format!("partition {number} is not a number")));
+    }
+    Ok(TopicPartition::select(&topic, std::iter::once(number))?.remove(0))
+}
+
+fn explain(error: HttpError, partition: &TopicPartition, offset: i64, log: &Range<i64>) -> HttpError {
+    if error.code != ErrorCode::OffsetOutOfRange {
+        return error;
+    }
+    let message = format!("{partition} has no offset {offset}: it starts at {} and ends at {}", log.start, log.end);
+    HttpError { message, ..error }
+}

@@ -1,0 +1,379 @@
+//! Looks up offsets and fetches batches for one request: from the leaders, or from this node's replicas.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+use highwater_client::Client;
+use highwater_client::embedded::{AbortedTransactions, BrokerConnection};
+use highwater_core::controller::image::Topic;
+use highwater_core::controller::security::quotas::QuotaKey;
+use highwater_node::Partition;
+use highwater_protocol::acl::{Operation, ResourceType};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
+use highwater_protocol::message::fetch_response::{AbortedTransaction, PartitionData};
+use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use highwater_protocol::message::{FetchRequest, ListOffsetsRequest, Request};
+use highwater_protocol::records::batch::Batch;
+use highwater_protocol::wire::Payload;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use super::find_topic;
+use super::position::Position;
+use crate::api::fetch::aborted_transaction;
+use crate::http::caller::{CLIENT_ID, Caller};
+use crate::http::error::HttpError;
+use crate::http::extract::Query;
+use crate::http::ticket::ReadingCaller;
+use crate::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
+
+pub(super) const PARAMETERS: &[&str] = &["isolation", "ticket"];
+
+/// The newest version of Fetch that names topics, and a version of ListOffsets of the same age.
+const FETCH: i16 = 12;
+const LIST_OFFSETS: i16 = 6;
+/// Special timestamps in ListOffsets.
+const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+
+/// A partition that the caller may read.
+#[derive(Clone)]
+pub(super) struct TopicPartition {
+    pub(super) topic: Arc<Topic>,
+    pub(super) index: i32,
+}
+
+impl TopicPartition {
+    /// Returns the partitions with these numbers, which may be lists with commas, or all of a topic.
+    pub(super) fn select<'a>(
+        topic: &Arc<Topic>,
+        numbers: impl Iterator<Item = &'a str>,
+    ) -> Result<Vec<Self>, HttpError> {
+        let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+        let index = |number: &str| {
+            number.parse().ok().filter(|index| (0..count).contains(index)).ok_or_else(|| {
+                let message = format!("topic {} has no partition {number}: write 0 to {}", topic.name, count - 1);
+                HttpError::new(ErrorCode::UnknownTopicOrPartition, message)
+            })
+        };
+        let numbers = numbers.flat_map(|list| list.split(',')).map(str::trim).filter(|number| !number.is_empty());
+        let mut indexes = numbers.map(index).collect::<Result<BTreeSet<i32>, _>>()?;
+        if indexes.is_empty() {
+            indexes.extend(0..count);
+        }
+        Ok(indexes.into_iter().map(|index| Self { topic: Arc::clone(topic), index }).collect())
+    }
+
+    /// Returns the data of the event that reports an error of this partition.
+    pub(super) fn failure(&self, error: &HttpError) -> Value {
+        json!({ "topic": self.topic.name, "partition": self.index, "error": error.code.name(), "message": error.message })
+    }
+
+    fn error(&self, code: ErrorCode) -> HttpError {
+        HttpError::new(code, format!("{self}: {code}"))
+    }
+
+    fn check(&self, code: i16) -> Result<(), HttpError> {
+        if code == 0 { Ok(()) } else { Err(self.error(ErrorCode::from_number(code))) }
+    }
+}
+
+impl fmt::Display for TopicPartition {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(to, "{}-{}", self.topic.name, self.index)
+    }
+}
+
+/// A position in a partition as an offset, which may be outside the log.
+pub(super) struct Located {
+    pub(super) offset: i64,
+    /// What may be read.
+    pub(super) log: Range<i64>,
+}
+
+impl Located {
+    /// `at_time` is what a search for the time of the position has found, if it has one.
+    fn new(position: Position, log: Range<i64>, at_time: Option<i64>) -> Self {
+        let log = log.start..log.end.max(log.start);
+        let offset = match position {
+            Position::Earliest => log.start,
+            Position::Latest => log.end,
+            Position::Offset(offset) => offset,
+            Position::BeforeEnd(count) => (log.end - count).max(log.start),
+            Position::Time(_) => at_time.filter(|offset| *offset >= 0).unwrap_or(log.end),
+        };
+        Self { offset, log }
+    }
+}
+
+/// Consecutive batches whose CRCs are correct, without markers and without the aborted ones that the reader does not want.
+pub(super) struct Chunk {
+    pub(super) batches: Vec<Batch>,
+    /// The offsets that they cover, with those that were left out.
+    pub(super) offsets: Range<i64>,
+    /// Their size in the log.
+    pub(super) bytes: usize,
+    /// The offset after the last record of the partition that may be read.
+    pub(super) end: i64,
+}
+
+impl Chunk {
+    fn new(mut batches: Vec<Batch>, aborted: Vec<AbortedTransaction>, from: i64, end: i64) -> Self {
+        let first = batches.first().map_or(from, |batch| batch.header.base_offset.min(from));
+        let next = batches.last().map_or(end.max(from), |batch| batch.header.next_offset().0);
+        let bytes = batches.iter().map(|batch| batch.bytes.len()).sum();
+        let mut aborted = AbortedTransactions::new(aborted);
+        batches.retain(|batch| !aborted.skips(batch));
+        Self { batches, offsets: first..next, bytes, end }
+    }
+}
+
+/// Reads as one caller.
+pub(super) struct Reader {
+    pub(super) caller: Caller,
+    /// The topics that its ticket names.
+    ticket: Option<Vec<String>>,
+    reads_committed: bool,
+    client: Client,
+    connections: Mutex<BTreeMap<i32, Arc<BrokerConnection>>>,
+}
+
+impl Reader {
+    pub(super) async fn new(ReadingCaller { caller, topics }: ReadingCaller, query: &Query) -> Result<Self, HttpError> {
+        let levels = [("read_committed", true), ("read_uncommitted", false)];
+        let reads_committed = query.choose("isolation", &levels)?.unwrap_or(true);
+        let client = caller.client().await?;
+        Ok(Self { caller, ticket: topics, reads_committed, client, connections: Mutex::default() })
+    }
+
+    /// Finds a topic that the caller may read.
+    pub(super) fn topic(&self, name: &str) -> Result<Arc<Topic>, HttpError> {
+        if self.ticket.as_ref().is_some_and(|topics| !topics.iter().any(|topic| topic == name)) {
+            let message = format!("the ticket does not name topic {name}");
+            return Err(HttpError::new(ErrorCode::TopicAuthorizationFailed, message));
+        }
+        find_topic(&self.caller, ApiKey::Fetch, Operation::Read, name)
+    }
+
+    pub(super) fn leader(&self, partition: &TopicPartition) -> Result<i32, HttpError> {
+        let node = &self.caller.shell.node;
+        let leader = node.leader(partition.topic.id, partition.index).map(|leader| leader.node_id);
+        leader.filter(|leader| node.is_alive(*leader)).ok_or_else(|| {
+            let message = format!("{partition} has no leader: `highwater cluster health` says why");
+            HttpError::new(ErrorCode::LeaderNotAvailable, message)
+        })
+    }
+
+    /// Asks the leaders where a position is in each partition. Tries again for some time while a leader is missing.
+    pub(super) async fn locate(
+        &self,
+        partitions: &[TopicPartition],
+        position: Position,
+        patience: Duration,
+    ) -> Vec<Result<Located, HttpError>> {
+        let deadline = Instant::now() + patience;
+        let mut found: Vec<_> = partitions.iter().map(|one| Err(one.error(ErrorCode::LeaderNotAvailable))).collect();
+        loop {
+            let mut by_leader: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
+            for (at, outcome) in found.iter_mut().enumerate().filter(|(_, outcome)| may_pass(outcome)) {
+                match self.leader(&partitions[at]) {
+                    Ok(leader) => by_leader.entry(leader).or_default().push(at),
+                    Err(error) => *outcome = Err(error),
+                }
+            }
+            let ask = |(leader, places): (i32, Vec<usize>)| async move {
+                let led: Vec<_> = places.iter().map(|at| partitions[*at].clone()).collect();
+                places.into_iter().zip(self.locate_at(leader, &led, position).await)
+            };
+            for (at, outcome) in join_all(by_leader.into_iter().map(ask)).await.into_iter().flatten() {
+                found[at] = outcome;
+            }
+            if !found.iter().any(may_pass) || Instant::now() >= deadline {
+                return found;
+            }
+            sleep(HTTP_LEADER_RETRY).await;
+        }
+    }
+
+    async fn locate_at(
+        &self,
+        leader: i32,
+        led: &[TopicPartition],
+        position: Position,
+    ) -> Vec<Result<Located, HttpError>> {
+        let list = |timestamp| self.list_offsets(leader, led, timestamp);
+        let (starts, ends) = (list(EARLIEST).await, list(LATEST).await);
+        let mut at_times = if let Position::Time(time) = position { list(time).await } else { Vec::new() }.into_iter();
+        let located = |(start, end): (Result<_, _>, Result<_, _>)| {
+            let at_time = at_times.next().transpose()?;
+            Ok(Located::new(position, start?..end?, at_time))
+        };
+        starts.into_iter().zip(ends).map(located).collect()
+    }
+
+    async fn list_offsets(&self, leader: i32, led: &[TopicPartition], timestamp: i64) -> Vec<Result<i64, HttpError>> {
+        let topic = |one: &TopicPartition| {
+            let wanted = ListOffsetsPartition { partition_index: one.index, timestamp, ..Default::default() };
+            ListOffsetsTopic { name: one.topic.name.clone(), partitions: vec![wanted] }
+        };
+        let (isolation_level, topics) = (i8::from(self.reads_committed), led.iter().map(topic).collect());
+        let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics, ..Default::default() };
+        let response = match self.call(leader, &request, LIST_OFFSETS).await {
+            Ok(response) => response,
+            Err(error) => return vec![Err(error); led.len()],
+        };
+        let mut answers = BTreeMap::new();
+        for topic in &response.topics {
+            answers.extend(topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one)));
+        }
+        let offset = |one: &TopicPartition| {
+            let answer = answers.get(&(&one.topic.name, one.index));
+            let answer = answer.ok_or_else(|| one.error(ErrorCode::UnknownServerError))?;
+            one.check(answer.error_code).map(|()| answer.offset)
+        };
+        led.iter().map(offset).collect()
+    }
+
+    /// Fetches from partitions with the same leader, each from an offset. Waits for some time if none of them has records.
+    pub(super) async fn fetch(
+        &self,
+        leader: i32,
+        wanted: &[(TopicPartition, i64)],
+        wait: Duration,
+    ) -> Vec<Result<Chunk, HttpError>> {
+        let max_bytes = i32::try_from(HTTP_CHUNK_BYTES).unwrap_or(i32::MAX);
+        let topic = |(one, offset): &(TopicPartition, i64)| {
+            let (partition, fetch_offset, partition_max_bytes) = (one.index, *offset, max_bytes);
+            let partitions =
+                vec![FetchPartition { partition, fetch_offset, partition_max_bytes, ..Default::default() }];
+            FetchTopic { topic: one.topic.name.clone(), partitions, ..Default::default() }
+        };
+        let request = FetchRequest {
+            max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
+            min_bytes: 1,
+            max_bytes,
+            isolation_level: i8::from(self.reads_committed),
+            topics: wanted.iter().map(topic).collect(),
+            ..FetchRequest::default()
+        };
+        let response = loop {
+            match self.call(leader, &request, FETCH).await {
+                // The caller is over its quota. The leader reads the next request when that has passed.
+                Ok(response) if response.responses.is_empty() && response.throttle_time_ms > 0 => {}
+                Ok(response) => break response,
+                Err(error) => return wanted.iter().map(|_| Err(error.clone())).collect(),
+            }
+        };
+        let mut answers = BTreeMap::new();
+        for topic in response.responses {
+            answers.extend(topic.partitions.into_iter().map(|one| ((topic.topic.clone(), one.partition_index), one)));
+        }
+        let has_records = answers.values().any(|data| !records(data).is_empty());
+        let chunk = |(one, from): &(TopicPartition, i64)| {
+            let data = answers.remove(&(one.topic.name.clone(), one.index));
+            let data = data.ok_or_else(|| one.error(ErrorCode::UnknownServerError))?;
+            one.check(data.error_code)?;
+            let end = if self.reads_committed { data.last_stable_offset } else { data.high_watermark };
+            if has_records && records(&data).is_empty() {
+                // Others may have filled the response.
+                return Ok(Chunk { batches: Vec::new(), offsets: *from..*from, bytes: 0, end });
+            }
+            let batches = Batch::all(records(&data)).map_err(|_| one.error(ErrorCode::CorruptMessage))?;
+            Ok(Chunk::new(batches, data.aborted_transactions.unwrap_or_default(), *from, end))
+        };
+        wanted.iter().map(chunk).collect()
+    }
+
+    /// Fetches from one partition. Tries again for some time while its leader is missing.
+    pub(super) async fn fetch_one(&self, one: &TopicPartition, from: i64, wait: Duration) -> Result<Chunk, HttpError> {
+        let deadline = Instant::now() + wait + HTTP_LEADER_WAIT;
+        loop {
+            let fetched = match self.leader(one) {
+                Ok(leader) => self.fetch(leader, &[(one.clone(), from)], wait).await.remove(0),
+                Err(error) => Err(error),
+            };
+            if !may_pass(&fetched) || Instant::now() >= deadline {
+                return fetched;
+            }
+            sleep(HTTP_LEADER_RETRY).await;
+        }
+    }
+
+    async fn call<R: Request + Sync>(&self, node_id: i32, request: &R, version: i16) -> Result<R::Response, HttpError> {
+        let open = self.connections.lock().get(&node_id).cloned();
+        let connection = match open {
+            Some(open) => open,
+            None => Arc::new(BrokerConnection::open(&self.client, node_id).await?),
+        };
+        self.connections.lock().insert(node_id, Arc::clone(&connection));
+        let response = connection.call(request, version).await;
+        Ok(response.inspect_err(|_| drop(self.connections.lock().remove(&node_id)))?)
+    }
+
+    /// Like [`Self::locate`], with what this node's replica knows to be committed. Waits for the disk.
+    pub(super) fn locate_here(&self, one: &TopicPartition, position: Position) -> Option<Located> {
+        let (replica, log) = self.replica(one)?;
+        let Position::Time(time) = position else { return Some(Located::new(position, log, None)) };
+        let found = replica.reader().find_timestamp(Timestamp(time), Offset(log.start), Offset(log.end));
+        let found = found.map_err(|error| self.caller.shell.handle_read_error(&replica, error)).ok()?;
+        Some(Located::new(position, log, found.map(|record| record.offset.0)))
+    }
+
+    /// Reads from this node's replica, with the checks of a Fetch. Waits for the disk. Returns nothing if the leader has to
+    /// answer, also with an error.
+    pub(super) async fn read_here(&self, one: &TopicPartition, offsets: Range<i64>) -> Option<Chunk> {
+        let (replica, log) = self.replica(one).filter(|(_, log)| log.contains(&offsets.start))?;
+        if !self.caller.allows(Operation::Read, ResourceType::Topic, &one.topic.name) {
+            return None;
+        }
+        let failed = |error| self.caller.shell.handle_read_error(&replica, error);
+        let (from, below) = (Offset(offsets.start), Offset(offsets.end.min(log.end)));
+        let read = if self.reads_committed {
+            replica.reader().read_committed(from, below, HTTP_CHUNK_BYTES, true)
+        } else {
+            replica.reader().read(from, below, HTTP_CHUNK_BYTES, true).map(|slice| Some((slice?, Vec::new())))
+        };
+        let (slice, aborted) = read.map_err(failed).ok()??;
+        let mut bytes = slice.read_verified().map_err(failed).ok()?;
+        self.keep_to_quota(bytes.len()).await;
+        let batches = std::iter::from_fn(|| Batch::split_off(&mut bytes).ok()).collect();
+        Some(Chunk::new(batches, aborted.into_iter().map(aborted_transaction).collect(), from.0, log.end))
+    }
+
+    /// Returns this node's replica, and the offsets that may be read of it.
+    fn replica(&self, one: &TopicPartition) -> Option<(Arc<dyn Partition>, Range<i64>)> {
+        let replica = self.caller.shell.node.partition(one.topic.id, one.index)?;
+        let view = replica.committed()?;
+        let end = if self.reads_committed { view.last_stable_offset } else { view.high_watermark };
+        Some((replica, view.log_start.0..end.0))
+    }
+
+    async fn keep_to_quota(&self, bytes: usize) {
+        let (shell, key) = (&self.caller.shell, QuotaKey::ConsumerByteRate);
+        let quota = shell.image().security.quotas.of_client(self.caller.name(), CLIENT_ID, key);
+        let Some((sharing, rate)) = quota else { return };
+        let wait = shell.meters.charge((sharing, key), rate, bytes as f64, shell.clocks.uptime());
+        if !wait.is_zero() {
+            shell.metrics.count_throttled(key, wait);
+            sleep(wait).await;
+        }
+    }
+}
+
+fn records(data: &PartitionData) -> Bytes {
+    if let Some(Payload::Bytes(bytes)) = &data.records { bytes.clone() } else { Bytes::new() }
+}
+
+/// Whether this is an error that may be gone at the next try.
+pub(super) fn may_pass<T>(outcome: &Result<T, HttpError>) -> bool {
+    outcome.as_ref().is_err_and(|error| error.code.is_retriable() || error.code == ErrorCode::BrokerNotAvailable)
+}

@@ -1,0 +1,118 @@
+//! Finds the matching records in batches that were read.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::batch::{Batch, RecordsError};
+use highwater_protocol::records::compression::decompress;
+use highwater_protocol::records::record::{Record, records};
+
+use super::filter::Filter;
+use super::reader::{Chunk, TopicPartition};
+use crate::http::error::HttpError;
+use crate::limits::HTTP_INFLATED_BYTES;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Direction {
+    Forward,
+    Backward,
+}
+
+/// What to look for in a chunk.
+pub(super) struct Scan<'a> {
+    pub(super) partition: &'a TopicPartition,
+    /// The offsets that count.
+    pub(super) range: Range<i64>,
+    pub(super) direction: Direction,
+    pub(super) filter: &'a Filter,
+    /// The scan stops after this many matches, which is at least one.
+    pub(super) max: usize,
+}
+
+/// How far a scan came.
+pub(super) struct Scanned {
+    /// Where to continue: forward at this offset, backward below it.
+    pub(super) position: i64,
+    /// The timestamp there, roughly.
+    pub(super) timestamp: Option<i64>,
+    /// Size of the batches after decompression.
+    pub(super) bytes: usize,
+    /// Why the records before `position` were skipped. The scan has then found nothing else.
+    pub(super) failure: Option<HttpError>,
+}
+
+impl Scan<'_> {
+    /// Passes each match to `take`, until that returns `false`.
+    pub(super) fn run(&self, mut chunk: Chunk, mut take: impl FnMut(Record) -> bool) -> Scanned {
+        let is_forward = self.direction == Direction::Forward;
+        chunk.batches.retain(|batch| batch.header.base_offset < self.range.end);
+        if !is_forward {
+            chunk.batches.reverse();
+        }
+        let behind = |offsets: Range<i64>| {
+            (if is_forward { offsets.end } else { offsets.start }).clamp(self.range.start, self.range.end)
+        };
+        let mut scanned = Scanned { position: behind(chunk.offsets), timestamp: None, bytes: 0, failure: None };
+        let mut left = self.max;
+        for (number, batch) in chunk.batches.iter().enumerate() {
+            let offsets = batch.header.base_offset..batch.header.next_offset().0;
+            let matches = match self.matches(batch, left, &mut scanned.bytes) {
+                Ok(matches) => matches,
+                // The next scan begins with this batch.
+                Err(_) if number > 0 => return Scanned { position: behind(offsets.end..offsets.start), ..scanned },
+                Err(error) => {
+                    let failure = Some(self.unreadable(&offsets, &error));
+                    return Scanned { position: behind(offsets), failure, ..scanned };
+                }
+            };
+            let newest = batch.header.claimed_timestamp();
+            scanned.timestamp = Some(if is_forward { newest.min(batch.header.base_timestamp) } else { newest });
+            for record in matches {
+                let position = behind(record.offset..record.offset + 1);
+                left -= 1;
+                if !take(record) || left == 0 {
+                    return Scanned { position, ..scanned };
+                }
+            }
+        }
+        scanned
+    }
+
+    /// Returns the first matches of a batch in the direction of the scan.
+    fn matches(&self, batch: &Batch, most: usize, bytes: &mut usize) -> Result<VecDeque<Record>, RecordsError> {
+        let mut matches = VecDeque::new();
+        let encoded = decompress(batch.header.compression()?, &batch.payload(), HTTP_INFLATED_BYTES)?;
+        *bytes += encoded.len();
+        if !self.filter.may_match(&encoded) {
+            return Ok(matches);
+        }
+        // A producer can write any offsets into its records. Wrong ones must not move a reader back.
+        let mut wanted =
+            self.range.start.max(batch.header.base_offset)..self.range.end.min(batch.header.next_offset().0);
+        for record in records(batch, HTTP_INFLATED_BYTES)? {
+            let record = record?;
+            if !wanted.contains(&record.offset) || !self.filter.matches(&record) {
+                continue;
+            }
+            wanted.start = record.offset + 1;
+            match self.direction {
+                Direction::Forward if matches.len() == most => break,
+                Direction::Forward => matches.push_back(record),
+                Direction::Backward => {
+                    matches.push_front(record);
+                    matches.truncate(most);
+                }
+            }
+        }
+        Ok(matches)
+    }
+
+    fn unreadable(&self, offsets: &Range<i64>, error: &RecordsError) -> HttpError {
+        let (partition, first, last) = (self.partition, offsets.start, offsets.end - 1);
+        HttpError::new(
+            ErrorCode::CorruptMessage,
+            format!("{partition}: cannot read offsets {first} to {last}: {error}"),
+        )
+    }
+}

@@ -1,0 +1,283 @@
+//! Searches a topic, and streams the matches and the progress.
+//!
+//! Each search has a thread with the lowest priority. It always continues with the partition that is furthest behind in time, so
+//! that the matches of all partitions come in the order of their timestamps.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+use highwater_protocol::error_code::ErrorCode;
+use serde_json::{Value, json};
+
+use super::cursor::Cursor;
+use super::filter::{self, Filter};
+use super::format::{self, Format};
+use super::position::Position;
+use super::reader::{self, Chunk, Located, Reader, TopicPartition};
+use super::scan::{Direction, Scan};
+use super::{Records, no_topic};
+use crate::http::Port;
+use crate::http::error::HttpError;
+use crate::http::events::{EventStream, Events};
+use crate::http::extract::Query;
+use crate::http::ticket::ReadingCaller;
+use crate::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_WAIT, HTTP_RECORDS, SEARCH_MATCH_BYTES, SEARCHES, WRITE_STALL};
+
+const DEFAULT_MAX: usize = 50;
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
+const NICENESS: i32 = 19;
+/// Offsets of the first read backward, before the size of the records is known.
+const FIRST_WINDOW: i64 = 64;
+
+/// `GET …/search`
+pub(super) async fn search(
+    State(port): State<Port>,
+    caller: ReadingCaller,
+    Path(topic): Path<String>,
+    query: Query,
+) -> Result<Response, HttpError> {
+    let own = ["partition", "from", "direction", "max", "cursor"];
+    query.allow(&[&own, filter::PARAMETERS, format::PARAMETERS, reader::PARAMETERS])?;
+    let from = query.parse("from")?.unwrap_or(Position::Latest);
+    let direction = query.choose("direction", &[("forward", Direction::Forward), ("backward", Direction::Backward)])?;
+    let direction =
+        direction.unwrap_or(if from == Position::Latest { Direction::Backward } else { Direction::Forward });
+    let reader = Reader::new(caller, &query).await?;
+    let mut partitions = TopicPartition::select(&reader.topic(&topic)?, query.all("partition"))?;
+    let cursor: Option<Cursor> = query.parse("cursor")?;
+    if let Some(cursor) = &cursor {
+        partitions.retain(|partition| cursor.get(partition).is_some());
+        if partitions.is_empty() {
+            return Err(HttpError::invalid("the cursor belongs to another topic or to other partitions"));
+        }
+    }
+    let mut search = Search {
+        records: Arc::clone(&port.records),
+        reader,
+        direction,
+        filter: Filter::of(&query)?,
+        format: Format::of(&query)?,
+        max: query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX),
+        partitions: Vec::new(),
+        events: Events::default(),
+        started: Instant::now(),
+        total: 0,
+        matched: 0,
+        bytes: 0,
+    };
+    let busy = || HttpError::busy(format!("this node runs {SEARCHES} searches, its limit: try again"));
+    let slot = Arc::clone(&port.records.searches).try_acquire_owned().map_err(|_| busy())?;
+    let ((stream, response), runtime) = (EventStream::open(), tokio::runtime::Handle::current());
+    let run = move || {
+        // This thread only. Without it, the search is merely less polite.
+        let _ = rustix::process::setpriority_process(None, NICENESS);
+        let caller = search.reader.caller.clone();
+        runtime.block_on(stream.run(&caller, async {
+            search.locate(partitions, from, cursor).await;
+            search.run(&stream).await
+        }));
+        drop(slot);
+    };
+    let spawned = std::thread::Builder::new().name("search".to_owned()).spawn(run);
+    spawned.map(|_| response).map_err(|error| HttpError::busy(format!("cannot start a thread: {error}")))
+}
+
+struct Search {
+    records: Arc<Records>,
+    reader: Reader,
+    direction: Direction,
+    filter: Filter,
+    format: Format,
+    max: usize,
+    partitions: Vec<PartitionSearch>,
+    /// Not sent yet.
+    events: Events,
+    started: Instant,
+    /// Offsets that there were to scan at the start.
+    total: i64,
+    matched: usize,
+    bytes: usize,
+}
+
+struct PartitionSearch {
+    partition: TopicPartition,
+    /// The offsets that are not scanned yet.
+    left: Range<i64>,
+    /// Roughly the timestamp of the last record that was scanned.
+    timestamp: Option<i64>,
+    /// Offsets of the next read backward.
+    window: i64,
+    /// Matches that wait for their turn.
+    matches: VecDeque<Match>,
+}
+
+struct Match {
+    offset: i64,
+    timestamp: i64,
+    json: Vec<u8>,
+}
+
+impl Search {
+    async fn locate(&mut self, partitions: Vec<TopicPartition>, from: Position, cursor: Option<Cursor>) {
+        let located = self.reader.locate(&partitions, from, HTTP_LEADER_WAIT).await;
+        for (partition, located) in partitions.into_iter().zip(located) {
+            match located.or_else(|error| self.reader.locate_here(&partition, from).ok_or(error)) {
+                Ok(Located { offset, log }) => {
+                    let offset = cursor.as_ref().and_then(|cursor| cursor.get(&partition)).unwrap_or(offset);
+                    let offset = offset.clamp(log.start, log.end);
+                    let left = if self.direction == Direction::Forward { offset..log.end } else { log.start..offset };
+                    self.total += left.end - left.start;
+                    let (window, matches) = (FIRST_WINDOW, VecDeque::new());
+                    self.partitions.push(PartitionSearch { partition, left, timestamp: None, window, matches });
+                }
+                Err(error) => self.events.named("failure", &partition.failure(&error)),
+            }
+        }
+    }
+
+    async fn run(&mut self, stream: &EventStream) -> Result<(), HttpError> {
+        let mut reported = Instant::now();
+        while let Some(at) = self.next_partition().filter(|_| self.matched < self.max) {
+            if let Some(found) = self.partitions[at].matches.pop_front() {
+                self.events.data(&found.json);
+                self.matched += 1;
+                continue;
+            }
+            if reported.elapsed() >= PROGRESS_INTERVAL {
+                reported = Instant::now();
+                self.events.named("progress", &self.progress());
+            }
+            self.send(stream).await?;
+            self.scan(at).await?;
+            // Lets the stream notice that its reader has left, and other threads take this core.
+            tokio::task::yield_now().await;
+            std::thread::yield_now();
+        }
+        let mut end = self.progress();
+        end["reason"] = json!(if self.next_partition().is_some() { "max" } else { "done" });
+        self.events.named("end", &end);
+        self.send(stream).await
+    }
+
+    async fn send(&mut self, stream: &EventStream) -> Result<(), HttpError> {
+        let sent = tokio::time::timeout(WRITE_STALL, stream.send(&mut self.events)).await;
+        let stalled = format!("the caller read nothing for {} s", WRITE_STALL.as_secs());
+        sent.map(drop).map_err(|_| HttpError::new(ErrorCode::RequestTimedOut, stalled))
+    }
+
+    /// Returns the partition whose next match, or else whose next record, is the first in time.
+    fn next_partition(&self) -> Option<usize> {
+        let rank = |one: &PartitionSearch| {
+            let timestamp = one.matches.front().map(|found| found.timestamp).or(one.timestamp);
+            let in_direction =
+                |time: i64| if self.direction == Direction::Forward { time } else { time.saturating_neg() };
+            (timestamp.map(in_direction), one.matches.is_empty())
+        };
+        let unfinished = self.partitions.iter().enumerate().filter(|(_, one)| !one.is_finished());
+        unfinished.min_by_key(|(_, one)| rank(one)).map(|(at, _)| at)
+    }
+
+    /// Reads and scans one chunk of a partition.
+    async fn scan(&mut self, at: usize) -> Result<(), HttpError> {
+        let mut room = SEARCH_MATCH_BYTES / self.partitions.len();
+        let one = &mut self.partitions[at];
+        if self.reader.topic(&one.partition.topic.name)?.id != one.partition.topic.id {
+            return Err(no_topic(&one.partition.topic.name));
+        }
+        let chunk = match one.read(&self.reader, self.direction).await {
+            Ok(Some(chunk)) => chunk,
+            Ok(None) => return Ok(()),
+            Err(error) => {
+                self.events.named("failure", &one.partition.failure(&error));
+                self.total -= one.left.end - one.left.start;
+                one.left.end = one.left.start;
+                return Ok(());
+            }
+        };
+        let _core = self.records.search_cores.acquire().await;
+        let (partition, range, max) = (&one.partition, one.left.clone(), self.max - self.matched);
+        let scan = Scan { partition, range, direction: self.direction, filter: &self.filter, max };
+        let scanned = scan.run(chunk, |record| {
+            let json = self.format.json(partition, &record);
+            room = room.saturating_sub(json.len());
+            one.matches.push_back(Match { offset: record.offset, timestamp: record.timestamp, json });
+            room > 0
+        });
+        if let Some(error) = scanned.failure {
+            self.events.named("failure", &partition.failure(&error));
+        }
+        match self.direction {
+            Direction::Forward => one.left.start = scanned.position,
+            Direction::Backward => one.left.end = scanned.position,
+        }
+        one.timestamp = scanned.timestamp.or(one.timestamp);
+        self.bytes += scanned.bytes;
+        Ok(())
+    }
+
+    fn progress(&self) -> Value {
+        let left: i64 = self.partitions.iter().map(|one| one.left.end - one.left.start).sum();
+        let unfinished = self.partitions.iter().filter(|one| !one.is_finished());
+        let cursor = Cursor::of(unfinished.map(|one| (&one.partition, one.position(self.direction)))).to_string();
+        json!({
+            "scanned": self.total - left,
+            "matched": self.matched,
+            "bytes": self.bytes,
+            "total": self.total,
+            "elapsed_ms": self.started.elapsed().as_millis(),
+            "cursor": Some(cursor).filter(|cursor| !cursor.is_empty()),
+        })
+    }
+}
+
+impl PartitionSearch {
+    fn is_finished(&self) -> bool {
+        self.left.is_empty() && self.matches.is_empty()
+    }
+
+    /// Returns where another search would continue.
+    fn position(&self, direction: Direction) -> i64 {
+        match direction {
+            Direction::Forward => self.matches.front().map_or(self.left.start, |found| found.offset),
+            Direction::Backward => self.matches.front().map_or(self.left.end, |found| found.offset + 1),
+        }
+    }
+
+    /// Reads the next chunk. Returns nothing if it takes another try.
+    ///
+    /// A log can only be read forward. So a read backward begins some offsets earlier, and has to reach the part that is done.
+    async fn read(&mut self, reader: &Reader, direction: Direction) -> Result<Option<Chunk>, HttpError> {
+        let Range { start, end } = self.left;
+        let from = if direction == Direction::Forward { start } else { (end - self.window).max(start) };
+        let read = match reader.read_here(&self.partition, from..end).await {
+            Some(chunk) => Ok(chunk),
+            None => reader.fetch_one(&self.partition, from, Duration::ZERO).await,
+        };
+        let chunk = match read {
+            Ok(chunk) if chunk.offsets.end > from => chunk,
+            Err(error) if error.code != ErrorCode::OffsetOutOfRange => return Err(error),
+            _ => return self.follow_log(reader).await.map(|()| None),
+        };
+        if direction == Direction::Backward && chunk.offsets.end < end {
+            self.window = ((end - from) / 2).clamp(1, end - chunk.offsets.end);
+            return Ok(None);
+        }
+        // Aim at three quarters of a chunk, since records differ in size.
+        let offsets_per_byte = (chunk.offsets.end - chunk.offsets.start) as f64 / chunk.bytes.max(1) as f64;
+        self.window =
+            ((offsets_per_byte * 0.75 * HTTP_CHUNK_BYTES as f64) as i64).clamp(1, self.window.saturating_mul(4));
+        Ok(Some(chunk))
+    }
+
+    /// Leaves out the offsets that the log has lost since the start, as by retention.
+    async fn follow_log(&mut self, reader: &Reader) -> Result<(), HttpError> {
+        let partition = std::slice::from_ref(&self.partition);
+        let log = reader.locate(partition, Position::Earliest, HTTP_LEADER_WAIT).await.remove(0)?.log;
+        self.left = self.left.start.clamp(log.start, log.end)..self.left.end.clamp(log.start, log.end);
+        Ok(())
+    }
+}

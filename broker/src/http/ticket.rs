@@ -1,0 +1,105 @@
+//! `/v1/tickets`: a login that fits into a URL, because a page's `EventSource` cannot set headers. It only reads some topics.
+//!
+//! A ticket is signed with the cluster's secret, so every node accepts it and none has to remember it.
+
+use std::time::Duration;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use highwater_protocol::acl::{Operation, ResourceType};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
+use ring::hmac;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use subtle::ConstantTimeEq;
+
+use super::caller::{Caller, check_for_login};
+use super::error::HttpError;
+use super::extract::{Json, Query};
+use super::login::{Login, password_stamp};
+use super::{Port, browser};
+use crate::limits::{HTTP_SESSION_TIME, TICKET_TOPICS};
+use crate::shell::Shell;
+
+const DEFAULT_SECONDS: u64 = 3600;
+
+/// What a ticket says.
+#[derive(Serialize, Deserialize)]
+struct Claims {
+    user: String,
+    topics: Vec<String>,
+    ends_ms: i64,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct TicketRequest {
+    topics: Vec<String>,
+    seconds: Option<u64>,
+}
+
+/// `POST`: issues a ticket.
+pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -> Result<Json<Value>, HttpError> {
+    let (shell, topics) = (&caller.shell, request.topics);
+    let (seconds, longest) = (request.seconds.unwrap_or(DEFAULT_SECONDS), HTTP_SESSION_TIME.as_secs());
+    if !(1..=longest).contains(&seconds) {
+        return Err(HttpError::invalid(format!("seconds is {seconds}: write 1 to {longest}")));
+    }
+    if !(1..=TICKET_TOPICS).contains(&topics.len()) {
+        return Err(HttpError::invalid(format!("{} topics: name 1 to {TICKET_TOPICS}", topics.len())));
+    }
+    for topic in &topics {
+        caller.require(ApiKey::Fetch, Operation::Read, ResourceType::Topic, topic)?;
+    }
+    // A node without logins ignores tickets. It issues them, so that a page needs no other code for it.
+    let anonymous = || Login { user: caller.name().to_owned(), stamp: Vec::new(), ends_ms: None };
+    let login = caller.login.clone().unwrap_or_else(anonymous).for_at_most(shell, Duration::from_secs(seconds));
+    let claims = Claims { user: login.user, topics, ends_ms: login.ends_ms.unwrap_or_default() };
+    let text = URL_SAFE_NO_PAD.encode(json!(claims).to_string());
+    let ticket = format!("{text}.{}", signature(shell, &login.stamp, &text)?);
+    Ok(Json(json!({ "ticket": ticket, "expires": claims.ends_ms })))
+}
+
+/// Signs the claims together with the user's password, so that the ticket ends with it.
+fn signature(shell: &Shell, stamp: &[u8], claims: &str) -> Result<String, HttpError> {
+    let too_old = "tickets need highwater.version 2: run `highwater cluster upgrade finish`";
+    let secret = shell.image().security.secret.clone();
+    let secret = secret.ok_or_else(|| HttpError::new(ErrorCode::UnsupportedVersion, too_old))?;
+    let key = hmac::Key::new(hmac::HMAC_SHA256, &secret.0);
+    Ok(URL_SAFE_NO_PAD.encode(hmac::sign(&key, &[b"ticket ", stamp, claims.as_bytes()].concat())))
+}
+
+/// The caller of a route that reads records. It may have a ticket instead of another login.
+pub(super) struct ReadingCaller {
+    pub(super) caller: Caller,
+    /// The topics that its ticket names.
+    pub(super) topics: Option<Vec<String>>,
+}
+
+impl FromRequestParts<Port> for ReadingCaller {
+    type Rejection = HttpError;
+
+    async fn from_request_parts(request: &mut Parts, port: &Port) -> Result<Self, HttpError> {
+        let (shell, query) = (port.shell()?, Query::of(request)?);
+        let Some(ticket) = query.get("ticket").filter(|_| shell.config.identifies_clients()) else {
+            return Ok(Self { caller: Caller::from_request_parts(request, port).await?, topics: None });
+        };
+        browser::check(&shell.config, request)?;
+        let address = check_for_login(shell, request)?;
+        let invalid =
+            || HttpError::needs_login("the ticket is invalid or has expired: get another from POST /v1/tickets");
+        let (login, topics) = verify(shell, ticket).ok_or_else(invalid)?;
+        Ok(Self { caller: Caller::new(port, address, Some(login))?, topics: Some(topics) })
+    }
+}
+
+fn verify(shell: &Shell, ticket: &str) -> Option<(Login, Vec<String>)> {
+    let (text, signed) = ticket.split_once('.')?;
+    let Claims { user, topics, ends_ms } = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
+    let login = Login { stamp: password_stamp(shell, &user), user, ends_ms: Some(ends_ms) };
+    let is_signed = signature(shell, &login.stamp, text).ok()?.as_bytes().ct_eq(signed.as_bytes());
+    (bool::from(is_signed) && login.is_valid(shell)).then_some((login, topics))
+}
