@@ -158,7 +158,9 @@ fn the_list_of_nodes_of_level_4_is_complete() {
     let process = Process::start(&Start { dir: &dir.path().join("data"), settings: &[], kafka: any_port() });
     assert!(run(&process, &["cluster", "remove", "2", "--json"]).contains(r#""result":"removed""#));
     assert_eq!(run(&process, &["cluster", "nodes", "--json"]).lines().count(), 1);
-    assert!(table(&run(&process, &["topic", "describe", "--configs", "kept"])).contains("delete.protection true topic"));
+    assert!(
+        table(&run(&process, &["topic", "describe", "--configs", "kept"])).contains("delete.protection true topic")
+    );
     assert!(run(&process, &["cluster", "events"]).contains("node removed"));
 }
 
@@ -167,7 +169,12 @@ fn write_archive_of_level_4() {
     let dir = tempfile::tempdir().expect("a directory");
     let settings = [("cluster.nodes", "1=127.0.0.1:1"), ("node.peer", "127.0.0.1:0")];
     let process = Process::start(&Start { dir: &dir.path().join("data"), settings: &settings, kafka: any_port() });
-    for command in ["topic create kept", "topic alter kept --set delete.protection=true", "cluster add 2=127.0.0.1:2", "cluster remove 2 --yes --wait"] {
+    for command in [
+        "topic create kept",
+        "topic alter kept --set delete.protection=true",
+        "cluster add 2=127.0.0.1:2",
+        "cluster remove 2 --yes --wait",
+    ] {
         run(&process, &command.split(' ').collect::<Vec<_>>());
     }
     assert!(process.stop().success());

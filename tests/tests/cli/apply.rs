@@ -139,6 +139,12 @@ fn only_prune_deletes() {
             .stderr
             .contains("write [topics] if you mean that")
     );
+    let protect =
+        |is_on: bool| shop.apply(format!("topics.'shop.prices'.settings.delete.protection = {is_on}"), &["--yes"], OK);
+    protect(true);
+    let protected = shop.apply(less, &["--prune", "topics", "--yes"], ERROR).stderr;
+    assert!(protected.contains("nothing was changed") && protected.contains("delete.protection=true"), "{protected}");
+    protect(false);
     assert_eq!(shop.apply(less, &["--prune", "topics", "--yes"], OK).text(), "- topic shop.prices\n");
     shop.apply(less, &["--prune", "settings,users,acls,quotas", "--yes"], OK);
     let left = "[settings]\n\n[brokers.1.settings]\n\"message.max.bytes\" = \"2097152\"\n\n\
