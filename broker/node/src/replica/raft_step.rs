@@ -95,6 +95,9 @@ impl<M: Machine> RaftReplica for Replica<M> {
                 replica.go_offline(inner, Rejection::Offline { reason }, outbox);
                 return;
             }
+            if inner.takes_back_entries(&message) {
+                return;
+            }
             inner.wake();
             inner.leader_held_by_all = inner.leader_held_by_all.max(held_by_all);
             if planted!(SentCountsAsTaken)
@@ -234,6 +237,17 @@ impl<M: Machine> Inner<M> {
                 message.commit
             )
         })
+    }
+
+    /// Whether a follower asks this leader for entries that it has acknowledged. The message is late, or the follower has lost them. Raft
+    /// would send them again, and the next heartbeat would no longer show the loss.
+    fn takes_back_entries(&self, message: &Message) -> bool {
+        let raft = &self.raw.raft;
+        let is_rejection = message.reject && message.get_msg_type() == MessageType::MsgAppendResponse;
+        is_rejection
+            && raft.state == StateRole::Leader
+            && message.term == raft.term
+            && raft.prs().get(message.from).is_some_and(|progress| message.reject_hint < progress.matched)
     }
 
     /// The last entry that is durable on all replicas, as far as this one knows. Replicas on abandoned nodes do not
