@@ -1,6 +1,7 @@
 //! What tests of the whole share: a broker as a real process or a cluster of them, clients whose history is checked, a blocking
 //! connection, and seeded chance.
 
+pub mod caller;
 pub mod calls;
 pub mod certificates;
 pub mod chance;

@@ -1,6 +1,7 @@
 //! Clusters of several brokers: faults, operators, upgrades.
 
 mod cluster;
+mod http_in_a_cluster;
 mod joining;
 mod logins_in_a_cluster;
 mod migration;

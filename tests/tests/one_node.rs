@@ -14,6 +14,8 @@ mod events;
 mod fetch;
 mod groups;
 mod http;
+mod http_access;
+mod http_records;
 mod idempotence;
 mod inspect;
 mod listeners;

@@ -1,0 +1,67 @@
+//! The HTTP port of one node serves the partitions of all.
+
+use std::time::Duration;
+
+use highwater_tests::caller::Caller;
+use highwater_tests::certificates::Certificates;
+use highwater_tests::cluster::{Cluster, Setup};
+use serde_json::json;
+
+const EXPECTED: &[&str] = &["node is silent", "fencing a silent broker", "quorum is not active"];
+
+/// Returns one record for each of three partitions.
+fn records(name: &str) -> String {
+    let record = |partition: i64| json!({ "key": format!("{name}{partition}"), "partition": partition, "timestamp": 10 - partition });
+    json!([record(0), record(1), record(2)]).to_string()
+}
+
+#[test]
+fn a_user_reaches_all_partitions_through_one_node_with_tls_also_while_another_is_down() {
+    let mut cluster = Cluster::prepare(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: &[] });
+    let hosts: Vec<String> = (0..3).map(|node| cluster.peer(node).ip().to_string()).collect();
+    let certificates = Certificates::new(&hosts);
+    for (node, host) in hosts.iter().enumerate() {
+        cluster.set_arguments(node, &["--tls", &certificates.text(host), "-D", "audit.events=+access"]);
+    }
+    cluster.set_operator(&certificates.text(&hosts[0]));
+    cluster.start_missing();
+    let password = certificates.text("password");
+    std::fs::write(&password, "correct horse").expect("writes");
+    cluster.operate(&["user", "create", "orders", "--new-password-file", &password]);
+    cluster.operate(&["acl", "allow", "orders", "read,write", "topic:*"]);
+    cluster.operate(&["topic", "create", "single", "-p", "3", "-r", "1"]);
+    cluster.operate(&["topic", "create", "triple", "-p", "3", "-r", "3"]);
+    cluster.wait_until_healthy(Duration::from_secs(60));
+    let plain = |node| Caller::new(cluster.process(node).http());
+    let secure = |node| plain(node).with_tls(&certificates.path("ca.crt"));
+    plain(0).with_password("orders", "correct horse").get("/v1/session").fails(403, "use https://");
+    let http = secure(0).with_password("orders", "correct horse");
+
+    // The first node has one of these partitions.
+    http.post("/v1/topics/single/records", &records("a")).json(200);
+    assert_eq!(http.get("/v1/topics/single/search").found().keys(), "a0 a1 a2");
+    assert_eq!(http.get("/v1/topics/single/search?from=earliest&text=a1").found().keys(), "a1");
+    let mut lines = std::iter::from_fn(|| cluster.process(2).wait_for_log("User:orders", Duration::from_secs(20)));
+    assert!(lines.any(|line| line.contains("Produce")), "the leader's audit log names the caller");
+    let ticket = http.post("/v1/tickets", r#"{"topics":["triple"]}"#).json(200);
+    let mut tail =
+        secure(1).get(&format!("/v1/tail?topic=triple&ticket={}", ticket["ticket"].as_str().expect("a ticket")));
+
+    // A node that hangs is worse than a dead one: its sockets stay open.
+    cluster.process(2).pause();
+    http.post("/v1/topics/triple/records", &records("b")).json(200);
+    let records = std::iter::from_fn(|| tail.event()).filter(|(name, _)| name != "failure");
+    let mut keys: Vec<String> = records.take(3).map(|(_, record)| record["key"].to_string()).collect();
+    keys.sort();
+    assert_eq!(keys.concat(), r#""b0""b1""b2""#);
+    assert_eq!(http.get("/v1/topics/triple/search").found().keys(), "b0 b1 b2");
+    let found = http.get("/v1/topics/single/search").found();
+    assert_eq!((found.records.len(), found.failures.len()), (2, 1), "{found:?}");
+    assert_eq!(found.failures[0]["error"], "LEADER_NOT_AVAILABLE");
+
+    // Without a majority there is no leader, and a search still reads the local replicas.
+    cluster.kill(&[1, 2]);
+    let found = http.get("/v1/topics/triple/search?from=earliest").found();
+    assert!(found.failures.is_empty() && !found.records.is_empty(), "{found:?}");
+    cluster.finish(EXPECTED);
+}
