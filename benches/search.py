@@ -17,6 +17,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -143,13 +144,13 @@ def latency_ms_while_searching(node: Node, seconds: int) -> dict[str, float]:
             with node.search(ABSENT) as found:
                 any(done.is_set() for _ in found)
 
-    searcher = threading.Thread(target=search_again_and_again)
-    searcher.start()
-    try:
-        return latency_ms(node, seconds)
-    finally:
-        done.set()
-        searcher.join()
+    with ThreadPoolExecutor() as threads:
+        searcher = threads.submit(search_again_and_again)
+        try:
+            return latency_ms(node, seconds)
+        finally:
+            done.set()
+            searcher.result()
 
 
 def report(name: str, values: list[float], goal: float, is_limit: bool = True) -> bool:

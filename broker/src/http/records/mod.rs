@@ -23,14 +23,17 @@ use highwater_core::controller::image::Topic;
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::batch::Batch;
+use highwater_protocol::records::compression::Compression;
 use tokio::sync::Semaphore;
 
 use self::produce::Producers;
+use self::reader::Chunk;
 use super::Port;
 use super::caller::Caller;
 use super::error::HttpError;
 use crate::heavy_tasks::HeavyTasks;
-use crate::limits::{SEARCHES, TAILS};
+use crate::limits::{SEARCHES, SMALL_BYTES, TAILS};
 
 /// What these routes share.
 pub(super) struct Records {
@@ -55,8 +58,20 @@ impl Records {
         }
     }
 
-    async fn decode<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, HttpError> {
-        let done = self.decoding.run(0, work).await;
+    /// Passes a chunk to `work`, outside the threads that serve sockets unless that costs more than the work.
+    async fn decode<T: Send + 'static>(
+        &self,
+        chunk: Chunk,
+        work: impl FnOnce(Chunk) -> T + Send + 'static,
+    ) -> Result<T, HttpError> {
+        // With gzip and zstd, a few bytes can stand for many megabytes.
+        let is_light = |batch: &Batch| {
+            matches!(batch.header.compression(), Ok(Compression::None | Compression::Snappy | Compression::Lz4))
+        };
+        if chunk.bytes <= SMALL_BYTES && chunk.batches.iter().all(is_light) {
+            return Ok(work(chunk));
+        }
+        let done = self.decoding.run(0, || work(chunk)).await;
         done.ok_or_else(|| {
             HttpError::new(ErrorCode::UnknownServerError, "failed to decode records: see the node's log")
         })

@@ -49,7 +49,7 @@ pub(super) async fn records(
         log.end = chunk.end;
         let (partition, max) = (partition.clone(), max - found.len());
         let mut room = HTTP_BODY_BYTES.saturating_sub(found.iter().map(Vec::len).sum());
-        let decode = move || {
+        let decode = move |chunk| {
             let (filter, mut more) = (&Filter::default(), Vec::new());
             let scan =
                 Scan { partition: &partition, range: next..i64::MAX, direction: Direction::Forward, filter, max };
@@ -61,7 +61,7 @@ pub(super) async fn records(
             });
             (room == 0 || more.len() == max, more, scanned)
         };
-        let (is_full, more, scanned) = port.records.decode(decode).await?;
+        let (is_full, more, scanned) = port.records.decode(chunk, decode).await?;
         match scanned.failure {
             Some(failure) if found.is_empty() => return Err(failure),
             Some(_) => break,
@@ -94,14 +94,14 @@ pub(super) async fn value(
         fetched => fetched?,
     };
     let disposition = format!("attachment; filename=\"{partition}-{offset}.bin\"");
-    let decode = move || {
+    let decode = move |chunk| {
         let (range, filter, mut found) = (offset..offset.saturating_add(1), &Filter::default(), None);
         let scan = Scan { partition: &partition, range, direction: Direction::Forward, filter, max: 1 };
         let failure = scan.run(chunk, |record| found.replace(record).is_none()).failure;
         found.ok_or(failure.unwrap_or(missing))
     };
     let headers = [(CONTENT_TYPE, "application/octet-stream".to_owned()), (CONTENT_DISPOSITION, disposition)];
-    Ok(match port.records.decode(decode).await??.value {
+    Ok(match port.records.decode(chunk, decode).await??.value {
         Some(value) => (headers, value).into_response(),
         None => StatusCode::NO_CONTENT.into_response(),
     })

@@ -234,7 +234,7 @@ impl Tail {
         if !chunk.batches.is_empty() {
             let (partition, filter, format) = (one.partition.clone(), Arc::clone(&self.filter), self.format);
             let mut events = std::mem::take(&mut self.events);
-            let decode = move || {
+            let decode = move |chunk| {
                 let (range, direction, max) = (from..i64::MAX, Direction::Forward, HTTP_RECORDS);
                 let scanned =
                     Scan { partition: &partition, range, direction, filter: &filter, max }.run(chunk, |record| {
@@ -244,7 +244,7 @@ impl Tail {
                 scanned.failure.iter().for_each(|error| events.named("failure", &partition.failure(error)));
                 (events, scanned.position)
             };
-            (self.events, next) = self.records.decode(decode).await?;
+            (self.events, next) = self.records.decode(chunk, decode).await?;
         }
         (one.next, one.is_behind) = (Some(next), next < end);
         self.has_moved |= next != from;
