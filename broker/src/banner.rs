@@ -1,6 +1,7 @@
 //! What a broker prints when it is ready.
 
 use std::fmt::Write;
+use std::net::SocketAddr;
 
 use serde::Serialize;
 
@@ -29,6 +30,9 @@ pub struct Banner {
     pub has_peer_tls: bool,
     /// Address for HTTP.
     pub http: String,
+    /// Whether logins on the HTTP port need TLS.
+    #[serde(skip)]
+    pub has_http_tls: bool,
     /// Kafka's node.id.
     pub node_id: i32,
     /// The cluster's id.
@@ -62,9 +66,21 @@ impl Banner {
                 line("", "peer ports have no authentication: allow only the nodes to reach them");
             }
         }
+        if cfg!(feature = "console") {
+            line("console", &self.console_url());
+        }
         line("metrics, health", &format!("http://{}", self.http));
         line("data", &self.dir);
         text
+    }
+
+    /// Returns an address that a browser on this host can open.
+    fn console_url(&self) -> String {
+        let scheme = if self.has_http_tls { "https" } else { "http" };
+        match self.http.parse::<SocketAddr>() {
+            Ok(address) if address.ip().is_unspecified() => format!("{scheme}://localhost:{}/console/", address.port()),
+            _ => format!("{scheme}://{}/console/", self.http),
+        }
     }
 
     /// Prints the lines that Kafka logs when it has started. Testcontainers and scripts for Kafka's images wait for one
@@ -94,7 +110,7 @@ impl Banner {
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "console"))]
 mod tests {
     use super::*;
 
@@ -108,6 +124,7 @@ mod tests {
             nodes: vec!["1=hw-1:9093".to_owned(), "2=hw-2:9093".to_owned()],
             has_peer_tls: false,
             http: "0.0.0.0:8080".to_owned(),
+            has_http_tls: false,
             node_id: 1,
             cluster_id: "c".to_owned(),
             dir: "/data".to_owned(),
@@ -118,6 +135,7 @@ highwater is ready: node 1 of cluster c
   clients outside localhost:19092
   nodes           1=hw-1:9093,2=hw-2:9093
                   peer ports have no authentication: allow only the nodes to reach them
+  console         http://localhost:8080/console/
   metrics, health http://0.0.0.0:8080
   data            /data
 ";

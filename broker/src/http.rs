@@ -3,6 +3,8 @@
 
 mod browser;
 mod caller;
+#[cfg(feature = "console")]
+mod console;
 mod error;
 mod events;
 mod extract;
@@ -86,7 +88,11 @@ fn router(port: Port) -> Router {
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(ready))
         .with_state(Arc::clone(&port.started));
-    Router::new()
+    #[cfg(feature = "console")]
+    let pages = console::router(&port);
+    #[cfg(not(feature = "console"))]
+    let pages = Router::new();
+    pages
         .route("/v1/session", get(session::describe).post(session::create).delete(session::delete))
         .route("/v1/tickets", post(ticket::create))
         .merge(records::router())

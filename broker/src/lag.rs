@@ -23,7 +23,8 @@ pub(crate) struct GroupLags {
 impl GroupLags {
     pub(crate) async fn collect(shell: &Arc<Shell>) -> Self {
         let reports = group_reports(shell).await;
-        let elsewhere = fetch_remote_lags(shell, &reports).await;
+        let offsets: Vec<_> = reports.iter().flat_map(|group| &group.offsets).collect();
+        let elsewhere = fetch_remote_lags(shell, offsets).await;
         Self { reports, remote: elsewhere }
     }
 
@@ -34,20 +35,30 @@ impl GroupLags {
     }
 }
 
+/// Returns the lag of each offset, whichever node coordinates its group.
+#[cfg(feature = "console")]
+pub(crate) async fn measure(shell: &Arc<Shell>, offsets: Vec<ReportedOffset>) -> Vec<Option<Lag>> {
+    let lags = GroupLags { reports: Vec::new(), remote: fetch_remote_lags(shell, offsets.iter().collect()).await };
+    let (shell, image) = (Arc::clone(shell), shell.image());
+    // The age of a record may have to be read from the disk.
+    let measure = move || offsets.iter().map(|offset| lags.lag(&shell, &image, offset)).collect();
+    tokio::task::spawn_blocking(measure).await.unwrap_or_default()
+}
+
 fn position(image: &Image, offset: &ReportedOffset) -> Option<PartitionOffset> {
     let topic_id = image.topic(&offset.topic)?.id.as_bytes().to_vec();
     Some(PartitionOffset { topic_id, partition: offset.partition, offset: offset.committed })
 }
 
 /// Asks other nodes for the lag in partitions that have no replica here. Ignores nodes that do not answer in time.
-async fn fetch_remote_lags(shell: &Arc<Shell>, reports: &[GroupReport]) -> BTreeMap<PartitionOffset, Lag> {
+async fn fetch_remote_lags(shell: &Arc<Shell>, offsets: Vec<&ReportedOffset>) -> BTreeMap<PartitionOffset, Lag> {
     let image = shell.image();
     let is_here = |offset: &ReportedOffset| {
         let topic = image.topic(&offset.topic);
         let partition = topic.and_then(|topic| shell.node.partition(topic.id, offset.partition));
         partition.is_some_and(|partition| partition.committed().is_some())
     };
-    let elsewhere = reports.iter().flat_map(|group| &group.offsets).filter(|offset| !is_here(offset));
+    let elsewhere = offsets.into_iter().filter(|offset| !is_here(offset));
     let mut actions = Actions::default();
     let replies =
         shell.node.request_lags(elsewhere.filter_map(|offset| position(&image, offset)).collect(), &mut actions);

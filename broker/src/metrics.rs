@@ -37,6 +37,8 @@ pub(crate) struct Metrics {
     pub(crate) connections_closed: AtomicU64,
     pub(crate) bytes_in: AtomicU64,
     pub(crate) bytes_out: AtomicU64,
+    /// Records in Produce requests that reached their replica.
+    pub(crate) records_in: AtomicU64,
     pub(crate) cold_reads: AtomicU64,
     scrubbed_bytes: AtomicU64,
     compactions: AtomicU64,
@@ -108,6 +110,7 @@ impl Metrics {
             connections_closed: AtomicU64::new(0),
             bytes_in: AtomicU64::new(0),
             bytes_out: AtomicU64::new(0),
+            records_in: AtomicU64::new(0),
             cold_reads: AtomicU64::new(0),
             scrubbed_bytes: AtomicU64::new(0),
             compactions: AtomicU64::new(0),
@@ -135,6 +138,14 @@ impl Metrics {
         if let Some((_, histogram)) = self.requests.get(&key) {
             histogram.add(took);
         }
+    }
+
+    /// Returns how many responses to a key were timed, and their total time in microseconds.
+    #[cfg(feature = "console")]
+    pub(crate) fn responses(&self, key: ApiKey) -> (u64, u64) {
+        let Some((_, histogram)) = self.requests.get(&key) else { return (0, 0) };
+        let count = histogram.buckets.iter().map(|bucket| bucket.load(Ordering::Relaxed)).sum();
+        (count, histogram.sum_us.load(Ordering::Relaxed))
     }
 
     pub(crate) fn record_flush(&self, report: &FlushReport, took: Duration) {

@@ -183,6 +183,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
             .collect(),
         has_peer_tls: config.peer_tls.is_some() && !config.security.reports_only,
         http: http_address.to_string(),
+        has_http_tls: config.tls.is_some(),
         node_id: config.node_id,
         cluster_id: node.image().cluster_id.to_string(),
         dir: config.dir.display().to_string(),

@@ -3,6 +3,7 @@
 //! but rejected.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::BytesMut;
@@ -129,6 +130,9 @@ fn submit(
             },
             Records::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),
         };
+        if let Request::Produce { header, .. } = &request {
+            context.shell.metrics.records_in.fetch_add(header.count.unsigned_abs().into(), Ordering::Relaxed);
+        }
         Ok(replica.submit(request, context.shell.clock(), actions))
     });
     if submission.is_unanswered {

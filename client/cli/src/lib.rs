@@ -9,6 +9,7 @@ mod cluster;
 mod completion;
 mod confirm;
 mod connect;
+pub mod console;
 mod consume;
 mod doctor;
 mod failure;

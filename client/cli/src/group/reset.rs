@@ -83,6 +83,26 @@ async fn check_no_members(admin: &Admin, group: &str) -> Result<(), Failure> {
     }
 }
 
+/// Returns the offset that `to` stands for in some partitions of a topic, or in all.
+pub(crate) async fn new_offsets(
+    admin: &Admin,
+    name: &str,
+    partitions: Option<&Partitions>,
+    to: OffsetSpec,
+) -> Result<Vec<CommittedOffset>, Failure> {
+    let topic = admin.describe_topic(name).await?;
+    let all = || topic.partitions.iter().map(|partition| partition.index).collect();
+    let partitions: Vec<i32> = partitions.map_or_else(all, |chosen| chosen.0.clone());
+    let resolved = resolve(admin, name, &partitions, [to, OffsetSpec::End]).await?;
+    let mut new = Vec::new();
+    for (partition, offsets) in partitions.into_iter().zip(resolved) {
+        let [offset, end] = offsets?;
+        // After the end of the log, the group would be out of range and might read everything again.
+        new.push(CommittedOffset { topic: name.to_owned(), partition, offset: offset.min(end) });
+    }
+    Ok(new)
+}
+
 /// Runs `group reset`.
 pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
@@ -93,15 +113,7 @@ pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
     let before = admin.group_offsets(&arguments.group).await?;
     let mut after = Vec::new();
     for name in arguments.topics.list(&admin, &arguments.group, &before).await? {
-        let topic = admin.describe_topic(&name).await?;
-        let all = || topic.partitions.iter().map(|partition| partition.index).collect();
-        let partitions: Vec<i32> = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());
-        let resolved = resolve(&client.admin(), &name, &partitions, [arguments.to, OffsetSpec::End]).await?;
-        for (partition, offsets) in partitions.into_iter().zip(resolved) {
-            let [offset, end] = offsets?;
-            // After the end of the log, the group would be out of range and might read everything again.
-            after.push(CommittedOffset { topic: name.clone(), partition, offset: offset.min(end) });
-        }
+        after.extend(new_offsets(&admin, &name, arguments.partitions.as_ref(), arguments.to).await?);
     }
     let mut rows = Vec::new();
     for one in &after {

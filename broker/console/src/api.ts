@@ -1,0 +1,170 @@
+// Requests to the node that served the page, and what its routes under /console/api/ answer.
+
+export type Incomplete = { missing: string[] };
+export type Problem = { kind: string; cause: string; effects: string[]; advice: string };
+export type Health = { cluster_id: string; node_id: number; release: string; problems: Problem[]; warnings: string[] };
+export type Sample = {
+  time: number;
+  records: number;
+  bytes_in: number;
+  bytes_out: number;
+  produce_ms: number | null;
+  connections: number;
+  free_bytes: number;
+};
+
+export type Topic = {
+  name: string;
+  is_internal: boolean;
+  partitions: number;
+  replicas: number;
+  leaderless: number;
+  under_replicated: number;
+  records: number | null;
+  bytes: number | null;
+};
+export type Partition = {
+  index: number;
+  leader: number | null;
+  epoch: number;
+  replicas: number[];
+  in_sync: number[];
+  start: string | null;
+  end: string | null;
+  bytes: number | null;
+};
+export type Setting = { name: string; value: string | null; source: string; documentation: string | null };
+
+export type Lag = { records: number | null; ms: number | null };
+export type Group = { name: string; state: string; members: number | null; topics: (Lag & { topic: string })[] };
+export type Member = {
+  id: string;
+  instance: string | null;
+  client: string;
+  host: string;
+  partitions: [string, number[]][];
+};
+export type GroupPartition = Lag & { topic: string; partition: number; offset: string | null };
+export type GroupDetails = {
+  state: string;
+  kind: string;
+  assignor: string;
+  coordinator: number;
+  members: Member[];
+  partitions: GroupPartition[];
+};
+export type NewOffset = { topic: string; partition: number; old: string | null; offset: string };
+
+export type ClusterNode = {
+  id: number;
+  address: string | null;
+  rack: string | null;
+  release: string | null;
+  state: "alive" | "silent";
+  mode: "active" | "drained" | "joining" | "leaving";
+  is_controller: boolean;
+  is_voter: boolean;
+  replicas: number;
+  leaders: number;
+  log_bytes: number | null;
+  disk_bytes: number | null;
+  free_bytes: number | null;
+};
+export type Move = {
+  topic: string;
+  partition: number;
+  from: number[];
+  to: number[];
+  bytes: number;
+  bytes_left: number;
+  is_running: boolean;
+  obstacle: string | null;
+};
+export type ClusterEvent = {
+  nodes: number[];
+  time: number;
+  level: string;
+  message: string;
+  fields: [string, string][];
+};
+
+export type User = { name: string; mechanisms: string[] };
+export type Acl = {
+  principal: string;
+  permission: string;
+  operation: string;
+  resource_type: string;
+  pattern_type: string;
+  resource_name: string;
+  host: string;
+};
+export type Quota = { entity: Record<string, string | null>; limits: Record<string, number> };
+
+export type Answers = {
+  health: Health;
+  history: Sample[];
+  topics: Incomplete & { topics: Topic[] };
+  partitions: Incomplete & { partitions: Partition[] };
+  settings: Setting[];
+  groups: Incomplete & { groups: Group[] };
+  group: GroupDetails;
+  nodes: { nodes: ClusterNode[]; moves: Move[] };
+  events: Incomplete & { events: ClusterEvent[] };
+  users: User[];
+  acls: Acl[];
+  quotas: Quota[];
+};
+
+/** Events of `document`: the user has changed something; the node wants a login. */
+export const CHANGED = "highwater:changed";
+export const LOGGED_OUT = "highwater:logged-out";
+
+export const SESSION = "../v1/session";
+
+/** How long a request that only reads may take, in ms. */
+const TIMEOUT = 20_000;
+
+/** The node's answer to a request that it has rejected. */
+export class Rejection extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+let csrfToken: string | null = null;
+
+export function setCsrfToken(token: string | null) {
+  csrfToken = token;
+}
+
+export function messageOf(error: unknown): string {
+  if (error instanceof TypeError || (error instanceof DOMException && error.name === "TimeoutError")) {
+    return `The node at ${location.host} does not answer. Every other node of the cluster has a console, too.`;
+  }
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Like `fetch`, but throws unless the node has accepted the request. */
+export async function request(address: string, options: RequestInit): Promise<Response> {
+  const response = await fetch(address, options);
+  if (response.ok) return response;
+  if (response.status === 401 && address !== SESSION) document.dispatchEvent(new Event(LOGGED_OUT));
+  const body = await response.json().catch(() => ({}));
+  throw new Rejection(response.status, body.message ?? `The node answered with status ${response.status}.`);
+}
+
+export async function get<T>(address: string, signal?: AbortSignal): Promise<T> {
+  const signals = [AbortSignal.timeout(TIMEOUT), ...(signal ? [signal] : [])];
+  return (await request(address, { signal: AbortSignal.any(signals) })).json();
+}
+
+/** Changes something, and lets the page load its data again. */
+export async function send<T>(method: "POST" | "DELETE", address: string, body: object = {}): Promise<T> {
+  const headers = { "Content-Type": "application/json", ...(csrfToken && { "X-CSRF-Token": csrfToken }) };
+  const response = await request(address, { method, headers, body: JSON.stringify(body) });
+  if (address !== SESSION) document.dispatchEvent(new Event(CHANGED));
+  return response.status === 204 ? (undefined as T) : response.json();
+}

@@ -1,0 +1,134 @@
+// What surrounds every page: navigation, the account, and the banner of an unhealthy cluster.
+
+import { useContext, useEffect, useErrorBoundary } from "preact/hooks";
+import { type Health, LOGGED_OUT, messageOf, SESSION, send } from "./api";
+import { count } from "./format";
+import { type Loaded, useLoad } from "./load";
+import { AccessPage } from "./pages/access";
+import { EventsPage } from "./pages/events";
+import { GroupPage } from "./pages/group";
+import { GroupsPage } from "./pages/groups";
+import { NodesPage } from "./pages/nodes";
+import { isKnown, OverviewPage } from "./pages/overview";
+import { TopicPage } from "./pages/topic";
+import { TopicsPage } from "./pages/topics";
+import { go, link, useRoute } from "./router";
+import { SessionContext } from "./session";
+import { useTheme } from "./theme";
+import { Icon, type IconName } from "./ui/icon";
+import { Heading, Notice } from "./ui/parts";
+
+const PAGES = ["Overview", "Topics", "Groups", "Nodes", "Events", "Access"];
+
+export function Brand() {
+  return (
+    <a class="brand" href={link([])}>
+      <img src="icon.svg" width="28" height="28" alt="" />
+      Highwater
+    </a>
+  );
+}
+
+/** `/` goes to the page's search field, and `g` with the first letter of a page to that page. */
+function useShortcuts() {
+  useEffect(() => {
+    let previous = "";
+    const press = (event: KeyboardEvent) => {
+      const isTyping = (event.target as Element).closest("input, textarea, select, dialog");
+      if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
+      const page = previous === "g" && PAGES.find((page) => page[0]?.toLowerCase() === event.key);
+      previous = page ? "" : event.key;
+      if (page) go([page.toLowerCase()]);
+      const search = event.key === "/" && document.querySelector<HTMLElement>("input[type=search]");
+      if (search) {
+        event.preventDefault();
+        search.focus();
+      }
+    };
+    addEventListener("keydown", press);
+    return () => removeEventListener("keydown", press);
+  }, []);
+}
+
+function Page({ path: [page, name, tab], health }: { path: string[]; health: Loaded<Health> }) {
+  const [error] = useErrorBoundary();
+  if (error) return <Notice>This page has failed: {String(error)}</Notice>;
+  switch (page || "overview") {
+    case "overview":
+      return <OverviewPage health={health} />;
+    case "topics":
+      return name ? <TopicPage topic={name} tab={tab || "messages"} /> : <TopicsPage />;
+    case "groups":
+      return name === undefined ? <GroupsPage /> : <GroupPage group={name} />;
+    case "nodes":
+      return <NodesPage />;
+    case "events":
+      return <EventsPage />;
+    case "access":
+      return <AccessPage tab={name || "users"} />;
+    default:
+      return <Heading title="No such page" about="Choose one from the menu." />;
+  }
+}
+
+function Banner({ problems }: Pick<Health, "problems">) {
+  const [first, ...others] = problems.filter(isKnown);
+  if (!first) return null;
+  return (
+    <Notice tone="warning">
+      <strong>The cluster is not healthy:</strong> {first.cause}
+      {others.length > 0 && `, and ${count(others.length, "more problem")}`}. <a href={link([])}>Show the overview</a>
+    </Notice>
+  );
+}
+
+export function Frame() {
+  const { path } = useRoute();
+  const session = useContext(SessionContext);
+  const health = useLoad("health");
+  const [theme, toggleTheme] = useTheme();
+  useShortcuts();
+  const current = path[0] || "overview";
+  const logOut = () =>
+    send("DELETE", SESSION).then(
+      () => document.dispatchEvent(new Event(LOGGED_OUT)),
+      (error) => alert(`You are still logged in. ${messageOf(error)}`),
+    );
+  const otherTheme = `Switch to ${theme === "dark" ? "light" : "dark"} colours`;
+  return (
+    <>
+      <header class="side">
+        <Brand />
+        <nav aria-label="Pages">
+          {PAGES.map((title) => {
+            const page = title.toLowerCase();
+            return (
+              <a key={page} href={link([page])} aria-current={page === current && "page"}>
+                <Icon name={page as IconName} />
+                {title}
+              </a>
+            );
+          })}
+        </nav>
+        <div class="account">
+          <div>
+            {session.logged_in ? session.user : session.may_change ? "No login" : "Read only"}
+            <small>{health.data && `on node ${health.data.node_id}`}</small>
+          </div>
+          <button type="button" class="quiet" aria-label={otherTheme} title={otherTheme} onClick={toggleTheme}>
+            <Icon name="theme" />
+          </button>
+          {session.logged_in && (
+            <button type="button" class="quiet" aria-label="Log out" title="Log out" onClick={logOut}>
+              <Icon name="logout" />
+            </button>
+          )}
+        </div>
+      </header>
+      <main>
+        {current !== "overview" && health.data && <Banner problems={health.data.problems} />}
+        <Page key={JSON.stringify(path.slice(0, 2))} path={path} health={health} />
+      </main>
+    </>
+  );
+}

@@ -1,0 +1,53 @@
+// Keeps the answer of a route up to date.
+
+import { useEffect, useState } from "preact/hooks";
+import { type Answers, CHANGED, get, messageOf } from "./api";
+import { type Query, queryText } from "./router";
+
+/** The last answer stays beside the error of a later request. */
+export type Loaded<T> = { data?: T; error?: string };
+
+/** Asks again `everyMs` after each answer while the page is visible, and at once after the user has changed something. */
+export function useLoad<R extends keyof Answers>(route: R, query: Query = {}, everyMs = 5000): Loaded<Answers[R]> {
+  const address = `api/${route}${queryText(query)}`;
+  const [state, setState] = useState<Loaded<Answers[R]> & { address?: string }>({});
+  useEffect(() => {
+    let timer = 0;
+    let request = new AbortController();
+    const stop = () => {
+      clearTimeout(timer);
+      request.abort();
+    };
+    const load = async () => {
+      stop();
+      request = new AbortController();
+      const { signal } = request;
+      const loaded = await get<Answers[R]>(address, signal).then(
+        (data) => ({ data, error: undefined }),
+        (error) => ({ error: messageOf(error) }),
+      );
+      if (signal.aborted) return;
+      setState((old) => ({ ...(old.address === address && old), ...loaded, address }));
+      timer = setTimeout(() => document.hidden || load(), everyMs);
+    };
+    const events = [CHANGED, "visibilitychange"];
+    for (const name of events) document.addEventListener(name, load);
+    load();
+    return () => {
+      stop();
+      for (const name of events) document.removeEventListener(name, load);
+    };
+  }, [address, everyMs]);
+  return state.address === address ? state : {};
+}
+
+/** Returns what `measure` has found in each answer of the last hour since the page was opened, with its time in ms. */
+export function useTrail<A, T>(answer: A, measure: (answer: A) => T): [number, T][] {
+  const [trail, setTrail] = useState<[number, T][]>([]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: only a new answer adds a point
+  useEffect(() => {
+    const now = Date.now();
+    setTrail((old) => [...old.filter(([at]) => at > now - 3_600_000), [now, measure(answer)]]);
+  }, [answer]);
+  return trail;
+}

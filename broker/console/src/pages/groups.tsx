@@ -1,0 +1,66 @@
+// The list of consumer groups.
+
+import type { Group, Lag } from "../api";
+import { duration, matches, sum, words } from "../format";
+import { useLoad } from "../load";
+import { useParameter } from "../router";
+import { Answer, Badge, Card, Filter, Heading, Name } from "../ui/parts";
+import { type Column, numbers, Table } from "../ui/table";
+
+/** Returns the records of all parts, and the time of the one that is furthest behind. */
+export function lagOf(parts: Lag[]): Lag {
+  const times = parts.flatMap(({ ms }) => ms ?? []);
+  return {
+    records: parts.some(({ records }) => records !== null) ? sum(parts, ({ records }) => records) : null,
+    ms: times.length > 0 ? times.reduce((one, other) => Math.max(one, other)) : null,
+  };
+}
+
+export function GroupState({ state }: { state: string }) {
+  return <Badge tone={state === "Stable" ? "good" : state === "Empty" ? "plain" : "warning"}>{words(state)}</Badge>;
+}
+
+const COLUMNS: Column<Group>[] = [
+  {
+    title: "Group",
+    kind: "long",
+    sort: ({ name }) => name,
+    cell: ({ name, topics }) => (
+      <>
+        <Name path={["groups", name]}>{name || "(empty id)"}</Name>
+        <small>{topics.map(({ topic }) => topic).join(", ")}</small>
+      </>
+    ),
+  },
+  numbers("Lag in records", ({ topics }) => lagOf(topics).records),
+  numbers("Lag in time", ({ topics }) => lagOf(topics).ms, duration),
+  numbers("Members", ({ members }) => members),
+  { title: "State", sort: ({ state }) => state, cell: ({ state }) => <GroupState state={state} /> },
+];
+
+export function GroupTable({ groups, empty }: { groups: Group[]; empty: string }) {
+  return <Table rows={groups} columns={COLUMNS} id={({ name }) => name} empty={empty} />;
+}
+
+export function GroupsPage() {
+  const groups = useLoad("groups");
+  const [filter, setFilter] = useParameter("filter");
+  return (
+    <>
+      <Heading title="Groups" about="Lag in time is the age of the oldest record that a group has not committed." />
+      <div class="toolbar">
+        <Filter label="Filter by group or topic" value={filter} onInput={setFilter} />
+      </div>
+      <Answer of={groups}>
+        {({ groups }) => (
+          <Card>
+            <GroupTable
+              groups={groups.filter(({ name, topics }) => matches(filter, name, ...topics.map(({ topic }) => topic)))}
+              empty={filter ? "No group matches the filter." : "There are no consumer groups yet."}
+            />
+          </Card>
+        )}
+      </Answer>
+    </>
+  );
+}

@@ -1,0 +1,105 @@
+// The first page: health with its reasons, the cluster in figures, and the last hour.
+
+import type { Health, Problem, Sample } from "../api";
+import { number, size, sum, UNKNOWN } from "../format";
+import { type Loaded, useLoad } from "../load";
+import { link } from "../router";
+import { Chart, type Unit } from "../ui/chart";
+import { Answer, Card, Figures, Heading, Notice, Sentence } from "../ui/parts";
+import { GroupTable, lagOf } from "./groups";
+
+const CHARTS: [keyof Sample, string, Unit][] = [
+  ["records", "Records in per second", "count"],
+  ["bytes_in", "Bytes in per second", "bytes"],
+  ["bytes_out", "Bytes out per second", "bytes"],
+  ["produce_ms", "Mean produce latency", "ms"],
+  ["connections", "Client connections", "count"],
+  ["free_bytes", "Free disk space", "bytes"],
+];
+
+/** Whether something is wrong, rather than not checked, as for a user who may not describe the cluster. */
+export const isKnown = (problem: Problem) => problem.kind !== "unchecked";
+
+function Verdict({ problems, warnings }: Health) {
+  return (
+    <>
+      {problems.length === 0 && (
+        <Notice tone="good">
+          <h2>Healthy</h2>
+          All nodes answer, and every partition has a leader and its replicas in sync.
+        </Notice>
+      )}
+      {problems.map((problem) => (
+        <Notice key={problem.cause} tone={isKnown(problem) ? "bad" : "plain"}>
+          <h2>{isKnown(problem) ? problem.cause : "Health was not checked in full"}</h2>
+          {!isKnown(problem) && <Sentence text={problem.cause} />}
+          {problem.effects.length > 0 && (
+            <ul>
+              {problem.effects.map((effect) => (
+                <li key={effect}>{effect}</li>
+              ))}
+            </ul>
+          )}
+          <Sentence text={problem.advice} />
+        </Notice>
+      ))}
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warning">
+          <Sentence text={warning} />
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+export function OverviewPage({ health }: { health: Loaded<Health> }) {
+  // A user may lack the right to see some of them. Their own pages say so.
+  const nodes = useLoad("nodes").data?.nodes;
+  const topics = useLoad("topics", {}, 15_000).data?.topics.filter((topic) => !topic.is_internal);
+  const groups = useLoad("groups", {}, 15_000).data?.groups;
+  const samples = useLoad("history").data;
+  const behind = groups?.filter((group) => lagOf(group.topics).records);
+  behind?.sort((one, other) => (lagOf(other.topics).ms ?? 0) - (lagOf(one.topics).ms ?? 0));
+  const alive = nodes?.filter((node) => node.state === "alive");
+  const about = health.data && `Cluster ${health.data.cluster_id} · Highwater ${health.data.release}`;
+  return (
+    <>
+      <Heading title="Overview" about={about} />
+      <Answer of={health}>{(data) => <Verdict {...data} />}</Answer>
+      <Figures
+        of={{
+          "Nodes alive": nodes ? `${alive?.length} of ${nodes.length}` : UNKNOWN,
+          Topics: number(topics?.length),
+          Partitions: number(topics && sum(topics, (topic) => topic.partitions)),
+          Groups: number(groups?.length),
+          Stored: size(nodes && sum(nodes, (node) => node.log_bytes)),
+          "Disk free": size(alive && sum(alive, (node) => node.free_bytes)),
+        }}
+      />
+      {samples && (
+        <>
+          <div class="heading">
+            <h2>The last hour on node {health.data?.node_id}</h2>
+            <a href="../metrics">All metrics</a>
+          </div>
+          <div class="grid">
+            {CHARTS.map(([name, title, unit]) => (
+              <Chart
+                key={name}
+                title={title}
+                unit={unit}
+                times={samples.map((sample) => sample.time)}
+                values={samples.map((sample) => sample[name])}
+              />
+            ))}
+          </div>
+        </>
+      )}
+      {behind && behind.length > 0 && (
+        <Card title="Groups that are furthest behind" aside={<a href={link(["groups"])}>All groups</a>}>
+          <GroupTable groups={behind.slice(0, 5)} empty="" />
+        </Card>
+      )}
+    </>
+  );
+}

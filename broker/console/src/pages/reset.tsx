@@ -1,0 +1,74 @@
+// The dialog that sets the offsets of a group: first a preview, then exactly what the preview has shown.
+
+import { useState } from "preact/hooks";
+import { type GroupDetails, get, type NewOffset, send } from "../api";
+import { count, number, UNKNOWN } from "../format";
+import { queryText } from "../router";
+import { Choice, Field, Form, type Values } from "../ui/form";
+import { Card, Notice } from "../ui/parts";
+import { type Column, Table } from "../ui/table";
+
+const TARGETS = [
+  ["start", "The start: read everything again"],
+  ["end", "The end: skip everything"],
+  ["time", "A time"],
+  ["offset", "An offset"],
+];
+
+function effect({ old, offset }: NewOffset): string {
+  if (old === null) return UNKNOWN;
+  const change = BigInt(offset) - BigInt(old);
+  return change === 0n ? "none" : change > 0n ? `skips ${number(change)}` : `repeats ${number(-change)}`;
+}
+
+const COLUMNS: Column<NewOffset>[] = [
+  { title: "Partition", kind: "long", cell: ({ topic, partition }) => `${topic}-${partition}` },
+  { title: "Offset", kind: "number", cell: ({ old }) => number(old) },
+  { title: "New offset", kind: "number", cell: ({ offset }) => <strong>{number(offset)}</strong> },
+  { title: "Effect", kind: "number", cell: effect },
+];
+
+export function Reset({ group, details, close }: { group: string; details: GroupDetails; close: () => void }) {
+  const [target, setTarget] = useState("start");
+  const [offsets, setOffsets] = useState<NewOffset[]>();
+  const topics = [...new Set(details.partitions.map(({ topic }) => topic))];
+  const preview = async ({ topic, partitions, time = "", offset = "" }: Values) => {
+    const to = { time: `@${new Date(time).getTime()}`, offset: offset.trim() }[target] ?? target;
+    setOffsets(await get(`api/offsets${queryText({ group, topic, partitions: partitions?.replace(/\s/g, ""), to })}`));
+  };
+  const { length: members } = details.members;
+  return (
+    <div class="form">
+      {members > 0 && (
+        <Notice tone="warning">The group has {count(members, "member")}. Stop all its consumers before a reset.</Notice>
+      )}
+      <div hidden={!!offsets}>
+        <Form verb="Preview" submit={preview} cancel={close}>
+          <div class="row">
+            <Choice label="Topic" name="topic" options={[["", "All topics"], ...topics.map((one) => [one, one])]} />
+            <Field label="Partitions" name="partitions" placeholder="all, or as in 0,2,4-6" />
+          </div>
+          <Choice label="Reset to" name="target" options={TARGETS} onInput={setTarget} />
+          {target === "time" && <Field label="Time" name="time" type="datetime-local" step={1} required />}
+          {target === "offset" && (
+            <Field label="Offset" name="offset" required hint="A number, +N from the start, or -N from the end." />
+          )}
+        </Form>
+      </div>
+      {offsets && (
+        <Form
+          verb="Reset"
+          isDangerous
+          confirm={group}
+          submit={() => send("POST", "api/offsets", { group, offsets }).then(close)}
+          cancel={() => setOffsets(undefined)}
+          cancelVerb="Back"
+        >
+          <Card>
+            <Table rows={offsets} columns={COLUMNS} id={(row) => `${row.topic}/${row.partition}`} empty="" />
+          </Card>
+        </Form>
+      )}
+    </div>
+  );
+}

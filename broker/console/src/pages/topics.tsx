@@ -1,0 +1,79 @@
+// The list of topics.
+
+import { send, type Topic } from "../api";
+import { matches, size } from "../format";
+import { useLoad } from "../load";
+import { go, useParameter } from "../router";
+import { Field, FormAction, Lines, pairsOf, type Values } from "../ui/form";
+import { Answer, Badge, Card, Filter, Heading, Name, Toggle } from "../ui/parts";
+import { type Column, numbers, Table } from "../ui/table";
+
+function State({ leaderless, under_replicated }: Topic) {
+  if (leaderless > 0) return <Badge tone="bad">{leaderless} without leader</Badge>;
+  if (under_replicated > 0) return <Badge tone="warning">{under_replicated} under-replicated</Badge>;
+  return <Badge tone="good">in sync</Badge>;
+}
+
+const COLUMNS: Column<Topic>[] = [
+  { title: "Topic", kind: "long", sort: (topic) => topic.name, cell: ({ name }) => <Name path={["topics", name]} /> },
+  numbers("Partitions", (topic) => topic.partitions),
+  numbers("Replicas", (topic) => topic.replicas),
+  numbers("Records", (topic) => topic.records),
+  numbers("Size", (topic) => topic.bytes, size),
+  { title: "State", sort: (topic) => topic.leaderless + topic.under_replicated, cell: (topic) => <State {...topic} /> },
+];
+
+async function create({ name = "", partitions, replicas, settings }: Values) {
+  const topic = name.trim();
+  const given = (text?: string) => (text ? Number(text) : null);
+  await send("POST", "api/topics", {
+    topic,
+    partitions: given(partitions),
+    replicas: given(replicas),
+    settings: pairsOf(settings),
+  });
+  go(["topics", topic]);
+}
+
+export function TopicsPage() {
+  const topics = useLoad("topics");
+  const [filter, setFilter] = useParameter("filter");
+  const [internal, setInternal] = useParameter("internal");
+  const isShown = (topic: Topic) => (internal || !topic.is_internal) && matches(filter, topic.name);
+  return (
+    <>
+      <Heading title="Topics">
+        <FormAction label="Create topic" verb="Create" look="primary" submit={create}>
+          <Field label="Name" name="name" required hint="Letters, digits, dots, underscores and hyphens." />
+          <div class="row">
+            <Field label="Partitions" name="partitions" type="number" min={1} max={1_000_000} placeholder="default" />
+            <Field label="Replicas" name="replicas" type="number" min={1} max={1000} placeholder="default" />
+          </div>
+          <Lines
+            label="Settings"
+            name="settings"
+            rows={3}
+            placeholder="retention.ms=7d"
+            hint="One NAME=VALUE per line."
+          />
+        </FormAction>
+      </Heading>
+      <div class="toolbar">
+        <Filter label="Filter topics" value={filter} onInput={setFilter} />
+        <Toggle label="Show internal topics" value={internal} onInput={setInternal} />
+      </div>
+      <Answer of={topics}>
+        {({ topics }) => (
+          <Card>
+            <Table
+              rows={topics.filter(isShown)}
+              columns={COLUMNS}
+              id={(topic) => topic.name}
+              empty={filter ? "No topic matches the filter." : "There are no topics yet."}
+            />
+          </Card>
+        )}
+      </Answer>
+    </>
+  );
+}

@@ -1,0 +1,90 @@
+// Users who log in with a password.
+
+import { send, type User } from "../api";
+import { matches } from "../format";
+import { useLoad } from "../load";
+import { link, useParameter } from "../router";
+import { Field, FormAction } from "../ui/form";
+import { Answer, Card, Filter } from "../ui/parts";
+import { type Column, Table } from "../ui/table";
+
+function Password() {
+  return <Field label="Password" name="password" type="password" autocomplete="new-password" required />;
+}
+
+function Buttons({ name: user }: User) {
+  return (
+    <>
+      <FormAction
+        label="Change password"
+        title={`Change password of ${user}`}
+        verb="Change"
+        look="small"
+        submit={({ password }) => send("POST", "api/password", { user, password })}
+      >
+        <Password />
+      </FormAction>
+      <FormAction
+        label="Delete"
+        title={`Delete user ${user}`}
+        look="small"
+        isDangerous
+        confirm={user}
+        submit={() => send("DELETE", "api/users", { user })}
+      >
+        <p>The user can no longer log in. Its ACLs remain.</p>
+      </FormAction>
+    </>
+  );
+}
+
+const COLUMNS: Column<User>[] = [
+  { title: "User", kind: "long", sort: ({ name }) => name, cell: ({ name }) => <strong>{name}</strong> },
+  { title: "Mechanisms", kind: "long", cell: ({ mechanisms }) => <span class="muted">{mechanisms.join(", ")}</span> },
+  {
+    title: "Rights",
+    kind: "long",
+    cell: ({ name }) => <a href={link(["access", "acls"], { filter: name })}>Show ACLs</a>,
+  },
+  { title: "Actions", kind: "buttons", cell: (user) => <Buttons {...user} /> },
+];
+
+export function Users() {
+  const users = useLoad("users");
+  const [filter, setFilter] = useParameter("filter");
+  return (
+    <>
+      <div class="toolbar">
+        <Filter label="Filter users" value={filter} onInput={setFilter} />
+        <div class="buttons">
+          <FormAction
+            label="Create user"
+            verb="Create"
+            look="primary"
+            submit={({ user = "", password }) => send("POST", "api/users", { user: user.trim(), password })}
+          >
+            <Field
+              label="Name"
+              name="user"
+              required
+              hint="Where ACLs decide, a new user may do nothing until one allows it."
+            />
+            <Password />
+          </FormAction>
+        </div>
+      </div>
+      <Answer of={users}>
+        {(users) => (
+          <Card>
+            <Table
+              rows={users.filter(({ name }) => matches(filter, name))}
+              columns={COLUMNS}
+              id={({ name }) => name}
+              empty={filter ? "No user matches the filter." : "There are no users with a password."}
+            />
+          </Card>
+        )}
+      </Answer>
+    </>
+  );
+}

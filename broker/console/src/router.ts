@@ -1,0 +1,56 @@
+// The place in the console. It is kept after the `#` of the address, so that names and search texts reach no proxy's log.
+
+import { useEffect, useState } from "preact/hooks";
+
+export type Route = { path: string[]; query: URLSearchParams };
+export type Query = Record<string, string | number | undefined>;
+
+/** Returns `?a=1&b=2` without the empty values, or nothing. */
+export function queryText(query: Query): string {
+  const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== "");
+  const text = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
+  return text && `?${text}`;
+}
+
+export function link(path: string[], query: Query = {}): string {
+  return `#/${path.map(encodeURIComponent).join("/")}${queryText(query)}`;
+}
+
+export function go(path: string[], query: Query = {}) {
+  location.hash = link(path, query);
+}
+
+function decode(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}
+
+function current(): Route {
+  const [, path = "", query = ""] = /^#?\/?([^?]*)\??(.*)$/.exec(location.hash) ?? [];
+  return { path: path.split("/").map(decode), query: new URLSearchParams(query) };
+}
+
+export function useRoute(): Route {
+  const [route, setRoute] = useState(current);
+  useEffect(() => {
+    const update = () => setRoute(current());
+    addEventListener("hashchange", update);
+    update();
+    return () => removeEventListener("hashchange", update);
+  }, []);
+  return route;
+}
+
+/** Like `useState`, for a value that is kept in the address without a new entry in the browser's history. */
+export function useParameter(name: string): [string, (value: string) => void] {
+  const value = useRoute().query.get(name) ?? "";
+  const set = (changed: string) => {
+    const { path, query } = current();
+    history.replaceState(null, "", link(path, { ...Object.fromEntries(query), [name]: changed }));
+    dispatchEvent(new HashChangeEvent("hashchange"));
+  };
+  return [value, set];
+}

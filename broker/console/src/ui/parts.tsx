@@ -1,0 +1,157 @@
+// Small parts that all pages use.
+
+import type { ComponentChildren } from "preact";
+import { useEffect } from "preact/hooks";
+import type { Loaded } from "../load";
+import { link } from "../router";
+import { Icon } from "./icon";
+
+export type Children = { children?: ComponentChildren };
+export type Tone = "good" | "warning" | "bad" | "accent" | "plain";
+
+/** The top of a page. `children` are its buttons. */
+export function Heading(props: { title: string; parent?: string; about?: ComponentChildren } & Children) {
+  const { title, parent, about, children } = props;
+  useEffect(() => {
+    document.title = `${title} · Highwater`;
+  }, [title]);
+  return (
+    <div class="heading">
+      <div>
+        {parent && (
+          <a class="parent" href={link([parent.toLowerCase()])}>
+            {parent}
+          </a>
+        )}
+        <h1>{title}</h1>
+        {about && <p class="muted">{about}</p>}
+      </div>
+      {children && <div class="buttons">{children}</div>}
+    </div>
+  );
+}
+
+export function Card({ title, aside, children }: { title?: string; aside?: ComponentChildren } & Children) {
+  return (
+    <section class="card">
+      {title && (
+        <div class="card-heading">
+          <h2>{title}</h2>
+          {aside}
+        </div>
+      )}
+      {children}
+    </section>
+  );
+}
+
+export function Badge({ tone = "plain", children }: { tone?: Tone } & Children) {
+  return <span class={`badge ${tone}`}>{children}</span>;
+}
+
+export function Notice({ tone = "bad", children }: { tone?: Tone } & Children) {
+  return (
+    <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : "status"}>
+      <Icon name={tone === "good" ? "good" : "warning"} />
+      <div>{children}</div>
+    </div>
+  );
+}
+
+/** A message of the node, which has commands in backticks. */
+export function Sentence({ text }: { text: string }) {
+  return <p>{text.split(/`([^`]*)`/).map((part, index) => (index % 2 ? <code key={part}>{part}</code> : part))}</p>;
+}
+
+export function Empty({ children }: Children) {
+  return <p class="empty">{children}</p>;
+}
+
+/** Shows an answer with what is missing from it, or why there is none. */
+export function Answer<T extends object>(props: { of: Loaded<T>; children: (data: T) => ComponentChildren }) {
+  const { data, error } = props.of;
+  const missing = (data as { missing?: string[] } | undefined)?.missing ?? [];
+  return (
+    <>
+      {error && (
+        <Notice>
+          <Sentence text={error} />
+          {data && <p>This is the last answer that arrived.</p>}
+        </Notice>
+      )}
+      {missing.length > 0 && <Notice tone="warning">Some values are missing: {missing.join("; ")}</Notice>}
+      {data ? props.children(data) : !error && <p class="empty loading">Loading…</p>}
+    </>
+  );
+}
+
+/** A row of figures, each with its name. */
+export function Figures({ of }: { of: Record<string, ComponentChildren> }) {
+  return (
+    <dl class="figures">
+      {Object.entries(of).map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+export function Tabs({ path, names, current }: { path: string[]; names: string[]; current: string }) {
+  return (
+    <nav class="tabs" aria-label="Parts of this page">
+      {names.map((name) => (
+        <a
+          key={name}
+          href={link([...path, name.toLowerCase()])}
+          aria-current={name.toLowerCase() === current && "page"}
+        >
+          {name}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+export function Filter({ label, value, onInput }: { label: string; value: string; onInput: (text: string) => void }) {
+  return (
+    <input
+      type="search"
+      aria-label={label}
+      placeholder={label}
+      value={value}
+      onInput={(event) => onInput(event.currentTarget.value)}
+    />
+  );
+}
+
+export function Toggle({ label, value, onInput }: { label: string; value: string; onInput: (text: string) => void }) {
+  return (
+    <label class="check">
+      <input type="checkbox" checked={!!value} onInput={(event) => onInput(event.currentTarget.checked ? "1" : "")} />
+      {label}
+    </label>
+  );
+}
+
+/** A bar beside a figure that says the same. */
+export function Bar({ part, tone = "plain", children }: { part: number; tone?: Tone } & Children) {
+  return (
+    <span class="measure">
+      <span>{children}</span>
+      <span class={`bar ${tone}`}>
+        <span style={{ width: `${Math.min(1, part || 0) * 100}%` }} />
+      </span>
+    </span>
+  );
+}
+
+export function Name({ path, children }: { path: string[] } & Children) {
+  return (
+    <a class="name" href={link(path)}>
+      {children ?? path[1]}
+    </a>
+  );
+}

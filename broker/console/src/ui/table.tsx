@@ -1,0 +1,86 @@
+// A table that sorts, shows long lists in steps, and becomes a list of cards on a phone.
+
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { number } from "../format";
+import { Empty } from "./parts";
+
+/** Rows that are shown at first, and added by each click. */
+const STEP = 100;
+
+export type Column<T> = {
+  title: string;
+  cell: (row: T) => ComponentChildren;
+  /** Makes the column sortable. Numbers sort from the largest down first. */
+  sort?: (row: T) => string | number | null;
+  /** Text that is `long` takes a whole line on a phone. The title of `buttons` is only for screen readers. */
+  kind?: "number" | "long" | "buttons";
+};
+
+type Props<T> = { rows: T[]; columns: Column<T>[]; id: (row: T) => string | number; empty: ComponentChildren };
+
+function compare(one: string | number | null, other: string | number | null): number {
+  if (typeof one === "string" && typeof other === "string") return one.localeCompare(other, "en", { numeric: true });
+  return Number(other ?? -1) - Number(one ?? -1);
+}
+
+/** Returns a sortable column of numbers. */
+export function numbers<T>(
+  title: string,
+  value: (row: T) => number | null,
+  format: (value: number | null) => ComponentChildren = number,
+): Column<T> {
+  return { title, kind: "number", sort: value, cell: (row) => format(value(row)) };
+}
+
+export function Table<T>({ rows, columns, id, empty }: Props<T>) {
+  const [order, setOrder] = useState({ title: "", sign: 1 });
+  const [limit, setLimit] = useState(STEP);
+  if (rows.length === 0) return <Empty>{empty}</Empty>;
+  const key = columns.find((column) => column.title === order.title)?.sort;
+  const sorted = key ? rows.toSorted((one, other) => order.sign * compare(key(one), key(other))) : rows;
+  const header = ({ title, sort, kind }: Column<T>) => {
+    const isChosen = title === order.title;
+    const direction = order.sign > 0 === (kind === "number") ? "descending" : "ascending";
+    const choose = () => setOrder({ title, sign: isChosen ? -order.sign : 1 });
+    return (
+      <th key={title} class={kind} aria-sort={isChosen ? direction : undefined}>
+        {sort ? (
+          <button type="button" onClick={choose}>
+            {title}
+          </button>
+        ) : (
+          <span>{title}</span>
+        )}
+      </th>
+    );
+  };
+  return (
+    <>
+      <table>
+        <thead>
+          <tr>{columns.map(header)}</tr>
+        </thead>
+        <tbody>
+          {sorted.slice(0, limit).map((row) => (
+            <tr key={id(row)}>
+              {columns.map(({ title, kind, cell }) => (
+                <td key={title} class={kind} data-title={title}>
+                  {cell(row)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {rows.length > limit && (
+        <p class="more">
+          {number(limit)} of {number(rows.length)}
+          <button type="button" onClick={() => setLimit(limit + STEP)}>
+            Show more
+          </button>
+        </p>
+      )}
+    </>
+  );
+}

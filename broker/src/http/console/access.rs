@@ -1,0 +1,161 @@
+//! Users, ACLs and quotas.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+use highwater_client::admin::{
+    Acl, AclFilter, CLUSTER, Operation, PatternFilter, PatternType, Permission, QuotaEntity, ResourceType,
+};
+use highwater_client::{ErrorCode, ScramMechanism};
+use highwater_protocol::api::ApiKey;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, required};
+use crate::security::{Access, Session};
+
+pub(super) async fn users(caller: Caller) -> Answer {
+    let users = caller.client().await?.admin().list_users().await?;
+    let users = users.iter().map(|user| {
+        let mechanisms: Vec<_> = user.mechanisms.iter().map(|(mechanism, _)| mechanism.name()).collect();
+        json!({ "name": user.name, "mechanisms": mechanisms })
+    });
+    Ok(Json(users.collect()))
+}
+
+#[derive(Deserialize)]
+pub(super) struct Credentials {
+    user: String,
+    password: String,
+}
+
+pub(super) async fn create_user(caller: Caller, Json(Credentials { user, password }): Json<Credentials>) -> Changed {
+    highwater_cli::console::check_user_name(&user).map_err(HttpError::invalid)?;
+    let admin = caller.client().await?.admin();
+    match admin.describe_user(&user).await {
+        Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => {}
+        Err(error) => return Err(error.into()),
+        Ok(_) => return Err(HttpError::new(ErrorCode::DuplicateResource, format!("user {user} exists already"))),
+    }
+    admin.set_password(&user, &password, &ScramMechanism::ALL).await?;
+    DONE
+}
+
+pub(super) async fn change_password(caller: Caller, Json(wanted): Json<Credentials>) -> Changed {
+    let admin = caller.client().await?.admin();
+    let user = admin.describe_user(&wanted.user).await?;
+    let mechanisms: Vec<_> = user.mechanisms.iter().map(|(mechanism, _)| *mechanism).collect();
+    admin.set_password(&user.name, &wanted.password, &mechanisms).await?;
+    DONE
+}
+
+#[derive(Deserialize)]
+pub(super) struct UserName {
+    user: String,
+}
+
+pub(super) async fn delete_user(caller: Caller, Json(UserName { user }): Json<UserName>) -> Changed {
+    caller.client().await?.admin().delete_user(&user).await?;
+    DONE
+}
+
+/// An ACL with Kafka's names in place of its numbers.
+#[derive(Serialize, Deserialize)]
+pub(super) struct NamedAcl {
+    principal: String,
+    permission: String,
+    operation: String,
+    resource_type: String,
+    pattern_type: String,
+    resource_name: String,
+    host: String,
+}
+
+impl NamedAcl {
+    fn of(acl: Acl) -> Self {
+        Self {
+            principal: acl.principal,
+            permission: acl.permission.to_string(),
+            operation: acl.operation.to_string(),
+            resource_type: acl.resource_type.to_string(),
+            pattern_type: acl.pattern_type.to_string(),
+            resource_name: acl.resource_name,
+            host: acl.host,
+        }
+    }
+
+    fn parse(self) -> Result<Acl, HttpError> {
+        Ok(Acl {
+            principal: self.principal,
+            permission: known(Permission::from_name, "permission", &self.permission)?,
+            operation: known(Operation::from_name, "operation", &self.operation)?,
+            resource_type: known(ResourceType::from_name, "resource type", &self.resource_type)?,
+            pattern_type: known(PatternType::from_name, "pattern type", &self.pattern_type)?,
+            resource_name: self.resource_name,
+            host: self.host,
+        })
+    }
+}
+
+fn known<T>(find: fn(&str) -> Option<T>, what: &str, name: &str) -> Result<T, HttpError> {
+    find(name).ok_or_else(|| HttpError::invalid(format!("ACLs have no {what} {name}")))
+}
+
+pub(super) async fn acls(caller: Caller) -> Result<Json<Vec<NamedAcl>>, HttpError> {
+    let acls = caller.client().await?.admin().list_acls(&AclFilter::default()).await?;
+    Ok(Json(acls.into_iter().map(NamedAcl::of).collect()))
+}
+
+pub(super) async fn create_acl(caller: Caller, Json(acl): Json<NamedAcl>) -> Changed {
+    caller.client().await?.admin().create_acls(&[acl.parse()?]).await?;
+    DONE
+}
+
+pub(super) async fn delete_acl(caller: Caller, Json(acl): Json<NamedAcl>) -> Changed {
+    let acl = acl.parse()?;
+    let only = AclFilter {
+        resource_type: Some(acl.resource_type),
+        resource_name: Some(acl.resource_name),
+        pattern: PatternFilter::Only(acl.pattern_type),
+        principal: Some(acl.principal),
+        host: Some(acl.host),
+        operation: Some(acl.operation),
+        permission: Some(acl.permission),
+    };
+    caller.client().await?.admin().delete_acls(&only).await?;
+    DONE
+}
+
+/// Returns the operations that this node would allow a user on a resource. Without a host, ACLs for single addresses do not count.
+pub(super) async fn rights(caller: Caller, query: Query) -> Answer {
+    caller.require(ApiKey::DescribeAcls, Operation::Describe, ResourceType::Cluster, CLUSTER)?;
+    let kind = known(ResourceType::from_name, "resource type", required(&query, "resource_type")?)?;
+    let mut session = Session::anonymous(query.parse("host")?.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
+    required(&query, "principal")?.clone_into(&mut session.principal);
+    let (image, name) = (caller.shell.image(), required(&query, "resource_name")?);
+    let is_allowed =
+        |operation| caller.shell.authorizer.decide(&image, &session, operation, kind, name) == Access::Allowed;
+    Ok(Json(Operation::ALL.iter().filter(|operation| is_allowed(**operation)).map(|one| one.name()).collect()))
+}
+
+pub(super) async fn quotas(caller: Caller) -> Answer {
+    let quotas = caller.client().await?.admin().list_quotas().await?;
+    Ok(Json(quotas.iter().map(|quota| json!({ "entity": quota.entity, "limits": quota.limits })).collect()))
+}
+
+#[derive(Deserialize)]
+pub(super) struct QuotaChange {
+    entity: QuotaEntity,
+    /// Values as `highwater quota set` takes them. A limit without one is removed.
+    limits: BTreeMap<String, Option<String>>,
+}
+
+pub(super) async fn change_quota(caller: Caller, Json(change): Json<QuotaChange>) -> Changed {
+    let mut limits = BTreeMap::new();
+    for (name, value) in change.limits {
+        let value = value.map(|value| highwater_cli::console::quota_limit(&name, &value)).transpose();
+        limits.insert(name, value.map_err(HttpError::invalid)?);
+    }
+    caller.client().await?.admin().alter_quota(&change.entity, &limits).await?;
+    DONE
+}

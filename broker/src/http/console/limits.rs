@@ -1,0 +1,13 @@
+//! The limits of the console.
+
+use std::time::Duration;
+
+/// How long a page waits for a node before it does without that node's part.
+pub(super) const PART_WAIT: Duration = Duration::from_secs(2);
+/// Groups that are described at the same time.
+pub(super) const CONCURRENT_GROUPS: usize = 16;
+/// The newest events that the console shows.
+pub(super) const EVENTS: usize = 1000;
+/// The charts cover one hour.
+pub(super) const HISTORY_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const HISTORY_SAMPLES: usize = 720;

@@ -1,0 +1,79 @@
+//! The web console: its files under `/console/`, and the JSON routes under `/console/api/` that only they use. The pages are in
+//! `broker/console`, whose `src/api.ts` has the form of each answer. Records are read and written through `/v1`.
+//!
+//! The routes translate calls of the admin client that acts for the caller, so ACLs, quotas and the audit log treat the console
+//! like any other client. Every GET only reads. Offsets are strings, because JavaScript rounds numbers above 2^53.
+
+mod access;
+mod cluster;
+mod files;
+mod groups;
+mod history;
+mod limits;
+mod nodes;
+mod topics;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::http::StatusCode;
+use axum::response::Redirect;
+use axum::routing::{get, post};
+use serde_json::Value;
+use tokio::time::{Instant, timeout_at};
+
+use self::history::History;
+use super::Port;
+use super::caller::Caller;
+use super::error::HttpError;
+use super::extract::{Json, Query};
+
+/// The answer of a route that reads.
+type Answer = Result<Json<Value>, HttpError>;
+/// The answer of a route that changes something.
+type Changed = Result<StatusCode, HttpError>;
+
+const DONE: Changed = Ok(StatusCode::NO_CONTENT);
+
+/// Returns the routes, and starts to record the history for the charts.
+pub(super) fn router(port: &Port) -> Router<Port> {
+    let history = Arc::new(History::default());
+    tokio::spawn(Arc::clone(&history).record(port.clone()));
+    let api = Router::new()
+        .route("/health", get(cluster::health))
+        .route("/history", get(async move |_: Caller| Json(history.samples())))
+        .route("/nodes", get(nodes::list))
+        .route("/moves", get(nodes::preview).post(nodes::start))
+        .route("/events", get(cluster::events))
+        .route("/topics", get(topics::list).post(topics::create).delete(topics::delete))
+        .route("/partitions", get(topics::partitions).post(topics::add_partitions))
+        .route("/settings", get(topics::settings).post(topics::change_setting))
+        .route("/groups", get(groups::list))
+        .route("/group", get(groups::describe).delete(groups::delete))
+        .route("/offsets", get(groups::preview_reset).post(groups::reset))
+        .route("/users", get(access::users).post(access::create_user).delete(access::delete_user))
+        .route("/password", post(access::change_password))
+        .route("/acls", get(access::acls).post(access::create_acl).delete(access::delete_acl))
+        .route("/rights", get(access::rights))
+        .route("/quotas", get(access::quotas).post(access::change_quota));
+    // All addresses are relative, so that a proxy may put a prefix before them.
+    let start = get(async || Redirect::temporary("console/"));
+    files::router().route("/", start.clone()).route("/console", start).nest("/console/api", api)
+}
+
+/// Returns a parameter that must be there. Names are in the query, because a browser would resolve a group `..` in a path.
+fn required<'a>(query: &'a Query, name: &str) -> Result<&'a str, HttpError> {
+    query.get(name).ok_or_else(|| HttpError::invalid(format!("the query has no {name}")))
+}
+
+/// Waits for a part of an answer that can do without it. The error says why the part is missing.
+async fn part<T>(
+    deadline: Instant,
+    what: &str,
+    call: impl Future<Output = highwater_client::Result<T>>,
+) -> Result<T, String> {
+    match timeout_at(deadline, call).await {
+        Ok(answer) => answer.map_err(|error| error.to_string()),
+        Err(_) => Err(format!("no answer in time for {what}")),
+    }
+}

@@ -1,0 +1,69 @@
+//! Nodes, and the moves of partitions between them.
+
+use highwater_client::admin::{NodeChange, PartitionMove};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, required};
+
+pub(super) async fn list(caller: Caller) -> Answer {
+    let found = caller.client().await?.admin().describe_nodes().await?;
+    let nodes = found.nodes.iter().map(|node| {
+        json!({
+            "id": node.id,
+            "address": node.peer_address,
+            "rack": node.rack,
+            "release": node.release,
+            "state": if node.is_alive { "alive" } else { "silent" },
+            "mode": node.mode.name(),
+            "is_controller": found.controller == Some(node.id),
+            "is_voter": node.is_voter,
+            "replicas": node.replicas,
+            "leaders": node.leaders,
+            "log_bytes": node.log_bytes,
+            "disk_bytes": node.disk_bytes,
+            "free_bytes": node.free_bytes,
+        })
+    });
+    Ok(Json(json!({ "nodes": nodes.collect::<Vec<_>>(), "moves": describe_moves(&found.moves) })))
+}
+
+fn describe_moves(moves: &[PartitionMove]) -> Value {
+    let describe = |one: &PartitionMove| {
+        json!({
+            "topic": one.partition.topic, "partition": one.partition.partition, "from": one.from, "to": one.to,
+            "bytes": one.bytes, "bytes_left": one.bytes_left, "is_running": one.is_running, "obstacle": one.obstacle,
+        })
+    };
+    moves.iter().map(describe).collect()
+}
+
+fn change(operation: &str, node: Option<i32>) -> Result<NodeChange, HttpError> {
+    match (operation, node) {
+        ("balance", None) => Ok(NodeChange::Balance),
+        ("cancel", None) => Ok(NodeChange::Cancel),
+        ("drain", Some(node)) => Ok(NodeChange::Drain(node)),
+        ("undrain", Some(node)) => Ok(NodeChange::Undrain(node)),
+        ("remove", Some(node)) => Ok(NodeChange::Remove(node)),
+        _ => {
+            Err(HttpError::invalid("the operation must be balance or cancel, or drain, undrain or remove with a node"))
+        }
+    }
+}
+
+/// Returns the moves that an operation would start or cancel.
+pub(super) async fn preview(caller: Caller, query: Query) -> Answer {
+    let change = change(required(&query, "operation")?, query.parse("node")?)?;
+    Ok(Json(describe_moves(&caller.client().await?.admin().alter_nodes(change, true).await?)))
+}
+
+#[derive(Deserialize)]
+pub(super) struct Operation {
+    operation: String,
+    node: Option<i32>,
+}
+
+pub(super) async fn start(caller: Caller, Json(Operation { operation, node }): Json<Operation>) -> Changed {
+    caller.client().await?.admin().alter_nodes(change(&operation, node)?, false).await?;
+    DONE
+}

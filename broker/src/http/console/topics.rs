@@ -1,0 +1,167 @@
+//! Topics, their partitions and their settings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::join_all;
+use highwater_client::admin::{Admin, CLUSTER, ConfigChange, ConfigResource, NewTopic, Operation, ResourceType};
+use highwater_client::{Partition, StartFrom, Topic};
+use serde::Deserialize;
+use serde_json::json;
+use tokio::time::Instant;
+
+use super::limits::PART_WAIT;
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, part, required};
+
+/// What the leaders know about partitions, by topic and partition.
+#[derive(Default)]
+struct Logs {
+    /// Log start and high watermark.
+    offsets: BTreeMap<(String, i32), (i64, i64)>,
+    /// The size of the leader's replica.
+    bytes: BTreeMap<(String, i32), i64>,
+    /// Why partitions with a leader are not here.
+    missing: BTreeSet<String>,
+}
+
+impl Logs {
+    /// Asks each leader on its own, so that a silent one takes only its partitions out of the answer.
+    async fn of(caller: &Caller, admin: &Admin, topics: &[Topic]) -> Self {
+        let mut leaders: BTreeMap<i32, BTreeSet<(String, i32)>> = BTreeMap::new();
+        for topic in topics {
+            for partition in topic.partitions.iter().filter(|partition| partition.leader >= 0) {
+                leaders.entry(partition.leader).or_default().insert((topic.name.clone(), partition.index));
+            }
+        }
+        let may_see_sizes = caller.allows(Operation::Describe, ResourceType::Cluster, CLUSTER);
+        let deadline = Instant::now() + PART_WAIT;
+        let answers = join_all(leaders.iter().map(|(leader, partitions)| async move {
+            let ends = |(topic, index): &(String, i32)| {
+                [StartFrom::Earliest, StartFrom::Latest].map(|end| (topic.clone(), *index, end))
+            };
+            let wanted: Vec<_> = partitions.iter().flat_map(ends).collect();
+            let dirs = async { if may_see_sizes { admin.describe_log_dirs(*leader).await } else { Ok(Vec::new()) } };
+            let both = async { tokio::try_join!(admin.list_offsets(&wanted), dirs) };
+            part(deadline, &format!("the partitions that node {leader} leads"), both).await
+        }));
+        let mut logs = Self::default();
+        for (answer, partitions) in answers.await.into_iter().zip(leaders.values()) {
+            let Ok((offsets, dirs)) = answer.map_err(|why| logs.missing.insert(why)) else { continue };
+            let ranges = offsets.chunks_exact(2).map(|ends| (ends[0].offset, ends[1].offset));
+            logs.offsets.extend(partitions.iter().cloned().zip(ranges));
+            let sizes =
+                dirs.into_iter().flat_map(|dir| dir.replicas).map(|one| ((one.topic, one.partition), one.bytes));
+            logs.bytes.extend(sizes.filter(|(partition, _)| partitions.contains(partition)));
+        }
+        logs
+    }
+}
+
+pub(super) async fn list(caller: Caller) -> Answer {
+    let admin = caller.client().await?.admin();
+    let topics = admin.list_topics().await?;
+    let logs = Logs::of(&caller, &admin, &topics).await;
+    let describe = |topic: &Topic| {
+        let keys = || topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index));
+        let count = |has: fn(&Partition) -> bool| topic.partitions.iter().filter(|one| has(one)).count();
+        json!({
+            "name": topic.name,
+            "is_internal": topic.is_internal,
+            "partitions": topic.partitions.len(),
+            "replicas": topic.partitions.first().map_or(0, |partition| partition.replicas.len()),
+            "leaderless": count(|partition| partition.leader < 0),
+            "under_replicated": count(|partition| partition.isr.len() < partition.replicas.len()),
+            "records": keys().map(|key| logs.offsets.get(&key).map(|(start, end)| end - start)).sum::<Option<i64>>(),
+            "bytes": keys().map(|key| logs.bytes.get(&key)).sum::<Option<i64>>(),
+        })
+    };
+    Ok(Json(json!({ "topics": topics.iter().map(describe).collect::<Vec<_>>(), "missing": logs.missing })))
+}
+
+pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
+    let admin = caller.client().await?.admin();
+    let topic = admin.describe_topic(required(&query, "topic")?).await?;
+    let logs = Logs::of(&caller, &admin, std::slice::from_ref(&topic)).await;
+    let describe = |partition: &Partition| {
+        let key = (topic.name.clone(), partition.index);
+        let offsets = logs.offsets.get(&key);
+        json!({
+            "index": partition.index,
+            "leader": (partition.leader >= 0).then_some(partition.leader),
+            "epoch": partition.leader_epoch,
+            "replicas": partition.replicas,
+            "in_sync": partition.isr,
+            "start": offsets.map(|(start, _)| start.to_string()),
+            "end": offsets.map(|(_, end)| end.to_string()),
+            "bytes": logs.bytes.get(&key),
+        })
+    };
+    let partitions: Vec<_> = topic.partitions.iter().map(describe).collect();
+    Ok(Json(json!({ "partitions": partitions, "missing": logs.missing })))
+}
+
+#[derive(Deserialize)]
+pub(super) struct Creation {
+    topic: String,
+    partitions: Option<i32>,
+    replicas: Option<i16>,
+    settings: Vec<(String, String)>,
+}
+
+pub(super) async fn create(caller: Caller, Json(wanted): Json<Creation>) -> Changed {
+    // To Kafka, -1 is the default.
+    let mut topic = NewTopic::new(wanted.topic)
+        .partitions(wanted.partitions.unwrap_or(-1))
+        .replication(wanted.replicas.unwrap_or(-1));
+    for (name, value) in &wanted.settings {
+        topic = topic.config(name, highwater_cli::setting(name, value).map_err(HttpError::invalid)?);
+    }
+    caller.client().await?.admin().create_topic(topic, false).await?;
+    DONE
+}
+
+#[derive(Deserialize)]
+pub(super) struct Deletion {
+    topic: String,
+}
+
+pub(super) async fn delete(caller: Caller, Json(Deletion { topic }): Json<Deletion>) -> Changed {
+    caller.client().await?.admin().delete_topic(&topic).await?;
+    DONE
+}
+
+#[derive(Deserialize)]
+pub(super) struct Growth {
+    topic: String,
+    total: i32,
+}
+
+pub(super) async fn add_partitions(caller: Caller, Json(Growth { topic, total }): Json<Growth>) -> Changed {
+    caller.client().await?.admin().create_partitions(&topic, total, false).await?;
+    DONE
+}
+
+pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
+    let topic = ConfigResource::Topic(required(&query, "topic")?.to_owned());
+    let settings = caller.client().await?.admin().describe_configs(&topic, None, true).await?;
+    let settings = settings.into_iter().map(
+        |one| json!({ "name": one.name, "value": one.value, "source": one.source, "documentation": one.documentation }),
+    );
+    Ok(Json(settings.collect()))
+}
+
+#[derive(Deserialize)]
+pub(super) struct Setting {
+    topic: String,
+    name: String,
+    /// Without one, the topic uses the default.
+    value: Option<String>,
+}
+
+pub(super) async fn change_setting(caller: Caller, Json(Setting { topic, name, value }): Json<Setting>) -> Changed {
+    let change = match value.map(|value| highwater_cli::setting(&name, &value)) {
+        Some(value) => ConfigChange::Set(name, value.map_err(HttpError::invalid)?),
+        None => ConfigChange::Unset(name),
+    };
+    caller.client().await?.admin().alter_configs(&ConfigResource::Topic(topic), &[change], false).await?;
+    DONE
+}

@@ -1,0 +1,25 @@
+// Runs all tests of the console, with one browser. Later tests of the cluster remove and kill its nodes.
+
+import { after, describe } from "node:test";
+import { testAccess } from "./access.js";
+import { testFiles } from "./files.js";
+import { testGroups } from "./groups.js";
+import { testMessages } from "./messages.js";
+import { testNodes } from "./nodes.js";
+import { browser } from "./support/browser.js";
+import { killAll, startCluster, startSecureNode } from "./support/nodes.js";
+import { openShop } from "./support/shop.js";
+import { testTopics } from "./topics.js";
+
+const [cluster, secure] = await Promise.all([startCluster(4), startSecureNode()]);
+await openShop(cluster[0]);
+
+describe("the console", () => {
+  after(() => browser.close().then(killAll));
+  testFiles(cluster[0]);
+  testAccess(secure);
+  testTopics(cluster[0]);
+  testMessages(cluster[0]);
+  testGroups(cluster[0]);
+  testNodes(cluster);
+});

@@ -1,0 +1,57 @@
+// Consumer groups: lag, members, reset and deletion.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { button, change, eventually, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
+
+const figure = (page, name) => page.locator(".figures div").filter({ hasText: name }).locator("dd");
+const seeLag = (page, lag) =>
+  eventually(async () => assert.equal(await figure(page, "Lag in records").innerText(), lag));
+
+export function testGroups(node) {
+  test("a group's lag is shown in records and time, moves, and is reset after a preview", () =>
+    withPage(node, "groups", async (page) => {
+      // The oldest order that it has not read is 52 minutes and 30 seconds older than the start of the tests.
+      assert.match(await row(page, "billing").innerText(), /150\s+5\d min\s+0\s+empty/);
+      await inspect(page, "groups");
+      await page.getByRole("link", { name: "billing" }).click();
+      await seeLag(page, "150");
+
+      const dialog = await submit(page, "Reset offsets", {
+        Partitions: "0, 2",
+        "Reset to": "An offset",
+        Offset: "100",
+      });
+      await see(row(dialog, "orders-2"), "repeats 50");
+      await inspect(page, "reset");
+      assert.match(await node.run("group lag billing"), /150 records behind/);
+      await fill(dialog, { "Type “billing” to confirm": "billing" });
+      await button(dialog, "Reset").click();
+      await seeLag(page, "250");
+
+      const consumer = node.start("consume orders -g billing -X auto.commit.interval.ms=100");
+      await seeLag(page, "0");
+      await see(page, "orders: 0, 1, 2");
+      await inspect(page, "group");
+      await submit(page, "Reset offsets");
+      await fill(dialog, { "Type “billing” to confirm": "billing" });
+      await button(dialog, "Reset").click();
+      await see(dialog.getByRole("alert"), "the group has members");
+      consumer.kill();
+    }));
+
+  test("any text can be the name of a group", async () => {
+    const names = ["..", `a/b?c#d&e=%2F+ <img src=x onerror=alert(1)> "ü"`];
+    for (const name of names) await node.run(["group", "reset", name, "-t", "orders", "--to", "-1", "--yes"]);
+    await withPage(node, "topics/orders/groups", async (page) => {
+      for (const name of names) {
+        await page.getByRole("link", { name, exact: true }).click();
+        await seeLag(page, "3");
+        assert.equal(await page.locator("h1").textContent(), name);
+        await change(page, "Delete", { [`Type “${name}” to confirm`]: name });
+        await visit(page, "topics/orders/groups");
+      }
+    });
+    assert.doesNotMatch(await node.run("group list"), /\.\.|img/);
+  });
+}

@@ -1,0 +1,169 @@
+// Finding and showing records.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { button, eventually, fill, inspect, see, visit, withPage } from "./support/browser.js";
+import { IS_LONG } from "./support/nodes.js";
+import { FIRST_ORDER, produce } from "./support/shop.js";
+
+const HOSTILE = `"><img src=x onerror=alert(1)><script>alert(2)</script>&amp;`;
+
+const records = (page) => page.getByRole("listitem");
+const range = (first, count, step) => Array.from({ length: count }, (_, index) => first + index * step);
+
+/** Waits until the list has exactly the orders with these numbers. */
+function seeOrders(page, expected) {
+  const numberOf = (text) => Number(/order-(\d+)/.exec(text)?.[1]);
+  return eventually(async () => assert.deepEqual((await records(page).allTextContents()).map(numberOf), expected));
+}
+
+async function search(page, values) {
+  await fill(page, values);
+  await button(page, "Search").click();
+}
+
+async function download(page, link) {
+  const [file] = await Promise.all([page.waitForEvent("download"), link.click()]);
+  return readFileSync(await file.path(), "utf8");
+}
+
+/** Returns the processor time in ms that the page's main thread spends during `action`. Other processes do not change it. */
+async function busyTime(page, action) {
+  const session = await page.context().newCDPSession(page);
+  await session.send("Performance.enable", { timeDomain: "threadTicks" });
+  const read = async () =>
+    Object.fromEntries((await session.send("Performance.getMetrics")).metrics.map((one) => [one.name, one.value]));
+  const before = await read();
+  await action();
+  const after = await read();
+  await session.send("HeapProfiler.collectGarbage");
+  return { ms: (after.TaskDuration - before.TaskDuration) * 1000, heap: (await read()).JSHeapUsedSize };
+}
+
+export function testMessages(node) {
+  test("records are found by offset, time and partition, and the address holds the query", () =>
+    withPage(node, "topics/orders", async (page) => {
+      await seeOrders(page, range(599, 50, -1));
+      await button(page, "Find more").click();
+      await seeOrders(page, range(599, 100, -1));
+      await fill(page, { Show: "Oldest" });
+      await seeOrders(page, range(0, 50, 1));
+      await search(page, { Show: "From an offset", Offset: " 198 " });
+      await seeOrders(page, range(594, 6, 1));
+      await fill(page, { Partition: "2" });
+      await seeOrders(page, [596, 599]);
+      const local = new Date(FIRST_ORDER + 589_000).toLocaleString("sv", { timeZone: "Europe/Berlin" });
+      await search(page, { Show: "From a time", Time: local.replace(" ", "T") });
+      await seeOrders(page, [590, 593, 596, 599]);
+      await page.reload();
+      await seeOrders(page, [590, 593, 596, 599]);
+      await page.goBack();
+      await seeOrders(page, [596, 599]);
+      assert.equal(await page.getByLabel("Offset", { exact: true }).inputValue(), "198");
+    }));
+
+  test("records are filtered by text, key, header and field, and exported", () =>
+    withPage(node, "topics/orders/messages?start=oldest", async (page) => {
+      await search(page, { Contains: 'order-42"' });
+      await seeOrders(page, [42]);
+      await page.getByText("More filters").click();
+      await search(page, { Contains: "", "Key is": "customer-4" });
+      await seeOrders(page, range(4, 15, 41));
+      await search(page, { "Key is": "", "Has header": "source=phone" });
+      await seeOrders(page, [0, 200, 400]);
+      await search(page, { "Has header": "", "JSON field": "price" });
+      await see(page.getByRole("alert"), "price");
+      await search(page, { "JSON field": "price > 400" });
+      await seeOrders(page, range(7, 6, 100));
+      const exported = (await download(page, button(page, "Export"))).trim().split("\n");
+      assert.deepEqual(
+        exported.map((line) => JSON.parse(line).value.order),
+        range(7, 6, 100).map((one) => `order-${one}`),
+      );
+      await records(page).nth(1).getByRole("button").click();
+      await inspect(page, "messages");
+    }));
+
+  test("numbers stay exact, what records hold stays text, and a large value is folded", async () => {
+    const large = JSON.stringify(range(0, 100_000, 1).map((line) => ({ line, text: "twenty-eight letters of text" })));
+    await node.run("topic create odd -p 1 -r 3 -c max.message.bytes=8MiB");
+    await node.run("produce odd --input raw -X max.request.size=8000000", large);
+    await produce(node, "odd", [
+      { value_text: '{"id":12345678901234567890,"price":0.10000000000000000001,"text":"a, \\"b\\": [c]"}' },
+      { key: HOSTILE, value_text: HOSTILE, headers: [[HOSTILE, HOSTILE]] },
+      { key_base64: "/wAB", value_base64: "gP8AQQ==" },
+      { key: "deleted" },
+    ]);
+    await withPage(node, "topics/odd/messages?start=oldest", async (page) => {
+      const open = async (index) => {
+        await records(page).nth(index).getByRole("button").click();
+        return records(page).nth(index);
+      };
+      const exact =
+        '{\n  "id": 12345678901234567890,\n  "price": 0.10000000000000000001,\n  "text": "a, \\"b\\": [c]"\n}';
+      assert.equal(await (await open(1)).locator("pre").textContent(), exact);
+      const hostile = await (await open(2)).locator("dd code, pre").allTextContents();
+      assert.deepEqual(hostile, [HOSTILE, `${HOSTILE}: ${HOSTILE}`, HOSTILE]);
+      assert.match(await (await open(3)).innerText(), /ff 00 01.*000000 +80 ff 00 41 +\.\.\.A/s);
+      await see(await open(4), "tombstone");
+      await inspect(page, "odd-records");
+
+      const { ms } = await busyTime(page, async () => {
+        await see(await open(0), "The first 4 KiB of 5 MiB");
+        await button(page, "Show 256 KiB").click();
+        await see(page, "The first 256 KiB");
+      });
+      assert.ok(ms < 2000, `the page was busy for ${ms} ms`);
+      assert.ok((await download(page, records(page).first().getByRole("link", { name: "Download" }))) === large);
+
+      await visit(page, `topics/odd/messages?text=${encodeURIComponent(HOSTILE)}`);
+      await see(page, "1 record ·");
+      assert.equal(await page.getByLabel("Contains").inputValue(), HOSTILE);
+      assert.equal(await page.locator("main :is(img, script)").count(), 0);
+    });
+  });
+
+  test("a live tail of 5,000 records a second leaves the page idle most of the time, with little memory", async (context) => {
+    await node.run("topic create clicks -p 3 -r 3");
+    await withPage(node, "topics/clicks/messages?start=live", async (page) => {
+      await see(page, "Waiting for records");
+      const started = Date.now();
+      let count = 0;
+      const { ms, heap } = await busyTime(page, async () => {
+        await node.run(
+          `bench produce --topic clicks --rate 5000 --for ${IS_LONG ? 20 : 1}s --record-size 200 --batch-size 8k`,
+        );
+        const { topics } = await (await fetch(`${node.origin}/console/api/topics`)).json();
+        count = topics.find(({ name }) => name === "clicks").records;
+        await see(page, `${(count - 100).toLocaleString("en")} dropped from view`);
+      });
+      const elapsed = Date.now() - started;
+      context.diagnostic(`${count} records: busy for ${Math.round(ms)} of ${elapsed} ms, heap ${heap >> 20} MiB`);
+      assert.equal(await records(page).count(), 100);
+      assert.ok(ms < elapsed / 2 && heap < 30 << 20);
+      await button(page, "Pause").click();
+      await produce(node, "clicks", [{ value_text: "written during the pause" }]);
+      await button(page, "Continue").click();
+      await see(page, "written during the pause");
+    });
+  });
+
+  if (!IS_LONG) return;
+  test("a search of a million records stops within a second, and continues", async (context) => {
+    await node.run("topic create million -p 1 -r 3");
+    await node.run("produce million", `{"hay":"${"x".repeat(90)}"}\n`.repeat(1_000_000));
+    await produce(node, "million", [{ value_text: '{"needle":1}' }]);
+    await withPage(node, "topics/million/messages?start=oldest&where=needle%3D1", async (page) => {
+      await see(page, "of 1,000,001 scanned");
+      const [ended, started] = [page.waitForEvent("requestfailed"), Date.now()];
+      await button(page, "Stop").dispatchEvent("click");
+      await Promise.all([ended, button(page, "Find more").waitFor()]);
+      const elapsed = Date.now() - started;
+      context.diagnostic(`stopped after ${elapsed} ms`);
+      assert.ok(elapsed < 1000);
+      await button(page, "Find more").click();
+      await see(records(page), "needle");
+    });
+  });
+}

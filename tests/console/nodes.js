@@ -1,0 +1,78 @@
+// The overview, operations on nodes, and the console of a cluster that has lost a node.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { button, change, eventually, fill, inspect, row, see, visit, withPage } from "./support/browser.js";
+import { IS_LONG } from "./support/nodes.js";
+
+export function testNodes([first, second, third]) {
+  test("the overview has the health and the last hour", () =>
+    withPage(first, "", async (page) => {
+      await page.getByRole("heading", { name: "Healthy" }).waitFor();
+      await see(page, "4 of 4");
+      await row(page, "warehouse").waitFor();
+      await eventually(async () => {
+        const samples = await (await fetch(`${first.origin}/console/api/history`)).json();
+        assert.ok(samples.some(({ records, bytes_in, produce_ms }) => records > 0 && bytes_in > 0 && produce_ms > 0));
+      });
+      assert.match(await page.getByRole("figure").filter({ hasText: "Free disk space" }).innerText(), /\d [GMT]iB/);
+      await inspect(page, "overview");
+    }));
+
+  test("a node is drained, undrained and removed, each after a preview", () =>
+    withPage(first, "nodes", async (page) => {
+      await change(page, "Drain node 2");
+      await eventually(async () => assert.match(await row(page, "Node 2").innerText(), /drained\s+0\s/));
+      await inspect(page, "nodes");
+      await change(page, "Undrain node 2");
+      await button(page, "Drain node 2").waitFor();
+
+      await button(page, "Remove node 4").click();
+      const dialog = page.getByRole("dialog");
+      await see(dialog, /\d+ moves, .* to copy/);
+      await inspect(page, "remove-node");
+      await fill(dialog, { "Type “node 4” to confirm": "node 4" });
+      await button(dialog, "Remove").click();
+      await see(page, /\d+ moves?, .* left/);
+      if (IS_LONG) await inspect(page, "moves");
+      await row(page, "Node 4").waitFor({ state: "detached" });
+      await change(page, "Balance");
+      await see(page, "No partition is moving.");
+
+      await visit(page, "events");
+      await row(page, "topic:orders").first().waitFor();
+      await inspect(page, "events");
+    }));
+
+  test("without a node, pages have a banner and what the others know", () =>
+    withPage(first, "topics", async (page) => {
+      if (IS_LONG) {
+        second.signal("SIGSTOP");
+        await see(page, "The cluster is not healthy: broker 2 is silent");
+        await visit(page, "groups");
+        await row(page, "billing").waitFor();
+        second.signal("SIGCONT");
+        await page.getByText("The cluster is not healthy").waitFor({ state: "detached" });
+      }
+      third.signal("SIGKILL");
+      await visit(page, "topics");
+      await page.reload();
+      await see(page, "The cluster is not healthy: broker 3 is silent");
+      await row(page, "orders").waitFor();
+      await inspect(page, "node-down");
+      await visit(page, "");
+      await page.getByRole("heading", { name: "broker 3 is silent" }).waitFor();
+      await inspect(page, "unhealthy");
+      await visit(page, "topics/orders");
+      await eventually(async () => {
+        await button(page, "Search").click();
+        await page.getByText("order-599").waitFor({ timeout: 2000 });
+      });
+      await visit(page, "nodes");
+      await see(row(page, "Node 3"), "silent");
+
+      first.signal("SIGKILL");
+      await see(page.getByRole("alert"), "does not answer");
+      assert.equal(await row(page, "Node 3").count(), 1, "the last answer stays");
+    }));
+}

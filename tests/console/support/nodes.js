@@ -1,0 +1,103 @@
+// Real nodes for the browser, and the command line to prepare and check them.
+
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import { promisify } from "node:util";
+
+export const TARGET = resolve(process.env.CARGO_TARGET_DIR ?? "target");
+export const IS_LONG = process.env.TEST_SIZE === "long";
+
+const BINARY = join(TARGET, "debug/highwater");
+const folder = mkdtempSync(join(tmpdir(), "highwater-console-"));
+const running = new Set();
+
+process.on("exit", () => {
+  killAll();
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
+
+export function killAll() {
+  for (const child of running) child.kill("SIGKILL");
+}
+
+function background(words, environment) {
+  const child = spawn(BINARY, words, { env: { ...process.env, ...environment } });
+  running.add(child);
+  child.on("exit", () => running.delete(child));
+  return child;
+}
+
+async function run(words, environment, input) {
+  const result = promisify(execFile)(BINARY, words, { env: { ...process.env, ...environment }, maxBuffer: 1 << 26 });
+  result.child.stdin.end(input);
+  return (await result).stdout;
+}
+
+/** A command is a list of words, or a text whose words have no spaces. */
+const wordsOf = (command) => (typeof command === "string" ? command.split(" ") : command);
+
+async function serve(flags, environment = {}) {
+  const dir = mkdtempSync(join(folder, "node-"));
+  const child = background([
+    "serve",
+    "--json",
+    "--dir",
+    dir,
+    "--kafka",
+    "127.0.0.1:0",
+    "--http",
+    "127.0.0.1:0",
+    ...flags,
+  ]);
+  let log = "";
+  child.stderr.on("data", (text) => {
+    log += text;
+  });
+  const { value: line } = await createInterface(child.stdout)[Symbol.asyncIterator]().next();
+  if (!line) throw new Error(`the node did not start:\n${log}`);
+  const { kafka, http } = JSON.parse(line);
+  const client = { HIGHWATER_BOOTSTRAP: kafka, ...environment };
+  return {
+    origin: `${environment.HIGHWATER_TLS ? "https" : "http"}://${http}`,
+    signal: (name) => child.kill(name),
+    /** Runs a command of the command line, and returns its output. */
+    run: (command, input) => run(wordsOf(command), client, input),
+    /** Starts a command that runs until it is killed. */
+    start(command) {
+      const started = background(wordsOf(command), client);
+      started.stdout.resume();
+      started.stderr.resume();
+      return started;
+    },
+  };
+}
+
+async function freePorts(count) {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const ports = servers.map((server) => server.address().port);
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return ports;
+}
+
+/** Starts nodes without logins. Callers behind a proxy may only read. */
+export async function startCluster(count) {
+  const ports = await freePorts(count);
+  const nodes = ports.map((port, index) => `${index + 1}=127.0.0.1:${port}`).join(",");
+  const flags = ["--nodes", nodes, "-D", "http.open=read", "-D", "group.initial.rebalance.delay.ms=0"];
+  return Promise.all(ports.map((_, index) => serve([...flags, "--id", `${index + 1}`])));
+}
+
+/** Starts one node with TLS, logins and ACLs. Its commands run as the administrator. */
+export async function startSecureNode() {
+  const certificates = join(folder, "tls");
+  await run(["certificates", certificates, "--nodes", "localhost", "--host", "127.0.0.1"]);
+  const tls = join(certificates, "localhost");
+  return serve(["--tls", tls], { HIGHWATER_TLS: tls });
+}

@@ -1,0 +1,54 @@
+// Creating, changing and deleting topics.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { button, change, eventually, fill, inspect, row, see, submit, withPage } from "./support/browser.js";
+
+export function testTopics(node) {
+  test("a topic is created, gets a record that appears live, is changed and is deleted by its name", () =>
+    withPage(node, "topics", async (page) => {
+      await see(row(page, "orders"), "600");
+      await inspect(page, "topics");
+      const dialog = await submit(page, "Create topic", { Name: "orders" });
+      await see(dialog.getByRole("alert"), "already exists");
+      await inspect(page, "create-topic");
+      await fill(dialog, { Name: " refunds ", Partitions: "2", Settings: "retention.ms = 2d\r\n" });
+      await button(dialog, "Create").click();
+
+      await fill(page, { Show: "Live" });
+      await see(page, "Waiting for records");
+      await submit(page, "Produce", { Key: "r-1", Partition: "1", Value: '{"amount": 12.50}', Headers: "trace=a=b" });
+      await see(dialog, "Written to partition 1 at offset 0.");
+      await inspect(page, "produce");
+      await button(dialog, "Done").click();
+      await page.getByRole("listitem").getByText('{"amount": 12.50}').click();
+      await see(page, "trace: a=b");
+
+      await page.getByRole("link", { name: "Partitions" }).click();
+      await change(page, "Add partitions", { "Partitions in all": "4" });
+      await eventually(async () => assert.equal(await page.locator("tbody tr").count(), 4));
+      await inspect(page, "partitions");
+
+      await page.getByRole("link", { name: "Settings" }).click();
+      await see(row(page, "172800000"), "2 d");
+      await inspect(page, "settings");
+      await submit(page, "Edit retention.bytes", { Value: "<img src=x onerror=alert(1)>" });
+      await see(dialog.getByRole("alert"), "<img src=x onerror=alert(1)>");
+      await button(dialog, "Cancel").click();
+      await change(page, "Edit retention.bytes", { Value: "10GiB" });
+      await change(page, "Reset retention.ms");
+      await eventually(async () => {
+        const described = await node.run("topic describe refunds");
+        assert.match(described, /10737418240/);
+        assert.doesNotMatch(described, /172800000/);
+      });
+
+      await button(page, "Delete").click();
+      await fill(dialog, { "Type “refunds” to confirm": "refund" });
+      assert.ok(await button(dialog, "Delete").isDisabled());
+      await fill(dialog, { "Type “refunds” to confirm": "refunds" });
+      await button(dialog, "Delete").click();
+      await row(page, "orders").waitFor();
+      await eventually(async () => assert.doesNotMatch(await node.run("topics"), /refunds/));
+    }));
+}
