@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use highwater_client::admin::{Admin, Reassignment};
+use highwater_client::admin::{Admin, NodeMode, Reassignment};
 use highwater_client::{Broker, Topic, TopicPartition};
 
 use crate::acl;
@@ -26,10 +26,13 @@ pub(super) fn targets(topic: &Topic, moves: &[Reassignment]) -> Vec<Vec<i32>> {
     topic.partitions.iter().map(target).collect()
 }
 
-/// Returns the brokers that are not fenced.
+/// Returns the brokers that are not fenced, and not being removed.
 pub(super) async fn live_brokers(admin: &Admin) -> Result<Vec<Broker>, Failure> {
     let cluster = admin.describe_cluster().await?;
-    Ok(cluster.brokers.into_iter().filter(|broker| !cluster.fenced.contains(&broker.id)).collect())
+    // Apache Kafka and older releases cannot describe nodes.
+    let nodes = admin.describe_nodes().await.map(|all| all.nodes).unwrap_or_default();
+    let is_leaving = |id: i32| nodes.iter().any(|node| node.id == id && node.mode == NodeMode::Leaving);
+    Ok(cluster.brokers.into_iter().filter(|broker| !cluster.fenced.contains(&broker.id) && !is_leaving(broker.id)).collect())
 }
 
 /// Starts the moves after which each of the topic's partitions has this many replicas.

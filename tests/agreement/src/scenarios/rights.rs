@@ -36,7 +36,8 @@ pub(super) fn all() -> Vec<Scenario> {
     // In the order of the questions: the last ones delete topics.
     let mut keys: Vec<ApiKey> = Vec::new();
     for question in questions::<Client<'_>>() {
-        if !keys.contains(&question.key) {
+        let is_kafkas = !matches!(question.key, ApiKey::DescribeNodes | ApiKey::AlterNodes | ApiKey::DescribeEvents);
+        if is_kafkas && !keys.contains(&question.key) {
             keys.push(question.key);
         }
     }
