@@ -167,7 +167,7 @@ fn the_list_of_nodes_of_level_4_is_complete() {
 /// A single node, to which a second one was added that never started, and was removed again.
 fn write_archive_of_level_4() {
     let dir = tempfile::tempdir().expect("a directory");
-    let settings = [("cluster.nodes", "1=127.0.0.1:1"), ("node.peer", "127.0.0.1:0")];
+    let settings = [("node.id", "1"), ("cluster.nodes", "1=127.0.0.1:1"), ("node.peer", "127.0.0.1:0")];
     let process = Process::start(&Start { dir: &dir.path().join("data"), settings: &settings, kafka: any_port() });
     for command in [
         "topic create kept",

@@ -32,7 +32,11 @@ pub(super) async fn live_brokers(admin: &Admin) -> Result<Vec<Broker>, Failure> 
     // Apache Kafka and older releases cannot describe nodes.
     let nodes = admin.describe_nodes().await.map(|all| all.nodes).unwrap_or_default();
     let is_leaving = |id: i32| nodes.iter().any(|node| node.id == id && node.mode == NodeMode::Leaving);
-    Ok(cluster.brokers.into_iter().filter(|broker| !cluster.fenced.contains(&broker.id) && !is_leaving(broker.id)).collect())
+    Ok(cluster
+        .brokers
+        .into_iter()
+        .filter(|broker| !cluster.fenced.contains(&broker.id) && !is_leaving(broker.id))
+        .collect())
 }
 
 /// Starts the moves after which each of the topic's partitions has this many replicas.
