@@ -14,12 +14,14 @@ import { testTopics } from "./topics.js";
 const [cluster, secure] = await Promise.all([startCluster(4), startSecureNode()]);
 await openShop(cluster[0]);
 
-describe("the console", () => {
+describe("the console", { concurrency: true }, () => {
   after(() => browser.close().then(killAll));
-  testFiles(cluster[0]);
-  testAccess(secure);
-  testTopics(cluster[0]);
-  testMessages(cluster[0]);
-  testGroups(cluster[0]);
-  testNodes(cluster);
+  describe("of a node with logins", () => testAccess(secure));
+  describe("of a cluster", { concurrency: false }, () => {
+    testFiles(cluster[0]);
+    testTopics(cluster[0]);
+    testMessages(cluster[0]);
+    testGroups(cluster[0]);
+    testNodes(cluster);
+  });
 });

@@ -5,14 +5,16 @@ import { test } from "node:test";
 import { button, change, eventually, fill, inspect, row, see, visit, withPage } from "./support/browser.js";
 import { IS_LONG } from "./support/nodes.js";
 
-export function testNodes([first, second, third]) {
+export function testNodes(nodes) {
+  const [first, second, third] = nodes;
   test("the overview has the health and the last hour", () =>
     withPage(first, "", async (page) => {
       await page.getByRole("heading", { name: "Healthy" }).waitFor();
       await see(page, "4 of 4");
       await row(page, "warehouse").waitFor();
       await eventually(async () => {
-        const samples = await (await fetch(`${first.origin}/console/api/history`)).json();
+        const history = async ({ origin }) => (await fetch(`${origin}/console/api/history`)).json();
+        const samples = (await Promise.all(nodes.map(history))).flat();
         assert.ok(samples.some(({ records, bytes_in, produce_ms }) => records > 0 && bytes_in > 0 && produce_ms > 0));
       });
       assert.match(await page.getByRole("figure").filter({ hasText: "Free disk space" }).innerText(), /\d [GMT]iB/);
@@ -33,8 +35,8 @@ export function testNodes([first, second, third]) {
       await inspect(page, "remove-node");
       await fill(dialog, { "Type “node 4” to confirm": "node 4" });
       await button(dialog, "Remove").click();
-      await see(page, /\d+ moves?, .* left/);
-      if (IS_LONG) await inspect(page, "moves");
+      // Only the long form has so many records that moves last until the page shows them.
+      if (IS_LONG) await see(page, /\d+ moves?, .* left/).then(() => inspect(page, "moves"));
       await row(page, "Node 4").waitFor({ state: "detached" });
       await change(page, "Balance");
       await see(page, "No partition is moving.");

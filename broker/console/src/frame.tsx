@@ -9,7 +9,7 @@ import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
 import { GroupsPage } from "./pages/groups";
 import { NodesPage } from "./pages/nodes";
-import { isKnown, OverviewPage } from "./pages/overview";
+import { headline, isKnown, OverviewPage } from "./pages/overview";
 import { TopicPage } from "./pages/topic";
 import { TopicsPage } from "./pages/topics";
 import { go, link, useRoute } from "./router";
@@ -76,7 +76,7 @@ function Banner({ problems }: Pick<Health, "problems">) {
   if (!first) return null;
   return (
     <Notice tone="warning">
-      <strong>The cluster is not healthy:</strong> {first.cause}
+      <strong>The cluster is not healthy:</strong> {headline(first)}
       {others.length > 0 && `, and ${count(others.length, "more problem")}`}. <a href={link([])}>Show the overview</a>
     </Notice>
   );

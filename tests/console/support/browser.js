@@ -104,13 +104,11 @@ export async function eventually(check) {
   }
 }
 
-let inspections = 0;
-
-/** Checks the page as it is, and saves screenshots. The short form takes one look at each page, and another one at the next. */
+/** Checks the page as it is, and saves screenshots. The short form takes one look, which depends on the name. */
 export async function inspect(page, name) {
   const all = Object.entries(LOOKS);
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
-  for (const [look, [colorScheme, viewport]] of IS_LONG ? all : [all[inspections++ % all.length]]) {
+  for (const [look, [colorScheme, viewport]] of IS_LONG ? all : [all[name.length % all.length]]) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize(viewport);
     await page.locator(`html[data-theme=${colorScheme}]`).waitFor();

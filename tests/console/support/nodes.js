@@ -90,7 +90,8 @@ async function freePorts(count) {
 export async function startCluster(count) {
   const ports = await freePorts(count);
   const nodes = ports.map((port, index) => `${index + 1}=127.0.0.1:${port}`).join(",");
-  const flags = ["--nodes", nodes, "-D", "http.open=read", "-D", "group.initial.rebalance.delay.ms=0"];
+  const settings = ["http.open=read", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4"];
+  const flags = ["--nodes", nodes, ...settings.flatMap((setting) => ["-D", setting])];
   return Promise.all(ports.map((_, index) => serve([...flags, "--id", `${index + 1}`])));
 }
 

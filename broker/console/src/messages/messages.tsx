@@ -73,13 +73,7 @@ function QueryForm({
           options={partitionChoices(partitions, "All")}
           initial={query.partition}
         />
-        <Field
-          label="Contains"
-          name="text"
-          type="search"
-          initial={query.text}
-          placeholder="Text in key, value or headers"
-        />
+        <Field label="Contains" name="text" type="search" initial={query.text} placeholder="any text" />
         <button type="submit" class="primary">
           Search
         </button>
@@ -88,7 +82,7 @@ function QueryForm({
         <summary>More filters</summary>
         <div class="row">
           <Field label="Key is" name="key" initial={query.key} />
-          <Field label="Has header" name="header" initial={query.header} placeholder="name, or name=value" />
+          <Field label="Has header" name="header" initial={query.header} placeholder="name=value" />
           <Field label="JSON field" name="where" initial={query.where} placeholder="order.price > 400" />
         </div>
       </details>

@@ -36,7 +36,7 @@ function ProduceForm({ topic, partitions, close }: Props & { close: () => void }
         <Choice label="Partition" name="partition" options={partitionChoices(partitions, "By key")} />
         <Choice label="Form of the value" name="form" options={FORMS} onInput={setForm} />
       </div>
-      {form && <Lines label="Value" name="value" rows={8} />}
+      {form && <Lines label="Value" name="value" rows={6} />}
       <Lines label="Headers" name="headers" rows={2} hint="One NAME=VALUE per line." />
       {written && (
         <Notice tone="good">

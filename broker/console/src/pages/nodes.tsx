@@ -70,7 +70,13 @@ function Preview({ verb, node, close }: OperationProps & { close: () => void }) 
           >
             {moves.length > 0 ? (
               <Card title={`${count(moves.length, "move")}, ${size(sum(moves, ({ bytes }) => bytes))} to copy`}>
-                <Table rows={moves} columns={PLAN_COLUMNS} id={moveId} empty="" />
+                <Table
+                  rows={moves.toSorted((one, other) => other.bytes - one.bytes)}
+                  columns={PLAN_COLUMNS}
+                  id={moveId}
+                  empty=""
+                  isShort
+                />
               </Card>
             ) : (
               <p class="muted">No replica has to move.</p>
@@ -139,7 +145,7 @@ const NODE_COLUMNS: Column<ClusterNode>[] = [
     kind: "buttons",
     cell: ({ id, mode }) => (
       <>
-        {mode !== "joining" && <Operation verb={mode === "active" ? "Drain" : "Undrain"} node={id} />}
+        {mode !== "joining" && <Operation key={mode} verb={mode === "active" ? "Drain" : "Undrain"} node={id} />}
         {mode !== "leaving" && <Operation verb="Remove" node={id} />}
       </>
     ),

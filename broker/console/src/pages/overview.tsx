@@ -9,9 +9,9 @@ import { Answer, Card, Figures, Heading, Notice, Sentence } from "../ui/parts";
 import { GroupTable, lagOf } from "./groups";
 
 const CHARTS: [keyof Sample, string, Unit][] = [
-  ["records", "Records in per second", "count"],
-  ["bytes_in", "Bytes in per second", "bytes"],
-  ["bytes_out", "Bytes out per second", "bytes"],
+  ["records", "Records received per second", "count"],
+  ["bytes_in", "Bytes received per second", "bytes"],
+  ["bytes_out", "Bytes sent per second", "bytes"],
   ["produce_ms", "Mean produce latency", "ms"],
   ["connections", "Client connections", "count"],
   ["free_bytes", "Free disk space", "bytes"],
@@ -19,6 +19,10 @@ const CHARTS: [keyof Sample, string, Unit][] = [
 
 /** Whether something is wrong, rather than not checked, as for a user who may not describe the cluster. */
 export const isKnown = (problem: Problem) => problem.kind !== "unchecked";
+
+/** A cause may end with how it was noticed, in brackets. */
+const REASON = / \((.*)\)$/;
+export const headline = ({ cause }: Problem) => cause.replace(REASON, "");
 
 function Verdict({ problems, warnings }: Health) {
   return (
@@ -31,12 +35,14 @@ function Verdict({ problems, warnings }: Health) {
       )}
       {problems.map((problem) => (
         <Notice key={problem.cause} tone={isKnown(problem) ? "bad" : "plain"}>
-          <h2>{isKnown(problem) ? problem.cause : "Health was not checked in full"}</h2>
-          {!isKnown(problem) && <Sentence text={problem.cause} />}
+          <h2>{isKnown(problem) ? headline(problem) : "Health was not checked in full"}</h2>
+          <small>{isKnown(problem) ? REASON.exec(problem.cause)?.[1] : problem.cause}</small>
           {problem.effects.length > 0 && (
             <ul>
               {problem.effects.map((effect) => (
-                <li key={effect}>{effect}</li>
+                <li key={effect}>
+                  <Sentence text={effect} />
+                </li>
               ))}
             </ul>
           )}

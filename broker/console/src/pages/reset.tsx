@@ -65,7 +65,7 @@ export function Reset({ group, details, close }: { group: string; details: Group
           cancelVerb="Back"
         >
           <Card>
-            <Table rows={offsets} columns={COLUMNS} id={(row) => `${row.topic}/${row.partition}`} empty="" />
+            <Table rows={offsets} columns={COLUMNS} id={(row) => `${row.topic}/${row.partition}`} empty="" isShort />
           </Card>
         </Form>
       )}

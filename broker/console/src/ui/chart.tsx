@@ -51,12 +51,12 @@ function options(box: HTMLElement, unit: Unit): uPlot.Options {
     width: box.clientWidth,
     height: HEIGHT,
     ms: 1,
-    padding: [8, 12, 0, 0],
+    padding: [8, 24, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false } },
     scales: {
       x: { range: (_, min, max) => [Math.min(min, max - MIN_SPAN), max] },
-      y: { range: (_, _min, max) => [0, max > 0 ? max * 1.15 : 4] },
+      y: { range: (_, _min, max) => [0, Math.max(max * 1.15, 4)] },
     },
     axes: [
       {

@@ -17,7 +17,14 @@ export type Column<T> = {
   kind?: "number" | "long" | "buttons";
 };
 
-type Props<T> = { rows: T[]; columns: Column<T>[]; id: (row: T) => string | number; empty: ComponentChildren };
+type Props<T> = {
+  rows: T[];
+  columns: Column<T>[];
+  id: (row: T) => string | number;
+  empty: ComponentChildren;
+  /** Shows only a few rows at first, so that the buttons of a dialog stay in view. */
+  isShort?: boolean;
+};
 
 function compare(one: string | number | null, other: string | number | null): number {
   if (typeof one === "string" && typeof other === "string") return one.localeCompare(other, "en", { numeric: true });
@@ -33,9 +40,9 @@ export function numbers<T>(
   return { title, kind: "number", sort: value, cell: (row) => format(value(row)) };
 }
 
-export function Table<T>({ rows, columns, id, empty }: Props<T>) {
+export function Table<T>({ rows, columns, id, empty, isShort }: Props<T>) {
   const [order, setOrder] = useState({ title: "", sign: 1 });
-  const [limit, setLimit] = useState(STEP);
+  const [limit, setLimit] = useState(isShort ? 5 : STEP);
   if (rows.length === 0) return <Empty>{empty}</Empty>;
   const key = columns.find((column) => column.title === order.title)?.sort;
   const sorted = key ? rows.toSorted((one, other) => order.sign * compare(key(one), key(other))) : rows;
