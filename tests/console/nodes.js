@@ -42,8 +42,10 @@ export function testNodes(nodes) {
       await see(page, "No partition is moving.");
 
       await visit(page, "events");
-      await row(page, "topic:orders").first().waitFor();
+      await row(page, "node removed").first().waitFor();
       await inspect(page, "events");
+      await fill(page, { "Filter events": "topic:orders" });
+      await see(row(page, "topic:orders"), "highwater-cli");
     }));
 
   test("without a node, pages have a banner and what the others know", () =>
