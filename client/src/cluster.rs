@@ -6,7 +6,7 @@ mod tests;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, SystemTime};
 
 use highwater_protocol::acl::Operation;
@@ -26,6 +26,7 @@ use crate::consumer::ConsumerBuilder;
 use crate::denial::Needs;
 use crate::embedded::Connector;
 use crate::error::{Error, Kind, Result, check_code};
+use crate::hooks::HookList;
 use crate::producer::ProducerBuilder;
 
 /// How long a new client waits for further brokers once one has answered.
@@ -145,6 +146,14 @@ pub struct BrokerCheck {
 pub type Reached = BrokerCheck;
 
 /// A connection to a cluster. Clones share it.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example() -> Result<()> {
+/// let client = Client::builder("broker-1:9092,broker-2:9092").connect().await?;
+/// let (producer, admin) = (client.producer().build(), client.admin());
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 pub struct Client {
     shared: Arc<Shared>,
@@ -157,6 +166,8 @@ struct Shared {
     /// Replaces all addresses, for a client inside a broker.
     connector: Option<Connector>,
     metadata: Mutex<Metadata>,
+    /// Counts refreshes of the metadata, so that producers need not lock it for each record.
+    metadata_version: AtomicU64,
     connections: Mutex<HashMap<i32, Arc<Connection>>>,
     /// Brokers that were silent when the client started, and until when to ask them last.
     silent: Mutex<HashMap<i32, Instant>>,
@@ -227,6 +238,15 @@ impl Client {
     }
 
     /// Fetches the metadata of these topics, or of all topics with `None`.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// for partition in &client.metadata(Some(&["orders"])).await?.topics["orders"].partitions {
+    ///     println!("broker {} leads partition {}", partition.leader, partition.index);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn metadata(&self, topics: Option<&[&str]>) -> Result<Metadata> {
         let (metadata, errors) = self.refresh_metadata(topics, false).await?;
         match errors.into_iter().next() {
@@ -238,11 +258,29 @@ impl Client {
     }
 
     /// Returns when the certificate of a broker expires, if the connection has TLS.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// if let Some(expiry) = client.certificate_expiry(1).await? {
+    ///     println!("valid for {:?}", expiry.duration_since(std::time::SystemTime::now()));
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn certificate_expiry(&self, broker: i32) -> Result<Option<SystemTime>> {
         Ok(self.connection(broker).await?.certificate_expiry())
     }
 
     /// Connects to every broker at its advertised address.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// for check in client.diagnose().await {
+    ///     println!("{}: {:?}", check.broker.address(), check.error);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn diagnose(&self) -> Vec<BrokerCheck> {
         let check =
             |(broker, connection): (Broker, Result<Connection>)| BrokerCheck { broker, error: connection.err() };
@@ -314,6 +352,15 @@ impl Client {
 
     pub(crate) fn creates_topics(&self) -> bool {
         self.shared.creates_topics
+    }
+
+    /// Returns a number that changes with each refresh of the metadata.
+    pub(crate) fn metadata_version(&self) -> u64 {
+        self.shared.metadata_version.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn hooks(&self) -> &HookList {
+        &self.shared.settings.hooks
     }
 
     /// Returns the number of partitions from the last metadata.
@@ -407,6 +454,7 @@ impl Client {
         cached.brokers.clone_from(&metadata.brokers);
         cached.cluster_id.clone_from(&metadata.cluster_id);
         cached.controller = metadata.controller;
+        self.shared.metadata_version.fetch_add(1, Ordering::Release);
         drop(cached);
         Ok((metadata, errors))
     }

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::future::Future;
-use std::io::ErrorKind;
+use std::io::{ErrorKind, IoSlice};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
@@ -20,10 +20,12 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::lookup_host;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use crate::buffers::Buffers;
 use crate::embedded::Connector;
 use crate::error::{Error, Kind, Result};
+use crate::hooks::{ConnectAttempt, FinishedRequest, HookList};
 use crate::opening::{self, Opened, Stream, Versions};
 use crate::renewal::{self, Renewal};
 use crate::sasl::Sasl;
@@ -31,7 +33,10 @@ use crate::tls::{self, Tls};
 
 /// Largest response that is accepted.
 const MAX_FRAME_BYTES: usize = 512 << 20;
+/// Memory for a response before its bytes arrive, while the peer may be anything.
 const READ_BYTES: usize = 64 << 10;
+/// The same once it has answered as a broker. A buffer that grows has to be copied.
+const BROKER_READ_BYTES: usize = 64 << 20;
 /// How long to wait for one address of a host name before trying the next in parallel (RFC 8305).
 const NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(250);
 
@@ -43,6 +48,7 @@ pub(crate) struct Settings {
     pub(crate) request_timeout: Duration,
     pub(crate) tls: Arc<Tls>,
     pub(crate) sasl: Arc<Sasl>,
+    pub(crate) hooks: HookList,
 }
 
 /// A connection. It closes when this value is dropped.
@@ -81,9 +87,45 @@ pub(crate) struct PendingResponse {
 
 pub(crate) type InFlight = Arc<Mutex<VecDeque<PendingResponse>>>;
 
+/// Returns the frame of a request, given its correlation id and the client id.
+pub(crate) type Encode<'a> = dyn Fn(i32, &str) -> std::result::Result<Vec<Chunk>, EncodeError> + 'a;
+
+/// A request that was queued.
+struct SentRequest {
+    address: String,
+    key: ApiKey,
+    bytes: usize,
+    start: Instant,
+    hooks: HookList,
+}
+
+impl SentRequest {
+    /// Tells the hooks the size of the response, or why there is none.
+    fn report(&self, response: std::result::Result<usize, &Error>) {
+        self.hooks.call(|hooks| {
+            hooks.on_request(&FinishedRequest {
+                address: &self.address,
+                api: self.key.name(),
+                request_bytes: self.bytes,
+                response_bytes: response.unwrap_or(0),
+                duration: self.start.elapsed(),
+                error: response.err(),
+            });
+        });
+    }
+}
+
 impl Connection {
     /// Connects and fetches the broker's API versions.
     pub(crate) async fn connect(address: &str, settings: &Settings) -> Result<Self> {
+        let start = Instant::now();
+        let connected = Self::resolve_and_connect(address, settings).await;
+        let attempt = ConnectAttempt { address, duration: start.elapsed(), error: connected.as_ref().err() };
+        settings.hooks.call(|hooks| hooks.on_connect(&attempt));
+        connected
+    }
+
+    async fn resolve_and_connect(address: &str, settings: &Settings) -> Result<Self> {
         let cannot = |why: String| Error::new(Kind::Connect, format!("cannot connect to {address}: {why}"));
         let found = match timeout(settings.connect_timeout, lookup_host(address)).await {
             Ok(Ok(found)) => found.collect::<Vec<_>>(),
@@ -221,42 +263,69 @@ impl Connection {
         version: i16,
         within: Option<Duration>,
     ) -> Result<impl Future<Output = Result<R::Response>> + Send + use<R>> {
+        let frame = |correlation_id, client_id: &str| frame::request(correlation_id, client_id, request, version);
+        let response = self.send_frame(R::KEY, &frame, within)?;
+        let address = self.address.clone();
+        Ok(async move { decode(response.await?, version, &address) })
+    }
+
+    /// Like [`Connection::send_with_timeout`], for a request that the caller encodes and whose response it decodes.
+    pub(crate) fn send_frame(
+        &self,
+        key: ApiKey,
+        frame: &Encode<'_>,
+        within: Option<Duration>,
+    ) -> Result<impl Future<Output = Result<BytesMut>> + Send + use<>> {
         let (reply, response) = oneshot::channel();
-        self.queue(request, version, |correlation_id| Completion::Response(PendingResponse { correlation_id, reply }))?;
-        let deadline = tokio::time::Instant::now() + within.unwrap_or(self.settings.request_timeout);
-        let (address, close) = (self.address.clone(), self.close.clone());
+        let sent =
+            self.queue(key, frame, |correlation_id| Completion::Response(PendingResponse { correlation_id, reply }))?;
+        let deadline = sent.start + within.unwrap_or(self.settings.request_timeout);
+        let close = self.close.clone();
         Ok(async move {
-            match tokio::time::timeout_at(deadline, response).await {
-                Ok(Ok(frame)) => decode::<R::Response>(frame?, version, &address),
-                Ok(Err(_)) => Err(disconnected(&address, "closed")),
+            let response = match timeout_at(deadline, response).await {
+                Ok(Ok(frame)) => frame,
+                Ok(Err(_)) => Err(disconnected(&sent.address, "closed")),
                 Err(_) => {
                     // Later responses are delayed too, and can no longer be matched to their requests for certain.
                     close.send_replace(true);
-                    Err(Error::new(Kind::TimedOut, format!("{address} did not respond to {} in time", R::KEY.name())))
+                    Err(Error::new(
+                        Kind::TimedOut,
+                        format!("{} did not respond to {} in time", sent.address, key.name()),
+                    ))
                 }
-            }
+            };
+            sent.report(response.as_ref().map(|frame| frame::LENGTH_BYTES + frame.len()));
+            response
         })
     }
 
     /// Sends a request without a response. The returned future waits until the operating system has the bytes.
-    pub(crate) fn send_without_response<R: Request>(
+    pub(crate) fn send_without_response(
         &self,
-        request: &R,
-        version: i16,
-    ) -> Result<impl Future<Output = Result<()>> + Send + use<R>> {
+        key: ApiKey,
+        frame: &Encode<'_>,
+    ) -> Result<impl Future<Output = Result<()>> + Send + use<>> {
         let (tell, written) = oneshot::channel();
-        self.queue(request, version, |_| Completion::Written(tell))?;
-        let address = self.address.clone();
-        Ok(async move { written.await.map_err(|_| disconnected(&address, "closed")) })
+        let sent = self.queue(key, frame, |_| Completion::Written(tell))?;
+        Ok(async move {
+            let written = written.await.map_err(|_| disconnected(&sent.address, "closed"));
+            sent.report(written.as_ref().map(|()| 0));
+            written
+        })
     }
 
-    fn queue<R: Request>(&self, request: &R, version: i16, then: impl FnOnce(i32) -> Completion) -> Result<()> {
+    pub(crate) fn address(&self) -> &str {
+        &self.address
+    }
+
+    fn queue(&self, key: ApiKey, frame: &Encode<'_>, then: impl FnOnce(i32) -> Completion) -> Result<SentRequest> {
         let correlation_id = self.next_correlation_id.fetch_add(1, Ordering::Relaxed) & i32::MAX;
-        let chunks = frame::request(correlation_id, &self.settings.client_id, request, version)
-            .map_err(|error| self.encode_error(R::KEY, &error))?;
+        let chunks = frame(correlation_id, &self.settings.client_id).map_err(|error| self.encode_error(key, &error))?;
+        let (bytes, start) = (chunks.iter().map(Chunk::len).sum(), Instant::now());
         self.outgoing
             .send(Outgoing { chunks, completion: then(correlation_id) })
-            .map_err(|_| disconnected(&self.address, "closed"))
+            .map_err(|_| disconnected(&self.address, "closed"))?;
+        Ok(SentRequest { address: self.address.clone(), key, bytes, start, hooks: self.settings.hooks.clone() })
     }
 
     fn encode_error(&self, key: ApiKey, error: &EncodeError) -> Error {
@@ -352,12 +421,18 @@ pub(crate) async fn write_one(
         }
         Completion::Written(written) => Some(written),
     };
-    for chunk in chunks {
-        let bytes = match chunk {
-            Chunk::Bytes(bytes) => bytes,
-            Chunk::Hole { length, .. } => Bytes::from(vec![0; length]),
-        };
-        write.write_all(&bytes).await?;
+    let bytes = |chunk| match chunk {
+        Chunk::Bytes(bytes) => bytes,
+        Chunk::Hole { length, .. } => Bytes::from(vec![0; length]),
+    };
+    let chunks: Vec<Bytes> = chunks.into_iter().map(bytes).collect();
+    let mut slices: Vec<IoSlice<'_>> = chunks.iter().map(|chunk| IoSlice::new(chunk)).collect();
+    let mut left = &mut slices[..];
+    while !left.is_empty() {
+        match write.write_vectored(left).await? {
+            0 => return Err(ErrorKind::WriteZero.into()),
+            count => IoSlice::advance_slices(&mut left, count),
+        }
     }
     // A socket has nothing to flush, but TLS may.
     write.flush().await?;
@@ -369,8 +444,9 @@ pub(crate) async fn write_one(
 }
 
 async fn read_all(mut read: impl AsyncRead + Unpin, in_flight: &InFlight) -> std::io::Error {
+    let mut buffers = Buffers::default();
     loop {
-        match read_frame(&mut read).await {
+        match read_response(&mut read, &mut buffers).await {
             Err(error) => return tls::explain(error),
             Ok(frame) => {
                 let number = frame.get(..4).map(|bytes| i32::from_be_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]));
@@ -395,18 +471,45 @@ fn other_protocol(start: [u8; 4]) -> Option<&'static str> {
     }
 }
 
+/// Reads a frame into one of these buffers, and lets them expire while it waits.
+async fn read_response(read: &mut (impl AsyncRead + Unpin), buffers: &mut Buffers) -> std::io::Result<BytesMut> {
+    let length = {
+        let mut length = std::pin::pin!(read_length(read));
+        loop {
+            let Some(expiry) = buffers.expire(Instant::now()) else { break length.await? };
+            if let Ok(length) = timeout_at(expiry, &mut length).await {
+                break length?;
+            }
+        }
+    };
+    read_rest(read, buffers.take(length.min(BROKER_READ_BYTES)), length).await
+}
+
 pub(crate) async fn read_frame(read: &mut (impl AsyncRead + Unpin)) -> std::io::Result<BytesMut> {
+    let length = read_length(read).await?;
+    read_rest(read, BytesMut::with_capacity(length.min(READ_BYTES)), length).await
+}
+
+async fn read_length(read: &mut (impl AsyncRead + Unpin)) -> std::io::Result<usize> {
     let mut prefix = [0u8; frame::LENGTH_BYTES];
     read.read_exact(&mut prefix).await?;
     if let Some(other) = other_protocol(prefix) {
         return Err(std::io::Error::other(other));
     }
-    let length = frame::checked_length(i32::from_be_bytes(prefix), MAX_FRAME_BYTES).map_err(std::io::Error::other)?;
-    // Allocate memory as bytes arrive, not for the announced length.
-    let mut frame = BytesMut::with_capacity(length.min(READ_BYTES));
+    frame::checked_length(i32::from_be_bytes(prefix), MAX_FRAME_BYTES).map_err(std::io::Error::other)
+}
+
+/// Reads `length` bytes. The buffer grows as they arrive, not for the announced length.
+async fn read_rest(
+    read: &mut (impl AsyncRead + Unpin),
+    mut frame: BytesMut,
+    length: usize,
+) -> std::io::Result<BytesMut> {
     while frame.len() < length {
         let left = length.saturating_sub(frame.len());
-        frame.reserve(left.min(frame.len().max(READ_BYTES)));
+        if frame.len() == frame.capacity() {
+            frame.reserve(left.min(frame.len()));
+        }
         if read.read_buf(&mut bytes::BufMut::limit(&mut frame, left)).await? == 0 {
             return Err(std::io::ErrorKind::UnexpectedEof.into());
         }
@@ -432,6 +535,7 @@ mod tests {
             request_timeout: Duration::from_secs(60),
             tls: Arc::default(),
             sasl: Arc::default(),
+            hooks: HookList::default(),
         };
         let connecting = Connection::connect_first("broker", &addresses, &settings);
         timeout(Duration::from_secs(20), connecting).await.expect("in time").expect("the second one answers");

@@ -45,6 +45,18 @@ pub enum Kind {
 }
 
 /// An error of the client.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(producer: Producer) -> Result<()> {
+/// match producer.send(Record::new("orders").value("paid")).await {
+///     Ok(meta) => println!("offset {}", meta.offset),
+///     Err(error) if error.possibly_written() => eprintln!("sending it again may write it twice: {error}"),
+///     Err(error) if error.is_retriable() => eprintln!("send it again later: {error}"),
+///     Err(error) => eprintln!("{:?}, with the code {:?}: {error}", error.kind(), error.code()),
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct Error {

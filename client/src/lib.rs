@@ -9,6 +9,7 @@
 pub mod admin;
 mod blocking;
 mod bootstrap;
+mod buffers;
 pub mod cluster;
 mod connection;
 pub mod consumer;
@@ -20,6 +21,8 @@ mod error;
 #[cfg(test)]
 mod fake_broker;
 pub mod group;
+pub mod hooks;
+mod lz4;
 mod opening;
 mod probe;
 pub mod producer;
@@ -27,6 +30,7 @@ mod property;
 mod record;
 mod renewal;
 mod sasl;
+mod statistics;
 mod tls;
 
 #[doc(hidden)]
@@ -35,20 +39,22 @@ pub use bootstrap::bootstrap_addresses;
 #[allow(deprecated, reason = "programs written for earlier versions use this name")]
 pub use cluster::Reached;
 pub use cluster::{Broker, BrokerCheck, Client, ClientBuilder, Metadata, Partition, Topic};
-pub use consumer::{Consumer, ConsumerBuilder, Isolation, StartFrom};
+pub use consumer::{Consumer, ConsumerBatch, ConsumerBuilder, ConsumerRecordRef, Isolation, StartFrom};
 pub use error::{Error, Kind, Result};
 pub use group::{Assignor, Commit, GroupProtocol, OffsetAndMetadata, TopicPartition};
 pub use highwater_protocol::error_code::ErrorCode;
 pub use highwater_protocol::records::compression::Compression;
 pub use highwater_protocol::records::record::Header;
+pub use hooks::Hooks;
 #[doc(hidden)]
 pub use probe::{Probe, Prober};
 pub use producer::{
     Acks, Delivery, Producer, ProducerBuilder, Transaction, TransactionalProducer, TransactionalProducerBuilder,
     TryEnqueue,
 };
-pub use record::{ConsumerRecord, Record, RecordMeta};
+pub use record::{ConsumerRecord, Record, RecordMeta, RecordRef};
 pub use sasl::{Mechanism, Sasl, ScramMechanism};
+pub use statistics::{Counters, Statistics};
 pub use tls::Tls;
 
 /// Compiles the examples of the manual page.

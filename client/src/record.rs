@@ -2,9 +2,14 @@
 
 use bytes::Bytes;
 use highwater_protocol::records::compression::Compression;
-use highwater_protocol::records::record::Header;
+use highwater_protocol::records::record::{Header, Record as Decoded};
 
 /// A record to send.
+///
+/// ```
+/// # use highwater_client::Record;
+/// let record = Record::new("orders").key("42").value("paid").header("source", "web");
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[must_use]
 pub struct Record {
@@ -58,11 +63,75 @@ impl Record {
         self
     }
 
+    pub(crate) fn borrowed(&self) -> RecordRef<'_> {
+        RecordRef {
+            topic: &self.topic,
+            partition: self.partition,
+            timestamp: self.timestamp,
+            key: self.key.as_deref(),
+            value: self.value.as_deref(),
+            headers: &self.headers,
+        }
+    }
+}
+
+/// A record to send that borrows its bytes, so that it allocates nothing.
+/// [`Producer::enqueue_ref`](crate::Producer::enqueue_ref) has an example.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[must_use]
+pub struct RecordRef<'a> {
+    pub(crate) topic: &'a str,
+    pub(crate) partition: Option<i32>,
+    pub(crate) timestamp: Option<i64>,
+    pub(crate) key: Option<&'a [u8]>,
+    pub(crate) value: Option<&'a [u8]>,
+    pub(crate) headers: &'a [Header],
+}
+
+impl<'a> RecordRef<'a> {
+    /// Creates a record without a key and with a null value.
+    #[inline]
+    pub fn new(topic: &'a str) -> Self {
+        Self { topic, partition: None, timestamp: None, key: None, value: None, headers: &[] }
+    }
+
+    /// Sets the key.
+    pub fn key(self, key: &'a (impl AsRef<[u8]> + ?Sized)) -> Self {
+        Self { key: Some(key.as_ref()), ..self }
+    }
+
+    /// Sets the value.
+    pub fn value(self, value: &'a (impl AsRef<[u8]> + ?Sized)) -> Self {
+        Self { value: Some(value.as_ref()), ..self }
+    }
+
+    /// Sets all headers.
+    pub fn headers(self, headers: &'a [Header]) -> Self {
+        Self { headers, ..self }
+    }
+
+    /// Sets the partition. By default the partitioner chooses it.
+    pub fn partition(self, partition: i32) -> Self {
+        Self { partition: Some(partition), ..self }
+    }
+
+    /// Sets the timestamp, in milliseconds since the Unix epoch. The default is the current time.
+    pub fn timestamp(self, timestamp: i64) -> Self {
+        Self { timestamp: Some(timestamp), ..self }
+    }
+
+    /// Borrows key, value and headers of a record from a batch.
+    pub(crate) fn from_decoded(record: &'a Decoded) -> Self {
+        Self { key: record.key.as_deref(), value: record.value.as_deref(), headers: &record.headers, ..Self::default() }
+    }
+
     /// Returns an upper limit of the record's size in a batch, before compression.
     pub(crate) fn size(&self) -> usize {
         /// Largest size of a record's lengths, deltas and attributes, and of a header's lengths.
         const OVERHEAD: usize = 48;
-        payload_bytes(&self.key, &self.value, &self.headers) + (self.headers.len() + 1) * OVERHEAD
+        let length = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
+        let headers = self.headers.iter().map(|header| header.key.len() + length(header.value.as_deref()) + OVERHEAD);
+        headers.sum::<usize>() + length(self.key) + length(self.value) + OVERHEAD
     }
 }
 
@@ -105,15 +174,25 @@ pub struct ConsumerRecord {
 }
 
 impl ConsumerRecord {
-    /// Returns the memory that the record uses while it is buffered.
-    pub(crate) fn memory_bytes(&self) -> usize {
-        payload_bytes(&self.key, &self.value, &self.headers) + size_of::<Self>() + size_of_val(&self.headers[..])
+    /// Returns the value of the last header with this key; `None` if there is none, or if its value is null.
+    ///
+    /// ```no_run
+    /// # fn example(record: highwater_client::ConsumerRecord) {
+    /// let is_from_web = record.header("source") == Some(b"web");
+    /// # }
+    /// ```
+    pub fn header(&self, key: impl AsRef<[u8]>) -> Option<&[u8]> {
+        self.header_values(key).next_back()?
     }
-}
 
-/// Returns the size of key, value and headers.
-fn payload_bytes(key: &Option<Bytes>, value: &Option<Bytes>, headers: &[Header]) -> usize {
-    let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
-    let headers = headers.iter().map(|header| header.key.len() + length(&header.value));
-    headers.sum::<usize>() + length(key) + length(value)
+    /// Returns the values of all headers with this key, in their original order. `None` is a null value.
+    ///
+    /// ```no_run
+    /// # fn example(record: highwater_client::ConsumerRecord) {
+    /// let hops = record.header_values("via").count();
+    /// # }
+    /// ```
+    pub fn header_values(&self, key: impl AsRef<[u8]>) -> impl DoubleEndedIterator<Item = Option<&[u8]>> {
+        self.headers.iter().filter(move |header| header.key == key.as_ref()).map(|header| header.value.as_deref())
+    }
 }

@@ -1,7 +1,7 @@
 //! Configures a client, and connects it for the first time.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -11,6 +11,7 @@ use crate::bootstrap::{Bootstrap, Protocol};
 use crate::connection::{Connection, Settings};
 use crate::embedded::Connector;
 use crate::error::Result;
+use crate::hooks::{HookList, Hooks};
 use crate::probe::Prober;
 use crate::property;
 use crate::sasl::Sasl;
@@ -49,6 +50,23 @@ pub(super) const KEYS: &[&str] = &[
 ];
 
 /// Configures a [`Client`].
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # use std::time::Duration;
+/// # async fn example() -> Result<()> {
+/// let client = Client::builder("broker.example:9092")
+///     .client_id("orders")
+///     .connect_timeout(Duration::from_secs(3))
+///     .request_timeout(Duration::from_secs(10))
+///     .wait_for_broker(Duration::from_secs(60))
+///     .create_topics(false)
+///     .tls(Tls::system())
+///     .sasl(Sasl::password_file("orders", "/run/secrets/orders"))
+///     .connect()
+///     .await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct ClientBuilder {
@@ -68,6 +86,7 @@ impl ClientBuilder {
                 request_timeout: Duration::from_secs(30),
                 tls: Arc::default(),
                 sasl: Arc::default(),
+                hooks: HookList::default(),
             },
             wait: Duration::ZERO,
             creates_topics: true,
@@ -117,7 +136,20 @@ impl ClientBuilder {
         self
     }
 
+    /// Adds hooks, such as [`Statistics`](crate::Statistics). They are called in the order in which they were added.
+    pub fn hooks(mut self, hooks: impl Hooks) -> Self {
+        self.settings.hooks.add(hooks);
+        self
+    }
+
     /// Sets a property by Kafka's name.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example() -> Result<()> {
+    /// let client = Client::builder("localhost:9092").set("client.id", "orders")?.connect().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn set(mut self, key: &str, value: &str) -> Result<Self> {
         match key {
             "allow.auto.create.topics" => self.creates_topics = property::boolean(key, value)?,
@@ -217,6 +249,7 @@ impl ClientBuilder {
                 connector,
                 settings: self.settings,
                 metadata: Mutex::default(),
+                metadata_version: AtomicU64::new(0),
                 connections: Mutex::default(),
                 silent: Mutex::default(),
                 connecting: Mutex::default(),

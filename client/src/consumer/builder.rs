@@ -42,6 +42,23 @@ const TOPIC_TIMEOUT: Duration = Duration::from_secs(10);
 const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Configures a [`Consumer`].
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # use std::time::Duration;
+/// # async fn example(client: Client) -> Result<()> {
+/// let consumer = client
+///     .consumer()
+///     .group("billing")
+///     .topic("orders")
+///     .instance_id("billing-0")
+///     .start_from(StartFrom::Earliest)
+///     .session_timeout(Duration::from_secs(20))
+///     .max_poll_interval(Duration::from_secs(60))
+///     .build()
+///     .await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct ConsumerBuilder {
@@ -79,12 +96,27 @@ impl ConsumerBuilder {
     }
 
     /// Reads some partitions of a topic. Not available in a group.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let builder = client.consumer().assign("orders", 0..3).start_partition_from("orders", 2, StartFrom::Offset(42));
+    /// let consumer = builder.build().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn assign(mut self, topic: impl Into<String>, partitions: impl IntoIterator<Item = i32>) -> Self {
         self.assigned.push((topic.into(), Some(partitions.into_iter().collect())));
         self
     }
 
     /// Subscribes to all topics whose whole name matches a regular expression, including future ones. Only in a group.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let consumer = client.consumer().group("audit").pattern("orders-.*").build().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn pattern(mut self, pattern: impl Into<String>) -> Self {
         self.settings.pattern = Some(pattern.into());
         self
@@ -188,6 +220,13 @@ impl ConsumerBuilder {
     }
 
     /// Sets a property by Kafka's name.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let consumer = client.consumer().topic("orders").set("group.id", "billing")?.build().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn set(mut self, key: &str, value: &str) -> Result<Self> {
         match key {
             "auto.commit.interval.ms" => {

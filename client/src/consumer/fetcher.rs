@@ -11,21 +11,21 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchRequest, FetchTopic};
 use highwater_protocol::message::fetch_response::{FetchResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData};
 use highwater_protocol::records::batch::{Batch, RecordsError, verify_crc};
-use highwater_protocol::records::record::records;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::aborted::AbortedTransactions;
+use super::batch::ConsumerBatch;
 use super::partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
 use super::{Fetch, Isolation, StartFrom};
 use crate::admin::Admin;
+use crate::buffers::Buffers;
 use crate::cluster::{Broker, Client, RETRY_BACKOFF};
 use crate::connection::Connection;
 use crate::denial::Needs;
 use crate::error::{Error, Kind, Result};
-use crate::record::ConsumerRecord;
 
 /// First version of Fetch with `last_fetched_epoch`.
 const LAST_FETCHED_EPOCH_VERSION: i16 = 12;
@@ -95,6 +95,8 @@ pub(crate) struct Fetcher {
     connections: HashMap<i32, Connection>,
     stale_topics: BTreeSet<String>,
     is_refreshing: bool,
+    /// For decompressed batches.
+    buffers: Buffers,
 }
 
 impl Fetcher {
@@ -116,6 +118,7 @@ impl Fetcher {
             connections: HashMap::new(),
             stale_topics: BTreeSet::new(),
             is_refreshing: false,
+            buffers: Buffers::default(),
         }
     }
 
@@ -138,7 +141,7 @@ impl Fetcher {
 
     /// Sends a fetch to every broker that has none in flight. Returns the time of the next retry.
     fn start_fetches(&mut self, now: Instant) -> Instant {
-        let mut next_try = now + std::time::Duration::from_secs(3600);
+        let mut next_try = self.buffers.expire(now).unwrap_or(now + std::time::Duration::from_secs(3600));
         let mut fetches: BTreeMap<i32, Vec<PartitionFetch>> = BTreeMap::new();
         let mut lookups: BTreeMap<TopicOnBroker, Vec<(PartitionFetch, StartFrom)>> = BTreeMap::new();
         let is_full = self.shared.buffered.load(Ordering::Acquire) >= self.fetch.max_buffered_bytes;
@@ -237,6 +240,7 @@ impl Fetcher {
 
     fn handle_response(&mut self, leader: i32, requested: Vec<PartitionFetch>, response: Result<FetchResponse>) {
         let whole = response.and_then(|response| {
+            self.client.hooks().throttled(leader, response.throttle_time_ms);
             crate::error::check_code(response.error_code, || "fetching".to_owned(), None)?;
             Ok(response)
         });
@@ -286,7 +290,6 @@ impl Fetcher {
 
     fn handle_partition(&mut self, requested: &PartitionFetch, data: PartitionData) {
         let code = ErrorCode::from_number(data.error_code);
-        let what = format!("fetching {}-{}", requested.topic, requested.partition);
         match code {
             // Only a response to the new id proves it: the metadata may have been old.
             ErrorCode::None | ErrorCode::OffsetOutOfRange if requested.is_recreated => {
@@ -298,6 +301,7 @@ impl Fetcher {
             ErrorCode::None => self.handle_records(requested, data),
             ErrorCode::OffsetOutOfRange => self.handle_out_of_range(requested),
             code => {
+                let what = format!("fetching {}-{}", requested.topic, requested.partition);
                 let error = Error::broker(code, &what, None).needs(&self.client, Operation::Read, &requested.topic);
                 self.handle_error(requested, error);
             }
@@ -311,9 +315,14 @@ impl Fetcher {
             Isolation::ReadUncommitted => (data.high_watermark, Vec::new()),
             Isolation::ReadCommitted => (data.last_stable_offset, data.aborted_transactions.unwrap_or_default()),
         };
-        let decoded =
-            decode_records(requested, set, AbortedTransactions::new(aborted), self.fetch.max_decompressed_bytes);
-        let (records, next, leader_epoch) = match decoded {
+        let decoded = decode_records(
+            requested,
+            set,
+            AbortedTransactions::new(aborted),
+            self.fetch.max_decompressed_bytes,
+            &mut self.buffers,
+        );
+        let (batches, next, leader_epoch) = match decoded {
             Ok(decoded) => decoded,
             Err(error) => {
                 self.handle_error(requested, error);
@@ -326,10 +335,11 @@ impl Fetcher {
             one.reported_error = None;
         });
         if is_current && next > requested.position {
-            let bytes = records.iter().map(ConsumerRecord::memory_bytes).sum::<usize>().max(wire_bytes);
+            self.client.hooks().call(|hooks| batches.iter().for_each(|one| hooks.on_batch_fetched(&one.transferred())));
+            let bytes = batches.iter().map(ConsumerBatch::memory_bytes).sum::<usize>().max(wire_bytes);
             self.shared.buffered.fetch_add(bytes, Ordering::AcqRel);
             let (slot, position_version) = (requested.slot, requested.position_version);
-            let records = FetchedRecords { slot, position_version, next_offset: next, leader_epoch, bytes, records };
+            let records = FetchedRecords { slot, position_version, next_offset: next, leader_epoch, bytes, batches };
             self.report(ConsumerEvent::Records(records));
         }
     }
@@ -543,13 +553,14 @@ async fn find_reset_offset(admin: &Admin, requested: &PartitionFetch, start: Sta
     }
 }
 
-/// Decodes the records from the position on. Returns them with the offset after the last batch and that batch's epoch.
+/// Checks the records from the position on. Returns them with the offset after the last batch and that batch's epoch.
 fn decode_records(
     requested: &PartitionFetch,
     mut set: Bytes,
     mut aborted: AbortedTransactions,
     limit: usize,
-) -> Result<(VecDeque<ConsumerRecord>, i64, i32)> {
+    buffers: &mut Buffers,
+) -> Result<(VecDeque<ConsumerBatch>, i64, i32)> {
     let corrupt = |error: RecordsError| {
         let place = format!("{}-{} from offset {} on", requested.topic, requested.partition, requested.position);
         Error::new(Kind::Corrupt, format!("{place}: {error}"))
@@ -568,24 +579,11 @@ fn decode_records(
         if aborted.skips(&batch) {
             continue;
         }
-        let compression = batch.header.compression().map_err(corrupt)?;
-        for record in records(&batch, limit).map_err(corrupt)? {
-            let record = record.map_err(corrupt)?;
-            // The first batch may start before the position.
-            if record.offset >= requested.position {
-                found.push_back(ConsumerRecord {
-                    topic: Arc::clone(&requested.topic),
-                    partition: requested.partition,
-                    leader_epoch: batch.header.leader_epoch,
-                    offset: record.offset,
-                    timestamp: record.timestamp,
-                    is_log_append_time: batch.header.is_log_append_time(),
-                    compression,
-                    key: record.key,
-                    value: record.value,
-                    headers: record.headers,
-                });
-            }
+        // The first batch may start before the position.
+        let partition = (&requested.topic, requested.partition);
+        let batch = ConsumerBatch::open(partition, &batch, requested.position, limit, buffers).map_err(corrupt)?;
+        if !batch.is_empty() {
+            found.push_back(batch);
         }
     }
     Ok((found, next, leader_epoch))
@@ -601,8 +599,12 @@ mod tests {
 
     use super::*;
 
-    fn requested(position: i64) -> PartitionFetch {
-        PartitionFetch::new(0, &PartitionState::new("t", 0, None, position), Uuid::nil())
+    /// Returns the offsets of the records, the next offset and the last epoch.
+    fn decode(position: i64, set: Bytes) -> Result<(Vec<i64>, i64, i32)> {
+        let requested = PartitionFetch::new(0, &PartitionState::new("t", 0, None, position), Uuid::nil());
+        let aborted = AbortedTransactions::new(Vec::new());
+        let (found, next, leader_epoch) = decode_records(&requested, set, aborted, 1 << 20, &mut Buffers::default())?;
+        Ok((found.iter().flatten().map(|record| record.offset).collect(), next, leader_epoch))
     }
 
     fn set() -> Bytes {
@@ -620,31 +622,19 @@ mod tests {
 
     #[test]
     fn records_before_the_position_and_transaction_markers_are_skipped() {
-        let (found, next, leader_epoch) =
-            decode_records(&requested(11), set(), AbortedTransactions::new(Vec::new()), 1 << 20).expect("decodes");
-        let offsets: Vec<i64> = found.iter().map(|record| record.offset).collect();
-        assert_eq!((offsets, next, leader_epoch), (vec![11, 12], 14, 4));
+        assert_eq!(decode(11, set()).expect("decodes"), (vec![11, 12], 14, 4));
     }
 
     #[test]
     fn an_incomplete_batch_is_left_to_the_next_fetch() {
         let whole = set();
-        let (found, next, _) = decode_records(
-            &requested(10),
-            whole.slice(..whole.len() - 1),
-            AbortedTransactions::new(Vec::new()),
-            1 << 20,
-        )
-        .expect("decodes");
-        assert_eq!((found.len(), next), (3, 13));
+        assert_eq!(decode(10, whole.slice(..whole.len() - 1)).expect("decodes"), (vec![10, 11, 12], 13, 3));
     }
 
     #[test]
     fn a_damaged_batch_is_an_error() {
         let mut bytes = set().to_vec();
         bytes[70] ^= 1;
-        let error = decode_records(&requested(10), Bytes::from(bytes), AbortedTransactions::new(Vec::new()), 1 << 20)
-            .expect_err("damaged");
-        assert_eq!(error.kind(), Kind::Corrupt);
+        assert_eq!(decode(10, Bytes::from(bytes)).expect_err("damaged").kind(), Kind::Corrupt);
     }
 }

@@ -46,6 +46,15 @@ impl Membership {
 
 impl Consumer {
     /// Returns the partitions that the group has assigned, or, without a group, those that were configured.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(consumer: Consumer) -> Result<()> {
+    /// for TopicPartition { topic, partition } in consumer.assignment() {
+    ///     println!("{topic}-{partition} is at {:?}", consumer.position(&topic, partition));
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub fn assignment(&self) -> Vec<TopicPartition> {
         self.shared.owned()
     }
@@ -59,6 +68,16 @@ impl Consumer {
     }
 
     /// Commits the positions after all records that this consumer has returned, and waits for the result.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example(mut consumer: Consumer) -> Result<()> {
+    /// let records = consumer.poll(500, Duration::from_secs(1)).await?;
+    /// records.iter().for_each(|record| println!("{:?}", record.value));
+    /// consumer.commit().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn commit(&self) -> Result<()> {
         let group = self.group()?;
         group.commit(group.delivered(), false).await
@@ -66,11 +85,26 @@ impl Consumer {
 
     /// Commits these offsets and waits for the result. [`OffsetAndMetadata::after`] returns the offset to commit for a
     /// record.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(consumer: Consumer) -> Result<()> {
+    /// consumer.commit_offsets([(TopicPartition::new("orders", 0), OffsetAndMetadata::new(42))].into()).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn commit_offsets(&self, offsets: BTreeMap<TopicPartition, OffsetAndMetadata>) -> Result<()> {
         self.group()?.commit(offsets, false).await
     }
 
     /// Commits a record and all records before it in its partition, and waits for the result.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(consumer: Consumer, record: ConsumerRecord) -> Result<()> {
+    /// println!("{:?}", record.value);
+    /// consumer.commit_record(&record).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn commit_record(&self, record: &ConsumerRecord) -> Result<()> {
         let partition = TopicPartition::new(&*record.topic, record.partition);
         self.commit_offsets(BTreeMap::from([(partition, OffsetAndMetadata::after(record))])).await
@@ -78,6 +112,15 @@ impl Consumer {
 
     /// Starts to commit these offsets, after all earlier commits. The returned future has the result; you need not wait
     /// for it.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(consumer: Consumer, record: ConsumerRecord) -> Result<()> {
+    /// let partition = TopicPartition::new(&*record.topic, record.partition);
+    /// let commit = consumer.commit_async([(partition, OffsetAndMetadata::after(&record))].into())?;
+    /// tokio::spawn(async move { println!("{:?}", commit.await) });
+    /// # Ok(()) }
+    /// ```
     pub fn commit_async(
         &self,
         offsets: BTreeMap<TopicPartition, OffsetAndMetadata>,
@@ -88,6 +131,15 @@ impl Consumer {
     }
 
     /// Returns the offsets that the group has committed for these partitions. Partitions without one are left out.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(consumer: Consumer) -> Result<()> {
+    /// for (partition, committed) in consumer.committed(&consumer.assignment()).await? {
+    ///     println!("{partition:?}: {}", committed.offset);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn committed(
         &self,
         partitions: &[TopicPartition],
@@ -106,6 +158,16 @@ impl Consumer {
 
     /// Like [`Consumer::close`], but without marking the last returned record as processed: the group delivers it
     /// again.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(consumer: Consumer, record: ConsumerRecord) -> Result<()> {
+    /// match std::fs::write("last-order", record.value.unwrap_or_default()) {
+    ///     Ok(()) => consumer.close().await?,
+    ///     Err(_) => consumer.leave().await?,
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn leave(mut self) -> Result<()> {
         let Some(mut group) = self.group.take() else { return Ok(()) };
         let (tell, left) = oneshot::channel();
@@ -119,6 +181,14 @@ impl Consumer {
     }
 
     /// Goes back to the first records that were returned but not committed. Call it after a transaction was aborted.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(transaction: Transaction<'_>, mut consumer: Consumer) -> Result<()> {
+    /// transaction.abort().await?;
+    /// consumer.rewind()?;
+    /// # Ok(()) }
+    /// ```
     pub fn rewind(&mut self) -> Result<()> {
         self.group().map(|group| group.rewind())
     }

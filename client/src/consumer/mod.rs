@@ -1,6 +1,7 @@
 //! The consumer: reads configured partitions, or those that its group assigns, as a stream of records.
 
 pub(crate) mod aborted;
+mod batch;
 mod builder;
 mod fetcher;
 mod membership;
@@ -8,6 +9,7 @@ pub(crate) mod partitions;
 #[cfg(test)]
 mod tests;
 
+use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -16,6 +18,7 @@ use std::time::Duration;
 use futures_core::Stream;
 use tokio::sync::mpsc;
 
+pub use batch::{BatchRecords, ConsumerBatch, ConsumerRecordRef};
 pub use builder::ConsumerBuilder;
 use membership::Membership;
 use partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
@@ -25,6 +28,14 @@ use crate::property::{MAX_DURATION, invalid_value};
 use crate::record::ConsumerRecord;
 
 /// The first record to read.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let new_year = StartFrom::Timestamp(1_767_225_600_000);
+/// let consumer = client.consumer().topic("orders").start_from(new_year).build().await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StartFrom {
     /// The first record that still exists.
@@ -38,6 +49,13 @@ pub enum StartFrom {
 }
 
 /// Which records of transactions a consumer returns.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let consumer = client.consumer().topic("orders").isolation(Isolation::ReadCommitted).build().await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Isolation {
     /// All of them, including those of open and aborted transactions.
@@ -60,6 +78,15 @@ impl std::str::FromStr for Isolation {
 }
 
 /// Limits of fetch requests and of the consumer's buffer.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # use std::time::Duration;
+/// # async fn example(client: Client) -> Result<()> {
+/// let fetch = consumer::Fetch { min_bytes: 64 << 10, max_wait: Duration::from_millis(100), ..Default::default() };
+/// let consumer = client.consumer().topic("orders").fetch(fetch).build().await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Fetch {
     /// The broker waits for this many bytes before it responds (`fetch.min.bytes`).
@@ -94,6 +121,18 @@ impl Default for Fetch {
 /// The stream ends only if the group rejects the consumer. After an error, the consumer retries the partition or
 /// continues where the error says. Without a group, just drop the consumer. In a group, call [`Consumer::close`], which
 /// commits and leaves; the group removes a dropped consumer only after the session timeout.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// use futures_util::StreamExt;
+///
+/// let mut consumer = client.consumer().group("billing").topic("orders").build().await?;
+/// while let Some(record) = consumer.next().await {
+///     println!("{:?}", record?.value);
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Debug)]
 pub struct Consumer {
     shared: Arc<Shared>,
@@ -136,18 +175,32 @@ impl Consumer {
 
     /// Returns up to `limit` records, or fewer if no more arrive within `wait`. Fails with [`Kind::Closed`] once the
     /// consumer has ended.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example(mut consumer: Consumer) -> Result<()> {
+    /// for record in consumer.poll(500, Duration::from_secs(1)).await? {
+    ///     println!("offset {}: {:?}", record.offset, record.value);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn poll(&mut self, limit: usize, wait: Duration) -> Result<Vec<ConsumerRecord>> {
         let deadline = tokio::time::Instant::now() + wait.min(MAX_DURATION);
         let mut records = Vec::new();
         self.shared.mark_processed(&mut self.unprocessed);
         while records.len() < limit {
-            let next = std::future::poll_fn(|context| match self.poll_record(context) {
+            let next = if records.is_empty() {
+                tokio::time::timeout_at(deadline, poll_fn(|context| self.poll_with(context, Shared::next_record))).await
+            } else {
                 // Return what is available instead of waiting for more.
-                Poll::Pending if !records.is_empty() => Poll::Ready(None),
-                Poll::Pending => Poll::Pending,
-                Poll::Ready(record) => Poll::Ready(record),
-            });
-            match tokio::time::timeout_at(deadline, next).await {
+                let available = |context: &mut Context<'_>| match self.poll_events(context, Shared::next_record) {
+                    Poll::Pending => Poll::Ready(None),
+                    ready => ready,
+                };
+                Ok(poll_fn(available).await)
+            };
+            match next {
                 Ok(Some(Ok(record))) => records.push(record),
                 Ok(Some(Err(error))) if records.is_empty() => {
                     self.shared.note_poll(false);
@@ -170,12 +223,41 @@ impl Consumer {
         Ok(records)
     }
 
+    /// Returns the next records of one partition: those that a producer wrote as one batch. This is the fastest way to
+    /// read, because the records borrow their bytes.
+    ///
+    /// Errors and the end are those of the stream. Asking for more means that you have processed the whole batch. No
+    /// record is lost if you drop the future.
+    ///
+    /// ```no_run
+    /// # async fn example(mut consumer: highwater_client::Consumer) -> highwater_client::Result<()> {
+    /// while let Some(batch) = consumer.next_batch().await {
+    ///     for record in &batch? {
+    ///         println!("offset {}: {:?} from {:?}", record.offset, record.value, record.header("source"));
+    ///     }
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub async fn next_batch(&mut self) -> Option<Result<ConsumerBatch>> {
+        self.shared.mark_processed(&mut self.unprocessed);
+        poll_fn(|context| self.poll_with(context, Shared::next_batch)).await
+    }
+
     /// Returns whether the consumer has ended because the group rejected it.
     pub fn is_ended(&self) -> bool {
         self.is_ended
     }
 
     /// Returns topic, partition and next offset of each partition.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(consumer: Consumer) -> Result<()> {
+    /// for (topic, partition, offset) in consumer.positions() {
+    ///     println!("{topic}-{partition} continues at {offset}");
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub fn positions(&self) -> Vec<(String, i32, i64)> {
         let partitions = self.shared.partitions.lock();
         let known = partitions.iter().filter(|one| one.is_owned && one.delivered >= 0);
@@ -183,6 +265,13 @@ impl Consumer {
     }
 
     /// Returns topic, partition and lag of each partition: the records up to the end that the last fetch reported.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(consumer: Consumer) -> Result<()> {
+    /// let behind: i64 = consumer.lag().iter().map(|(_, _, lag)| lag).sum();
+    /// # Ok(()) }
+    /// ```
     pub fn lag(&self) -> Vec<(String, i32, i64)> {
         let partitions = self.shared.partitions.lock();
         let lag = |one: &PartitionState| one.end.map_or(0, |end| end.saturating_sub(one.delivered).max(0));
@@ -191,11 +280,29 @@ impl Consumer {
     }
 
     /// Continues at another offset.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(mut consumer: Consumer, record: ConsumerRecord) -> Result<()> {
+    /// // Read this record again.
+    /// consumer.seek(&record.topic, record.partition, record.offset)?;
+    /// # Ok(()) }
+    /// ```
     pub fn seek(&mut self, topic: &str, partition: i32, offset: i64) -> Result<()> {
         self.shared.update(topic, partition, |one| one.seek(offset))
     }
 
     /// Pauses a partition. Records that were fetched but not returned are fetched again after [`Consumer::resume`].
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example(mut consumer: Consumer) -> Result<()> {
+    /// consumer.pause("orders", 0)?;
+    /// let from_other_partitions = consumer.poll(500, Duration::from_secs(1)).await?;
+    /// consumer.resume("orders", 0)?;
+    /// # Ok(()) }
+    /// ```
     pub fn pause(&mut self, topic: &str, partition: i32) -> Result<()> {
         self.shared.update(topic, partition, |one| {
             one.is_paused = true;
@@ -208,13 +315,24 @@ impl Consumer {
         self.shared.update(topic, partition, |one| one.is_paused = false)
     }
 
-    fn poll_record(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<ConsumerRecord>>> {
-        let found = self.poll_events(context);
-        self.shared.note_poll(found.is_pending());
+    /// Returns what `take` takes from the fetched records, and tells the group that the application is alive.
+    fn poll_with<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        take: impl Fn(&Shared, &mut FetchedRecords) -> Option<T>,
+    ) -> Poll<Option<Result<T>>> {
+        let found = self.poll_events(context, take);
+        if self.group.is_some() {
+            self.shared.note_poll(found.is_pending());
+        }
         found
     }
 
-    fn poll_events(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<ConsumerRecord>>> {
+    fn poll_events<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        take: impl Fn(&Shared, &mut FetchedRecords) -> Option<T>,
+    ) -> Poll<Option<Result<T>>> {
         if let Some(error) = self.pending_error.take() {
             return Poll::Ready(Some(Err(error)));
         }
@@ -226,8 +344,8 @@ impl Consumer {
                 if self.unprocessed.last() != Some(&waiting.slot) {
                     self.unprocessed.push(waiting.slot);
                 }
-                if let Some(record) = self.shared.next_record(waiting) {
-                    return Poll::Ready(Some(Ok(record)));
+                if let Some(taken) = take(&self.shared, waiting) {
+                    return Poll::Ready(Some(Ok(taken)));
                 }
                 self.shared.free_buffer(waiting);
                 self.current = None;
@@ -252,6 +370,6 @@ impl Stream for Consumer {
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let this = &mut *self;
         this.shared.mark_processed(&mut this.unprocessed);
-        this.poll_record(context)
+        this.poll_with(context, Shared::next_record)
     }
 }

@@ -1,6 +1,7 @@
 //! The state of the partitions that a consumer reads, shared by the consumer and its tasks.
 
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -11,6 +12,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::StartFrom;
+use super::batch::ConsumerBatch;
 use crate::error::{Error, Kind, Result};
 use crate::group::TopicPartition;
 use crate::record::ConsumerRecord;
@@ -145,7 +147,8 @@ pub(crate) struct FetchedRecords {
     /// The epoch of the last batch, which may be a transaction marker.
     pub(crate) leader_epoch: i32,
     pub(crate) bytes: usize,
-    pub(crate) records: VecDeque<ConsumerRecord>,
+    /// None of them is empty.
+    pub(crate) batches: VecDeque<ConsumerBatch>,
 }
 
 impl Shared {
@@ -167,19 +170,37 @@ impl Shared {
     }
 
     /// Returns the next record; `None` if there are no more, or if the position was moved meanwhile.
+    pub(crate) fn next_record(&self, fetched: &mut FetchedRecords) -> Option<ConsumerRecord> {
+        let record = fetched.batches.front_mut().and_then(ConsumerBatch::pop);
+        fetched.batches.pop_front_if(|batch| batch.is_empty());
+        let returned = record.as_ref().map(|record| (record.offset..=record.offset, record.leader_epoch));
+        if self.deliver(fetched, returned) { record } else { None }
+    }
+
+    /// Like [`Shared::next_record`], for the rest of the next batch.
+    pub(crate) fn next_batch(&self, fetched: &mut FetchedRecords) -> Option<ConsumerBatch> {
+        let batch = fetched.batches.pop_front();
+        let returned =
+            |batch: &ConsumerBatch| Some((batch.iter().next()?.offset..=batch.last_offset(), batch.leader_epoch()));
+        if self.deliver(fetched, batch.as_ref().and_then(returned)) { batch } else { None }
+    }
+
+    /// Notes the offsets and the epoch of records that were taken from `fetched`. Returns whether the application may
+    /// get them: it does not if the position was moved meanwhile.
     ///
     /// With the last record, the position moves past everything that was fetched, including transaction markers and
     /// gaps.
-    pub(crate) fn next_record(&self, fetched: &mut FetchedRecords) -> Option<ConsumerRecord> {
+    #[inline]
+    fn deliver(&self, fetched: &FetchedRecords, taken: Option<(RangeInclusive<i64>, i32)>) -> bool {
         let mut partitions = self.partitions.lock();
-        let one = partitions.get_mut(fetched.slot).filter(|one| one.position_version == fetched.position_version)?;
-        let record = fetched.records.pop_front();
-        one.first_uncommitted = one.first_uncommitted.or(record.as_ref().map(|record| record.offset));
-        (one.delivered, one.delivered_epoch) = match &record {
-            Some(record) if !fetched.records.is_empty() => (record.offset.saturating_add(1), record.leader_epoch),
+        let one = partitions.get_mut(fetched.slot).filter(|one| one.position_version == fetched.position_version);
+        let Some(one) = one else { return false };
+        one.first_uncommitted = one.first_uncommitted.or(taken.as_ref().map(|(offsets, _)| *offsets.start()));
+        (one.delivered, one.delivered_epoch) = match taken {
+            Some((offsets, epoch)) if !fetched.batches.is_empty() => (offsets.end().saturating_add(1), epoch),
             _ => (one.delivered.max(fetched.next_offset), fetched.leader_epoch),
         };
-        record
+        true
     }
 
     /// Marks all returned records of these partitions as processed.
@@ -224,29 +245,30 @@ impl Shared {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use highwater_protocol::ids::{LeaderEpoch, Offset};
+    use highwater_protocol::records::batch::{Batch, stamp};
+    use highwater_protocol::records::builder::BatchBuilder;
+    use highwater_protocol::records::compression::Compression;
+    use highwater_protocol::records::record::Record;
 
-    fn record(offset: i64) -> ConsumerRecord {
-        ConsumerRecord {
-            topic: Arc::from("t"),
-            partition: 0,
-            leader_epoch: 3,
-            offset,
-            timestamp: 0,
-            is_log_append_time: false,
-            compression: highwater_protocol::records::compression::Compression::None,
-            key: None,
-            value: None,
-            headers: Vec::new(),
-        }
+    use super::*;
+    use crate::buffers::Buffers;
+
+    fn batch(offsets: RangeInclusive<i64>) -> ConsumerBatch {
+        let mut builder = BatchBuilder::new(Compression::None);
+        offsets.clone().for_each(|_| builder.push(&Record::default()));
+        let mut bytes = builder.build().expect("builds");
+        stamp(&mut bytes, Offset(*offsets.start()), LeaderEpoch(3));
+        let batch = Batch::split_off(&mut bytes.freeze()).expect("one batch");
+        ConsumerBatch::open((&Arc::from("t"), 0), &batch, 0, 1000, &mut Buffers::default()).expect("valid")
     }
 
     /// Records 10 to 12, followed by a transaction marker.
     fn fetched_records() -> (Shared, FetchedRecords) {
         let shared = Shared::new(vec![PartitionState::new("t", 0, Some(StartFrom::Earliest), 10)]);
         shared.buffered.store(100, Ordering::Release);
-        let records = [10, 11, 12].map(record).into();
-        (shared, FetchedRecords { slot: 0, position_version: 0, next_offset: 14, leader_epoch: 4, bytes: 100, records })
+        let batches = [10..=11, 12..=12].map(batch).into();
+        (shared, FetchedRecords { slot: 0, position_version: 0, next_offset: 14, leader_epoch: 4, bytes: 100, batches })
     }
 
     #[test]
@@ -268,6 +290,19 @@ mod tests {
             positions.push((one.delivered, one.delivered_epoch));
         }
         assert_eq!(positions, [(11, 3), (12, 3), (14, 4)]);
+    }
+
+    #[test]
+    fn a_batch_continues_after_single_records() {
+        let (shared, mut fetched) = fetched_records();
+        shared.next_record(&mut fetched);
+        let mut steps = Vec::new();
+        while let Some(batch) = shared.next_batch(&mut fetched) {
+            let one = &shared.partitions.lock()[0];
+            let offsets: Vec<i64> = batch.iter().map(|record| record.offset).collect();
+            steps.push((offsets, batch.len(), one.delivered, one.first_uncommitted));
+        }
+        assert_eq!(steps, [(vec![11], 1, 12, Some(10)), (vec![12], 1, 14, Some(10))]);
     }
 
     #[test]

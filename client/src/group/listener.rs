@@ -17,6 +17,19 @@ pub type Heard<'a> = ListenerFuture<'a>;
 
 /// Is called when the partitions of a consumer change. It runs on the group's background task, which continues to send
 /// heartbeats.
+///
+/// ```
+/// use highwater_client::TopicPartition;
+/// use highwater_client::group::{ListenerFuture, Rebalance, RebalanceListener};
+///
+/// struct FlushOnRevoke;
+///
+/// impl RebalanceListener for FlushOnRevoke {
+///     fn revoked<'a>(&'a self, _: &'a Rebalance, partitions: &'a [TopicPartition]) -> ListenerFuture<'a> {
+///         Box::pin(async move { println!("write out the results of {} partitions", partitions.len()) })
+///     }
+/// }
+/// ```
 pub trait RebalanceListener: Send + Sync + 'static {
     /// Partitions were assigned. No record of them was returned yet; [`Rebalance::seek`] changes where they start.
     fn assigned<'a>(&'a self, rebalance: &'a Rebalance, partitions: &'a [TopicPartition]) -> ListenerFuture<'a> {
@@ -39,6 +52,15 @@ pub trait RebalanceListener: Send + Sync + 'static {
 }
 
 /// What a listener can do during a rebalance.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(rebalance: group::Rebalance) -> Result<()> {
+/// if let Some(offset) = rebalance.position("orders", 0) {
+///     rebalance.commit([(TopicPartition::new("orders", 0), OffsetAndMetadata::new(offset))].into()).await?;
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Debug)]
 pub struct Rebalance {
     pub(super) group: Arc<Group>,

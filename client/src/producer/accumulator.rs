@@ -16,21 +16,24 @@
 mod tests;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::BytesMut;
+use bytes::Bytes;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::records::batch::sequence_after;
-use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::batch::{HEADER_BYTES, sequence_after};
 use highwater_protocol::records::compression::Compression;
-use highwater_protocol::records::record::Record as Encoded;
-use tokio::sync::{OwnedSemaphorePermit, oneshot};
+use tokio::sync::{Semaphore, oneshot};
 use tokio::time::Instant;
 
-use super::batch::{Batch, PendingRecord, State};
+use super::MAX_IN_FLIGHT;
+use super::batch::{Batch, FinishedBatch, Ledger, State};
+use super::delivery::Delivery;
+use super::encoder::Contents;
 use super::partitioner::{Sticky, partition_for_key};
+use crate::buffers::Buffers;
 use crate::error::{Error, Kind, Result, no_partition};
-use crate::record::{Record, RecordMeta};
+use crate::record::RecordRef;
 
 /// Topic and partition number.
 pub(crate) type PartitionId = (String, i32);
@@ -49,6 +52,22 @@ pub(crate) struct BatchSettings {
     pub(crate) retry_backoff: Duration,
 }
 
+impl Default for BatchSettings {
+    fn default() -> Self {
+        Self {
+            compression: Compression::Lz4,
+            level: None,
+            batch_bytes: 256 << 10,
+            linger: Duration::from_millis(5),
+            idempotent: true,
+            transactional: false,
+            max_in_flight: MAX_IN_FLIGHT,
+            delivery_timeout: Duration::from_secs(120),
+            retry_backoff: Duration::from_millis(100),
+        }
+    }
+}
+
 /// Producer id and epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ProducerIdentity {
@@ -60,8 +79,9 @@ pub(crate) struct ProducerIdentity {
 #[derive(Debug)]
 pub(crate) struct Accumulator {
     pub(crate) settings: BatchSettings,
-    queues: BTreeMap<PartitionId, Queue>,
-    sticky: BTreeMap<String, Sticky>,
+    queues: Queues,
+    ledger: Ledger,
+    pub(crate) buffers: Buffers,
     next_batch: u64,
     /// The producer id from the broker, for partitions that do not use one yet.
     identity: Option<ProducerIdentity>,
@@ -69,6 +89,19 @@ pub(crate) struct Accumulator {
     has_ended: bool,
     /// Why the current transaction cannot be committed.
     transaction_failure: Option<Error>,
+}
+
+/// The queues by topic. A record finds its queue without allocating a key.
+#[derive(Debug, Default)]
+struct Queues(BTreeMap<String, TopicQueues>);
+
+#[derive(Debug)]
+struct TopicQueues {
+    /// A version of the client's metadata, and the number of partitions in it.
+    partitions: Option<(u64, i32)>,
+    sticky: Sticky,
+    /// By partition. Only those that got a record have a queue.
+    queues: Vec<Option<Box<(PartitionId, Queue)>>>,
 }
 
 #[derive(Debug, Default)]
@@ -86,14 +119,17 @@ struct Queue {
     retry_at: Option<Instant>,
     /// Why the last attempt to send failed before a request was written.
     obstacle: Option<Error>,
+    /// The size of the newest batch. The next one begins with a buffer of this size.
+    batch_bytes: usize,
 }
 
-/// A batch to send.
-#[derive(Clone, Debug)]
-pub(crate) struct OutgoingBatch {
-    pub(crate) partition: PartitionId,
-    pub(crate) number: u64,
-    pub(crate) bytes: BytesMut,
+/// A batch to send. The sender seals it without the lock, because compression takes long.
+#[derive(Debug)]
+pub(super) struct OutgoingBatch {
+    pub(super) number: u64,
+    pub(super) contents: Contents,
+    /// With idempotence: the producer, and the first sequence number.
+    pub(super) producer: Option<(ProducerIdentity, i32)>,
 }
 
 /// The result of sending a batch.
@@ -116,77 +152,78 @@ impl ProducerIdentity {
 }
 
 impl Accumulator {
-    pub(crate) fn new(settings: BatchSettings) -> Self {
-        let (queues, sticky) = (BTreeMap::new(), BTreeMap::new());
-        Self { settings, queues, sticky, next_batch: 0, identity: None, has_ended: false, transaction_failure: None }
+    /// Finished batches give their bytes back to `room`.
+    pub(crate) fn new(settings: BatchSettings, room: Arc<Semaphore>, has_hooks: bool) -> Self {
+        Self {
+            settings,
+            queues: Queues::default(),
+            ledger: Ledger { room, finished: has_hooks.then(Vec::new) },
+            buffers: Buffers::default(),
+            next_batch: 0,
+            identity: None,
+            has_ended: false,
+            transaction_failure: None,
+        }
+    }
+
+    /// Returns the number of partitions of a topic. Calls `look_up` only once for each version of the metadata.
+    pub(crate) fn partition_count(
+        &mut self,
+        topic: &str,
+        version: u64,
+        look_up: impl FnOnce() -> Option<i32>,
+    ) -> Option<i32> {
+        let Some(topic) = self.queues.0.get_mut(topic) else { return look_up() };
+        if topic.partitions.is_none_or(|(known, _)| known != version) {
+            topic.partitions = look_up().map(|count| (version, count));
+            topic.sticky.is_checked = false;
+        }
+        topic.partitions.map(|(_, count)| count)
     }
 
     /// Adds a record to the last batch of its partition. Returns the delivery, and whether the sender must check for
-    /// ready batches.
+    /// ready batches. Unless this fails, the batch takes over the record's size from the buffer's room.
+    ///
+    /// `now` is only called for a new batch. `now_ms` is the timestamp of a record without one.
     pub(crate) fn push(
         &mut self,
-        record: Record,
+        record: &RecordRef<'_>,
         partitions: i32,
-        has_leader: impl Fn(&str, i32) -> bool,
-        now: (Instant, i64),
-        room: OwnedSemaphorePermit,
-    ) -> Result<(oneshot::Receiver<Result<RecordMeta>>, bool)> {
+        has_leader: impl Fn(i32) -> bool,
+        (now, now_ms): (impl FnOnce() -> Instant, i64),
+    ) -> Result<(Delivery, bool)> {
         if self.has_ended {
             return Err(Error::new(Kind::Closed, "the producer is closed"));
         }
         if let Some(failure) = &self.transaction_failure {
             return Err(failure.clone());
         }
-        let partition = self.choose_partition(&record, partitions, has_leader, now.0)?;
-        let is_sticky = record.partition.is_none() && record.key.is_none();
-        let size = record.size();
-        let timestamp = record.timestamp.unwrap_or(now.1);
-        let encoded = Encoded { offset: 0, timestamp, key: record.key, value: record.value, headers: record.headers };
-        let (reply, delivery) = oneshot::channel();
-        let queue = self.queues.entry((record.topic.clone(), partition)).or_default();
-        let was_closed = queue.close_if_full(size, self.settings.batch_bytes);
-        if queue.batches.back().is_none_or(|batch| batch.is_closed) {
-            self.next_batch += 1;
-            queue.batches.push_back(Batch::new(self.next_batch, now.0, &self.settings));
-        }
-        let begun = queue.batches.len() == 1;
-        if let Some(batch) = queue.batches.back_mut() {
-            let begun = begun && batch.records.is_empty();
-            if let Some(builder) = &mut batch.builder {
-                let before = builder.bytes();
-                builder.push(&encoded);
-                if is_sticky {
-                    let wrote = builder.bytes().saturating_sub(before);
-                    if let Some(sticky) = self.sticky.get_mut(&record.topic) {
-                        sticky.add_bytes(wrote, self.settings.batch_bytes);
-                    }
-                }
+        let topic = match self.queues.0.get_mut(record.topic) {
+            Some(topic) => topic,
+            None => self.queues.0.entry(record.topic.to_owned()).or_insert_with(TopicQueues::new),
+        };
+        let partition = topic.choose_partition(record, partitions, has_leader)?;
+        let queue = topic.queue(record.topic, partition);
+        let (size, batch_bytes) = (record.size(), self.settings.batch_bytes);
+        let must_wake = queue.close_if_full(size, batch_bytes) || queue.batches.is_empty();
+        let batch = match queue.batches.back_mut().filter(|batch| !batch.is_closed) {
+            Some(batch) => batch,
+            None => {
+                self.next_batch += 1;
+                let buffer = self.buffers.take(queue.batch_bytes.min(batch_bytes).max(HEADER_BYTES + size));
+                queue.batches.push_back_mut(Batch::new(self.next_batch, now(), buffer))
             }
-            batch.records.push(PendingRecord { timestamp, reply, _room: room });
-            return Ok((delivery, was_closed || begun));
+        };
+        let encoder = batch.encoder();
+        encoder.reserve(size, batch_bytes, &mut self.buffers);
+        let before = encoder.len();
+        let delivery = batch.push(record, record.timestamp.unwrap_or(now_ms), size);
+        let wrote = batch.bytes - before;
+        queue.batch_bytes = before + size;
+        if record.partition.is_none() && record.key.is_none() {
+            topic.sticky.add_bytes(wrote, batch_bytes);
         }
-        Ok((delivery, was_closed))
-    }
-
-    fn choose_partition(
-        &mut self,
-        record: &Record,
-        partitions: i32,
-        has_leader: impl Fn(&str, i32) -> bool,
-        now: Instant,
-    ) -> Result<i32> {
-        match (record.partition, &record.key) {
-            (Some(partition), _) if (0..partitions).contains(&partition) => Ok(partition),
-            (Some(partition), _) => {
-                Err(no_partition(&record.topic, usize::try_from(partitions).unwrap_or_default(), partition))
-            }
-            (None, Some(key)) => Ok(partition_for_key(key, partitions)),
-            (None, None) => {
-                let sticky = self.sticky.entry(record.topic.clone()).or_insert_with(Sticky::random);
-                sticky.skip_leaderless(partitions, now, |partition| has_leader(&record.topic, partition));
-                Ok(sticky.partition(partitions))
-            }
-        }
+        Ok((delivery, must_wake))
     }
 
     /// Closes all batches. Each returned channel signals when its batch is finished.
@@ -203,11 +240,21 @@ impl Accumulator {
             .collect()
     }
 
-    /// Closes all batches, so that they are sent without lingering.
-    pub(crate) fn close_batches(&mut self) {
-        for batch in self.queues.values_mut().flat_map(|queue| &mut queue.batches) {
-            batch.is_closed = true;
+    /// Lets all batches be sent without lingering. Returns whether that is news to the sender.
+    pub(crate) fn hurry(&mut self) -> bool {
+        let mut is_news = false;
+        for queue in self.queues.values_mut() {
+            let is_next = queue.is_last_the_next();
+            if let Some(last) = queue.batches.back_mut() {
+                is_news |= !std::mem::replace(&mut last.is_urgent, true) && is_next;
+            }
         }
+        is_news
+    }
+
+    /// Returns the batches that have finished since the last call, if there are hooks.
+    pub(super) fn take_finished(&mut self) -> Vec<FinishedBatch> {
+        self.ledger.finished.as_mut().map(std::mem::take).unwrap_or_default()
     }
 
     /// Stops accepting records if the queues are empty. Returns whether it has stopped.
@@ -223,7 +270,7 @@ impl Accumulator {
 
     /// Returns the topics that this producer has written to.
     pub(crate) fn topics(&self) -> impl Iterator<Item = String> {
-        self.queues.keys().map(|(topic, _)| topic.clone())
+        self.queues.0.keys().cloned()
     }
 
     /// Returns whether a partition waits for a producer id.
@@ -258,48 +305,38 @@ impl Accumulator {
         self.transaction_failure.clone()
     }
 
-    /// Returns the partitions with a batch that can be sent now.
+    /// Returns the partitions with a batch that can be sent now, the one with the oldest batch first.
     pub(crate) fn ready(&self, now: Instant) -> Vec<PartitionId> {
         let has_identity =
             |queue: &Queue| !self.settings.idempotent || queue.identity.is_some() || self.identity.is_some();
-        let ready = |queue: &Queue| has_identity(queue) && queue.next_to_send(now, &self.settings).is_some();
-        self.queues.iter().filter(|(_, queue)| ready(queue)).map(|(target, _)| target.clone()).collect()
+        let next = |queue: &Queue| Some(queue.batches.get(queue.next_to_send(now, &self.settings)?)?.number);
+        let queues = self.queues.iter().filter(|(_, queue)| has_identity(queue));
+        let mut ready: Vec<_> = queues.filter_map(|(target, queue)| Some((next(queue)?, target))).collect();
+        ready.sort_unstable_by_key(|(number, _)| *number);
+        ready.into_iter().map(|(_, target)| target.clone()).collect()
     }
 
-    /// Returns the next batch of a partition to send, and marks it as in flight.
-    pub(crate) fn take(&mut self, target: &PartitionId, now: Instant) -> Result<Option<OutgoingBatch>> {
-        let Some(queue) = self.queues.get_mut(target) else { return Ok(None) };
-        let Some(at) = queue.next_to_send(now, &self.settings) else { return Ok(None) };
+    /// Returns the next batch of a partition to send, and marks it as in flight. Give it back to [`Accumulator::keep`].
+    pub(super) fn take(&mut self, target: &PartitionId, now: Instant) -> Option<OutgoingBatch> {
+        let queue = self.queues.get_mut(target)?;
+        let at = queue.next_to_send(now, &self.settings)?;
         if self.settings.idempotent && queue.identity.is_none() {
-            if self.identity.is_none() {
-                return Ok(None);
-            }
-            queue.identity = self.identity;
+            queue.identity = Some(self.identity?);
         }
-        let (identity, next_sequence) = (queue.identity, queue.next_sequence);
-        let Some(batch) = queue.batches.get_mut(at) else { return Ok(None) };
-        batch.is_closed = true;
-        let count = i32::try_from(batch.records.len()).unwrap_or(i32::MAX);
-        let is_new = identity.is_some() && batch.sequence.is_none();
-        if is_new {
-            batch.sequence = Some(next_sequence);
+        let batch = queue.batches.get_mut(at)?;
+        if queue.identity.is_some() && batch.sequence.is_none() {
+            batch.sequence = Some(queue.next_sequence);
+            queue.next_sequence = sequence_after(queue.next_sequence, i32::try_from(batch.records).unwrap_or(i32::MAX));
         }
-        match batch.build(identity) {
-            Ok(bytes) => {
-                batch.state = State::InFlight;
-                let number = batch.number;
-                queue.obstacle = None;
-                if is_new {
-                    queue.next_sequence = sequence_after(next_sequence, count);
-                }
-                Ok(Some(OutgoingBatch { partition: target.clone(), number, bytes }))
-            }
-            Err(error) => {
-                batch.finish(target, &Outcome::Failed(error.clone()));
-                queue.has_gap |= !is_new;
-                self.remove_finished(target);
-                Err(error)
-            }
+        (batch.is_closed, batch.state, queue.obstacle) = (true, State::InFlight, None);
+        let contents = std::mem::replace(&mut batch.contents, Contents::Sealed(Bytes::new()));
+        Some(OutgoingBatch { number: batch.number, contents, producer: queue.identity.zip(batch.sequence) })
+    }
+
+    /// Keeps the bytes of a batch in flight, for a retry.
+    pub(crate) fn keep(&mut self, target: &PartitionId, number: u64, bytes: Bytes) {
+        if let Some(batch) = self.queues.get_mut(target).and_then(|queue| queue.batch(number)) {
+            batch.contents = Contents::Sealed(bytes);
         }
     }
 
@@ -323,7 +360,7 @@ impl Accumulator {
         match outcome {
             // The broker already has the batch, but no longer knows its offset.
             Outcome::Failed(error) if error.code() == Some(ErrorCode::DuplicateSequenceNumber) => {
-                batch.finish(target, &Outcome::Written { base_offset: -1, log_append_time: -1 });
+                batch.finish(target, Outcome::Written { base_offset: -1, log_append_time: -1 }, &mut self.ledger);
                 queue.is_producer_known = true;
             }
             // The broker does not have the batch, and lacks the one before it. Unless that one is still queued, only a
@@ -343,21 +380,21 @@ impl Accumulator {
                 look_up = true;
             }
             // Only the broker knows the topic's limit, so try halves.
-            Outcome::Failed(error) if is_too_large(&error) && batch.records.len() > 1 && !is_late => {
+            Outcome::Failed(error) if is_too_large(&error) && batch.records > 1 && !is_late => {
                 self.next_batch += 1;
                 queue.recovering = true;
-                queue.split_batch(number, self.next_batch, &self.settings);
+                queue.split_batch(number, self.next_batch);
             }
             Outcome::Failed(error) => {
                 let possibly =
                     batch.possibly_written && !is_missed(batch, &error) || may_be_written && is_ambiguous(&error);
                 let has_sequence = batch.sequence.is_some();
-                batch.finish(target, &Outcome::Failed(error.with_possibly_written(possibly)));
+                batch.finish(target, Outcome::Failed(error.with_possibly_written(possibly)), &mut self.ledger);
                 queue.has_gap |= has_sequence;
                 queue.recovering |= has_sequence;
             }
             written @ (Outcome::Written { .. } | Outcome::Unwritten(_)) => {
-                batch.finish(target, &written);
+                batch.finish(target, written, &mut self.ledger);
                 queue.is_producer_known = true;
             }
         }
@@ -383,15 +420,15 @@ impl Accumulator {
     pub(crate) fn unacknowledged(&self) -> (usize, Option<Error>) {
         let batches = || self.queues.values().flat_map(|queue| queue.batches.iter().map(move |batch| (queue, batch)));
         let cause = batches().find_map(|(queue, batch)| cause(batch, queue.obstacle.as_ref()).cloned());
-        (batches().map(|(_, batch)| batch.records.len()).sum(), cause)
+        (batches().map(|(_, batch)| batch.records as usize).sum(), cause)
     }
 
     /// Fails all unacknowledged records, including those in flight.
     pub(crate) fn abandon(&mut self, error: &Error) {
-        for (target, queue) in &mut self.queues {
+        for (target, queue) in self.queues.iter_mut() {
             for mut batch in queue.batches.drain(..) {
                 let possibly = batch.possibly_written || batch.state == State::InFlight;
-                batch.finish(target, &Outcome::Failed(error.clone().with_possibly_written(possibly)));
+                batch.finish(target, Outcome::Failed(error.clone().with_possibly_written(possibly)), &mut self.ledger);
             }
         }
     }
@@ -417,11 +454,11 @@ impl Accumulator {
     /// Fails the selected batches that are not in flight. `error` gets the partition and the last error of the batch.
     fn fail_waiting(&mut self, which: impl Fn(&Batch) -> bool, error: impl Fn(&PartitionId, Option<&Error>) -> Error) {
         let mut changed = Vec::new();
-        for (target, queue) in &mut self.queues {
+        for (target, queue) in self.queues.iter_mut() {
             let obstacle = queue.obstacle.as_ref();
             for batch in queue.batches.iter_mut().filter(|batch| batch.state == State::Waiting && which(batch)) {
                 let error = error(target, cause(batch, obstacle)).with_possibly_written(batch.possibly_written);
-                batch.finish(target, &Outcome::Failed(error));
+                batch.finish(target, Outcome::Failed(error), &mut self.ledger);
                 queue.has_gap |= batch.sequence.is_some();
                 changed.push(target.clone());
             }
@@ -508,12 +545,75 @@ fn is_too_large(error: &Error) -> bool {
     matches!(error.code(), Some(ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge))
 }
 
+impl Queues {
+    fn get_mut(&mut self, (topic, partition): &PartitionId) -> Option<&mut Queue> {
+        let slot = self.0.get_mut(topic)?.queues.get_mut(usize::try_from(*partition).ok()?)?;
+        slot.as_mut().map(|slot| &mut slot.1)
+    }
+
+    fn iter(&self) -> impl Iterator<Item = (&PartitionId, &Queue)> {
+        self.0.values().flat_map(|topic| topic.queues.iter().flatten()).map(|slot| (&slot.0, &slot.1))
+    }
+
+    fn iter_mut(&mut self) -> impl Iterator<Item = (&PartitionId, &mut Queue)> {
+        self.0.values_mut().flat_map(|topic| topic.queues.iter_mut().flatten()).map(|slot| (&slot.0, &mut slot.1))
+    }
+
+    fn values(&self) -> impl Iterator<Item = &Queue> {
+        self.iter().map(|(_, queue)| queue)
+    }
+
+    fn values_mut(&mut self) -> impl Iterator<Item = &mut Queue> {
+        self.iter_mut().map(|(_, queue)| queue)
+    }
+}
+
+impl TopicQueues {
+    fn new() -> Self {
+        Self { partitions: None, sticky: Sticky::random(), queues: Vec::new() }
+    }
+
+    fn choose_partition(
+        &mut self,
+        record: &RecordRef<'_>,
+        partitions: i32,
+        has_leader: impl Fn(i32) -> bool,
+    ) -> Result<i32> {
+        match (record.partition, record.key) {
+            (Some(partition), _) if (0..partitions).contains(&partition) => Ok(partition),
+            (Some(partition), _) => {
+                Err(no_partition(record.topic, usize::try_from(partitions).unwrap_or_default(), partition))
+            }
+            (None, Some(key)) => Ok(partition_for_key(key, partitions)),
+            (None, None) => {
+                self.sticky.skip_leaderless(partitions, has_leader);
+                Ok(self.sticky.partition(partitions))
+            }
+        }
+    }
+
+    /// Returns the queue of a partition, and creates it if necessary.
+    #[inline]
+    fn queue(&mut self, topic: &str, partition: i32) -> &mut Queue {
+        let at = usize::try_from(partition).unwrap_or_default();
+        if at >= self.queues.len() {
+            self.queues.resize_with(at + 1, || None);
+        }
+        &mut self.queues[at].get_or_insert_with(|| Box::new(((topic.to_owned(), partition), Queue::default()))).1
+    }
+}
+
 impl Queue {
+    /// Closes the last batch if a record does not fit. Returns whether the sender may now have a batch more to send.
     fn close_if_full(&mut self, size: usize, batch_bytes: usize) -> bool {
         let Some(batch) = self.batches.back_mut().filter(|batch| !batch.is_closed) else { return false };
-        let bytes = batch.builder.as_ref().map_or(0, BatchBuilder::bytes);
-        batch.is_closed = !batch.records.is_empty() && bytes.saturating_add(size) > batch_bytes;
-        batch.is_closed
+        batch.is_closed = batch.bytes.saturating_add(size) > batch_bytes;
+        batch.is_closed && self.is_last_the_next()
+    }
+
+    /// Returns whether no batch waits directly before the last one. Otherwise the sender comes back for that one.
+    fn is_last_the_next(&self) -> bool {
+        self.batches.iter().nth_back(1).is_none_or(|before| before.state != State::Waiting)
     }
 
     fn in_flight(&self) -> usize {
@@ -539,9 +639,11 @@ impl Queue {
         let may_go = |batch: &Batch| batch.state == State::Waiting && (!self.has_gap || batch.may_be_written());
         let at = self.batches.iter().position(may_go)?;
         let batch = self.batches.get(at)?;
-        let is_due =
-            batch.is_closed || at.saturating_add(1) < self.batches.len() || batch.created + settings.linger <= now;
-        (is_due && !batch.records.is_empty()).then_some(at)
+        let is_due = batch.is_closed
+            || batch.is_urgent
+            || at.saturating_add(1) < self.batches.len()
+            || batch.created + settings.linger <= now;
+        is_due.then_some(at)
     }
 
     /// Returns when the next batch expires, when it has lingered, and when a failed one may be retried.
@@ -557,10 +659,10 @@ impl Queue {
 
     /// Replaces a batch by two halves with the same sequence numbers. If the batch cannot be decoded, it stays and will
     /// fail.
-    fn split_batch(&mut self, number: u64, second_number: u64, settings: &BatchSettings) {
+    fn split_batch(&mut self, number: u64, second_number: u64) {
         let Some(at) = self.batches.iter().position(|batch| batch.number == number) else { return };
         let Some(batch) = self.batches.get_mut(at) else { return };
-        match batch.split_off_half(second_number, settings) {
+        match batch.split_off_half(second_number) {
             Ok(second) => self.batches.insert(at.saturating_add(1), second),
             Err(error) => tracing::error!(%error, "cannot split a batch that is too large"),
         }

@@ -1,15 +1,19 @@
 //! A batch of records for one partition, from its first record to its result.
 
-use bytes::BytesMut;
+use std::sync::Arc;
+
+use bytes::{Bytes, BytesMut};
 use highwater_protocol::records::batch::{Batch as EncodedBatch, RecordsError, sequence_after};
-use highwater_protocol::records::builder::BatchBuilder;
-use highwater_protocol::records::record::{Record as Encoded, records};
-use tokio::sync::{OwnedSemaphorePermit, oneshot};
+use highwater_protocol::records::record::records;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::time::Instant;
 
-use super::accumulator::{BatchSettings, Outcome, PartitionId, ProducerIdentity};
+use super::accumulator::{Outcome, PartitionId};
+use super::delivery::{BatchResult, Delivery, Promise};
+use super::encoder::{Contents, Encoder};
 use crate::error::{Error, Kind, Result};
-use crate::record::RecordMeta;
+use crate::hooks::{FailedBatch, Hooks, TransferredBatch};
+use crate::record::RecordRef;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum State {
@@ -26,9 +30,16 @@ pub(super) struct Batch {
     pub(super) number: u64,
     pub(super) state: State,
     pub(super) is_closed: bool,
+    /// It does not linger, but accepts records until it is sent.
+    pub(super) is_urgent: bool,
     pub(super) created: Instant,
-    pub(super) builder: Option<BatchBuilder>,
-    pub(super) bytes: BytesMut,
+    /// Empty while the sender seals it.
+    pub(super) contents: Contents,
+    pub(super) records: u32,
+    /// The size before compression.
+    pub(super) bytes: usize,
+    /// The part of the producer's buffer that the records occupy.
+    room: usize,
     pub(super) sequence: Option<i32>,
     /// The broker may have written the batch in an earlier attempt.
     pub(super) possibly_written: bool,
@@ -36,39 +47,65 @@ pub(super) struct Batch {
     pub(super) is_split: bool,
     /// Why the last attempt failed.
     pub(super) last_error: Option<Error>,
-    pub(super) records: Vec<PendingRecord>,
+    promise: Promise,
     pub(super) flushed: Vec<oneshot::Sender<()>>,
 }
 
+/// What the end of a batch affects, apart from its records.
 #[derive(Debug)]
-pub(super) struct PendingRecord {
-    pub(super) timestamp: i64,
-    pub(super) reply: oneshot::Sender<Result<RecordMeta>>,
-    pub(super) _room: OwnedSemaphorePermit,
+pub(super) struct Ledger {
+    /// The free bytes of the producer's buffer.
+    pub(super) room: Arc<Semaphore>,
+    /// Batches that the hooks have not seen yet; `None` without hooks.
+    pub(super) finished: Option<Vec<FinishedBatch>>,
+}
+
+/// What the hooks learn about a batch.
+#[derive(Debug)]
+pub(super) struct FinishedBatch {
+    partition: PartitionId,
+    records: usize,
+    bytes: usize,
+    compressed_bytes: usize,
+    error: Option<Error>,
 }
 
 impl Batch {
-    pub(super) fn new(number: u64, created: Instant, settings: &BatchSettings) -> Self {
-        let builder = BatchBuilder::new(settings.compression);
-        let builder = match settings.level {
-            Some(level) => builder.level(level),
-            None => builder,
-        };
-        let builder = if settings.transactional { builder.transactional() } else { builder };
+    pub(super) fn new(number: u64, created: Instant, buffer: BytesMut) -> Self {
         Self {
             number,
             state: State::Waiting,
             is_closed: false,
+            is_urgent: false,
             created,
-            builder: Some(builder),
-            bytes: BytesMut::new(),
+            contents: Contents::Open(Encoder::new(buffer)),
+            records: 0,
+            bytes: 0,
+            room: 0,
             sequence: None,
             possibly_written: false,
             is_split: false,
             last_error: None,
-            records: Vec::new(),
+            promise: Promise::default(),
             flushed: Vec::new(),
         }
+    }
+
+    /// Returns the encoder of a batch that was never sent.
+    pub(super) fn encoder(&mut self) -> &mut Encoder {
+        let Contents::Open(encoder) = &mut self.contents else { unreachable!("a batch is closed before it is sealed") };
+        encoder
+    }
+
+    /// Adds a record that occupies `room` bytes of the producer's buffer.
+    #[inline]
+    pub(super) fn push(&mut self, record: &RecordRef<'_>, timestamp: i64, room: usize) -> Delivery {
+        let encoder = self.encoder();
+        encoder.push(record, timestamp);
+        self.bytes = encoder.len();
+        self.room += room;
+        self.records += 1;
+        self.promise.delivery(self.records - 1, timestamp)
     }
 
     /// Queues the batch to be sent again.
@@ -82,80 +119,75 @@ impl Batch {
         self.possibly_written && self.sequence.is_some()
     }
 
-    /// Returns the encoded batch with its current sequence number.
-    pub(super) fn build(&mut self, identity: Option<ProducerIdentity>) -> Result<BytesMut> {
-        if let Some(builder) = self.builder.take() {
-            self.bytes = builder
-                .build()
-                .map_err(|error| Error::new(Kind::Corrupt, format!("cannot encode a batch: {error}")))?;
+    /// Returns the bytes that were sent, if any.
+    fn sealed(&self) -> Bytes {
+        match &self.contents {
+            Contents::Sealed(bytes) => bytes.clone(),
+            Contents::Open(_) => Bytes::new(),
         }
-        if let (Some(identity), Some(sequence)) = (identity, self.sequence) {
-            stamp_identity(&mut self.bytes, identity, sequence);
-        }
-        Ok(self.bytes.clone())
     }
 
     /// Keeps the first half of the records and returns a batch with the second half.
-    pub(super) fn split_off_half(&mut self, number: u64, settings: &BatchSettings) -> Result<Self> {
+    pub(super) fn split_off_half(&mut self, number: u64) -> Result<Self> {
         let corrupt = |error: RecordsError| Error::new(Kind::Corrupt, error.to_string());
-        let whole = EncodedBatch::split_off(&mut self.bytes.clone().freeze()).map_err(corrupt)?;
-        let encoded: std::result::Result<Vec<Encoded>, RecordsError> =
-            records(&whole, usize::MAX).map_err(corrupt)?.collect();
-        let encoded = encoded.map_err(corrupt)?;
-        let half = encoded.len() / 2;
-        let (mut first, mut second) =
-            (Self::new(self.number, self.created, settings), Self::new(number, self.created, settings));
-        for (at, record) in encoded.iter().enumerate() {
-            let builder = if at < half { &mut first.builder } else { &mut second.builder };
-            builder.iter_mut().for_each(|builder| builder.push(record));
+        let whole = EncodedBatch::split_off(&mut self.sealed()).map_err(corrupt)?;
+        let half = self.records / 2;
+        let [mut first, mut second] = [self.number, number].map(|number| Self {
+            is_closed: true,
+            is_split: true,
+            possibly_written: self.possibly_written,
+            last_error: self.last_error.clone(),
+            ..Self::new(number, self.created, BytesMut::new())
+        });
+        for (at, record) in (0..).zip(records(&whole, usize::MAX).map_err(corrupt)?) {
+            let record = record.map_err(corrupt)?;
+            let borrowed = RecordRef::from_decoded(&record);
+            let batch = if at < half { &mut first } else { &mut second };
+            drop(batch.push(&borrowed, record.timestamp, borrowed.size()));
         }
-        second.records = self.records.split_off(half.min(self.records.len()));
-        first.records = std::mem::take(&mut self.records);
         first.sequence = self.sequence;
         second.sequence = self.sequence.map(|base| sequence_after(base, i32::try_from(half).unwrap_or(i32::MAX)));
         second.flushed = std::mem::take(&mut self.flushed);
-        (first.is_closed, second.is_closed) = (true, true);
-        (first.is_split, second.is_split) = (true, true);
-        (first.possibly_written, second.possibly_written) = (self.possibly_written, self.possibly_written);
-        (first.last_error, second.last_error) = (self.last_error.clone(), self.last_error.take());
+        self.promise.split(half, [&first.promise, &second.promise]);
         *self = first;
         Ok(second)
     }
 
-    pub(super) fn finish(&mut self, target: &PartitionId, outcome: &Outcome) {
+    pub(super) fn finish(&mut self, target: &PartitionId, outcome: Outcome, ledger: &mut Ledger) {
         self.state = State::Done;
-        self.last_error = match outcome {
-            Outcome::Failed(error) | Outcome::Unwritten(error) => Some(error.clone()),
-            Outcome::Written { .. } => None,
+        let (result, error) = match outcome {
+            Outcome::Failed(error) | Outcome::Unwritten(error) => (BatchResult::Failed(error.clone()), Some(error)),
+            Outcome::Written { base_offset, log_append_time } => {
+                (BatchResult::Written { partition: target.clone(), base_offset, log_append_time }, None)
+            }
         };
-        for (at, record) in (0i64..).zip(self.records.drain(..)) {
-            let result = match outcome {
-                Outcome::Failed(error) | Outcome::Unwritten(error) => Err(error.clone()),
-                Outcome::Written { base_offset, log_append_time } => Ok(RecordMeta {
-                    topic: target.0.clone(),
-                    partition: target.1,
-                    offset: if *base_offset < 0 { -1 } else { base_offset.saturating_add(at) },
-                    timestamp: if *log_append_time < 0 { record.timestamp } else { *log_append_time },
-                }),
-            };
-            // The application may have dropped the delivery.
-            let _gone = record.reply.send(result);
+        if let Some(finished) = &mut ledger.finished {
+            finished.push(FinishedBatch {
+                partition: target.clone(),
+                records: self.records as usize,
+                bytes: self.bytes,
+                compressed_bytes: self.sealed().len(),
+                error: error.clone(),
+            });
         }
+        self.last_error = error;
+        // The next record may use the memory and the room.
+        self.contents = Contents::Sealed(Bytes::new());
+        ledger.room.add_permits(std::mem::take(&mut self.room));
+        self.promise.keep(|| result);
         for flushed in self.flushed.drain(..) {
+            // The application may have stopped waiting.
             let _gone = flushed.send(());
         }
     }
 }
 
-/// Writes producer id, epoch and sequence number into an encoded batch, and updates its CRC.
-fn stamp_identity(bytes: &mut BytesMut, identity: ProducerIdentity, sequence: i32) {
-    const PRODUCER: std::ops::Range<usize> = 43..57;
-    let mut fields = [0u8; 14];
-    fields[..8].copy_from_slice(&identity.id.to_be_bytes());
-    fields[8..10].copy_from_slice(&identity.epoch.to_be_bytes());
-    fields[10..].copy_from_slice(&sequence.to_be_bytes());
-    if let Some(target) = bytes.get_mut(PRODUCER) {
-        target.copy_from_slice(&fields);
-        highwater_protocol::records::batch::stamp_crc(bytes);
+impl FinishedBatch {
+    pub(super) fn report(&self, hooks: &dyn Hooks) {
+        let Self { partition: (ref topic, partition), records, bytes, compressed_bytes, ref error } = *self;
+        match error {
+            Some(error) => hooks.on_batch_failed(&FailedBatch { topic, partition, records, error }),
+            None => hooks.on_batch_written(&TransferredBatch { topic, partition, records, bytes, compressed_bytes }),
+        }
     }
 }

@@ -2,31 +2,34 @@
 
 mod accumulator;
 mod batch;
+mod delivery;
+mod encoder;
 pub mod partitioner;
 mod process;
+mod request;
 mod sender;
 mod session;
 #[cfg(test)]
 mod tests;
 mod transaction;
 
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use highwater_protocol::records::compression::Compression;
-use parking_lot::Mutex;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
+use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::{Notify, Semaphore, SemaphorePermit, TryAcquireError};
 use tokio::time::Instant;
 
 use crate::cluster::Client;
 use crate::error::{Error, Kind, Result, count};
 use crate::property;
-use crate::record::{Record, RecordMeta};
+use crate::record::{Record, RecordMeta, RecordRef};
 use accumulator::{Accumulator, BatchSettings};
+pub use delivery::Delivery;
+#[cfg(test)]
+pub(crate) use encoder::tests::any_records;
 use sender::{RequestSettings, Sender, Shared};
 use session::Session;
 pub use transaction::{Transaction, TransactionalProducer, TransactionalProducerBuilder};
@@ -52,6 +55,13 @@ const CLOSE_WARNING_DELAY: Duration = Duration::from_secs(2);
 const MAX_IN_FLIGHT: usize = 5;
 
 /// The replicas that must have a record before it is acknowledged.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let producer = client.producer().acks(Acks::Leader).build();
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Acks {
     /// None: the producer does not learn whether the record arrived.
@@ -63,6 +73,24 @@ pub enum Acks {
 }
 
 /// Configures a [`Producer`].
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # use std::time::Duration;
+/// # async fn example(client: Client) -> Result<()> {
+/// let producer = client
+///     .producer()
+///     .default_topic("orders")
+///     .compression(Compression::Zstd)
+///     .compression_level(6)
+///     .linger(Duration::from_millis(20))
+///     .batch_bytes(512 << 10)
+///     .max_buffered_bytes(16 << 20)
+///     .max_block(Duration::from_secs(5))
+///     .delivery_timeout(Duration::from_secs(30))
+///     .build();
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct ProducerBuilder {
@@ -79,22 +107,11 @@ pub struct ProducerBuilder {
 
 impl ProducerBuilder {
     pub(crate) fn new(client: Client) -> Self {
-        let batch_settings = BatchSettings {
-            compression: Compression::Lz4,
-            level: None,
-            batch_bytes: 256 << 10,
-            linger: Duration::from_millis(5),
-            idempotent: true,
-            transactional: false,
-            max_in_flight: MAX_IN_FLIGHT,
-            delivery_timeout: Duration::from_secs(120),
-            retry_backoff: Duration::from_millis(100),
-        };
         Self {
             creates_topics: client.creates_topics(),
             client,
             acks: Acks::All,
-            batch_settings,
+            batch_settings: BatchSettings::default(),
             max_request_bytes: 1 << 20,
             max_buffered_bytes: 64 << 20,
             max_block: Duration::from_secs(60),
@@ -200,6 +217,13 @@ impl ProducerBuilder {
     }
 
     /// Sets a property by Kafka's name.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let producer = client.producer().set("linger.ms", "20")?.set("compression.type", "zstd")?.build();
+    /// # Ok(()) }
+    /// ```
     pub fn set(self, key: &str, value: &str) -> Result<Self> {
         let wrong = |wanted: &str| property::invalid_value(key, value, wanted);
         Ok(match key {
@@ -260,8 +284,12 @@ impl ProducerBuilder {
         if self.batch_settings.idempotent {
             self.batch_settings.max_in_flight = self.batch_settings.max_in_flight.min(MAX_IN_FLIGHT);
         }
+        self.max_buffered_bytes = self.max_buffered_bytes.min(Semaphore::MAX_PERMITS);
+        let room = Arc::new(Semaphore::new(self.max_buffered_bytes));
+        let has_hooks = !self.client.hooks().is_empty();
         Arc::new(Shared {
-            accumulator: Mutex::new(Accumulator::new(self.batch_settings.clone())),
+            accumulator: Mutex::new(Accumulator::new(self.batch_settings.clone(), Arc::clone(&room), has_hooks)),
+            room,
             wake: Notify::new(),
             closing: AtomicBool::new(false),
             ended: tokio::sync::watch::Sender::new(false),
@@ -281,13 +309,11 @@ impl ProducerBuilder {
             metadata_max_age: self.metadata_max_age,
         };
         tokio::spawn(Sender::new(self.client.clone(), Arc::clone(&shared), requests, session).run());
-        let room = self.max_buffered_bytes.min(Semaphore::MAX_PERMITS);
         Producer {
             handle: Arc::new(Handle {
                 client: self.client,
                 shared,
-                room: Arc::new(Semaphore::new(room)),
-                room_bytes: room,
+                room_bytes: self.max_buffered_bytes,
                 max_record_bytes: self.max_request_bytes,
                 max_block: self.max_block,
                 default_topic: self.default_topic,
@@ -301,6 +327,15 @@ impl ProducerBuilder {
 ///
 /// After the last clone is dropped, the remaining records are still sent while the runtime lives. Call
 /// [`Producer::close`] to wait for them.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let producer = client.producer().build();
+/// producer.send(Record::new("orders").key("42").value("paid")).await?;
+/// producer.close().await;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 pub struct Producer {
     handle: Arc<Handle>,
@@ -310,7 +345,6 @@ pub struct Producer {
 struct Handle {
     client: Client,
     shared: Arc<Shared>,
-    room: Arc<Semaphore>,
     room_bytes: usize,
     max_record_bytes: usize,
     max_block: Duration,
@@ -336,25 +370,22 @@ pub enum TryEnqueue {
     Refused(Error),
 }
 
-/// A future with the result of sending a record.
-#[derive(Debug)]
-#[must_use = "dropping a delivery hides its failure"]
-pub struct Delivery {
-    reply: oneshot::Receiver<Result<RecordMeta>>,
-}
-
-impl Future for Delivery {
-    type Output = Result<RecordMeta>;
-
-    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        Pin::new(&mut self.reply).poll(context).map(|reply| {
-            reply.unwrap_or_else(|_| Err(Error::new(Kind::Closed, "the producer ended before the record was sent")))
-        })
-    }
+/// Why a record cannot be added without waiting.
+enum Obstacle {
+    UnknownTopic,
+    Full,
 }
 
 impl Producer {
     /// Sends a record and waits for its acknowledgement.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(producer: Producer) -> Result<()> {
+    /// let meta = producer.send(Record::new("orders").key("42").value("paid")).await?;
+    /// println!("partition {}, offset {}", meta.partition, meta.offset);
+    /// # Ok(()) }
+    /// ```
     pub async fn send(&self, record: Record) -> Result<RecordMeta> {
         self.enqueue(record).await?.await
     }
@@ -363,60 +394,105 @@ impl Producer {
     ///
     /// Records of a partition are written in the order of these calls. The record is sent even if the returned
     /// [`Delivery`] is dropped.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(producer: Producer) -> Result<()> {
+    /// let delivery = producer.enqueue(Record::new("orders").value("paid")).await?;
+    /// tokio::spawn(async move { println!("{:?}", delivery.await) });
+    /// # Ok(()) }
+    /// ```
     pub async fn enqueue(&self, record: Record) -> Result<Delivery> {
-        let (record, size) = self.check_record(record)?;
-        let handle = &self.handle;
-        let partitions = match handle.client.cached_partition_count(&record.topic) {
-            Some(partitions) => partitions,
-            None => {
-                let topic = handle.client.topic(&record.topic, handle.creates_topics, handle.max_block).await?;
-                i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)
-            }
-        };
-        if handle.room.available_permits() < usize::try_from(size).unwrap_or(usize::MAX) {
-            // No record fits until these batches are sent, so do not let them linger.
-            handle.shared.accumulator.lock().close_batches();
-            handle.shared.wake.notify_one();
-        }
-        let room = tokio::time::timeout(handle.max_block, Arc::clone(&handle.room).acquire_many_owned(size)).await;
-        match room {
-            Ok(Ok(room)) => self.push(record, partitions, room),
-            Ok(Err(_)) => Err(closed()),
-            Err(_) => Err(Error::new(
-                Kind::TimedOut,
-                format!(
-                    "no buffer space for {size} bytes within {:?}: all {} bytes hold unacknowledged records",
-                    handle.max_block, handle.room_bytes
-                ),
-            )),
+        self.enqueue_ref(record.borrowed()).await
+    }
+
+    /// Like [`Producer::enqueue`], for a record that borrows its bytes. This is the fastest way to send: it copies the
+    /// bytes into their batch, and allocates nothing.
+    ///
+    /// ```no_run
+    /// # async fn example(producer: highwater_client::Producer, text: String) -> highwater_client::Result<()> {
+    /// use highwater_client::RecordRef;
+    ///
+    /// let mut deliveries = Vec::new();
+    /// for line in text.lines() {
+    ///     deliveries.push(producer.enqueue_ref(RecordRef::new("lines").value(line)).await?);
+    /// }
+    /// for delivery in deliveries {
+    ///     delivery.await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub async fn enqueue_ref(&self, mut record: RecordRef<'_>) -> Result<Delivery> {
+        // Otherwise a loop around this would keep the sender from its thread until the buffer is full.
+        tokio::task::coop::consume_budget().await;
+        record.topic = self.topic_of(record.topic)?;
+        match self.try_push(&record)? {
+            Ok(delivery) => Ok(delivery),
+            // In a box, so that the future of each record stays small.
+            Err(_) => Box::pin(self.wait_and_push(&record)).await,
         }
     }
 
     /// Adds a record to the buffer without waiting.
-    pub fn try_enqueue(&self, record: Record) -> std::result::Result<Delivery, TryEnqueue> {
-        let (record, size) = self.check_record(record).map_err(TryEnqueue::Refused)?;
-        let Some(partitions) = self.handle.client.cached_partition_count(&record.topic) else {
-            return Err(TryEnqueue::Unknown(Box::new(record)));
-        };
-        match Arc::clone(&self.handle.room).try_acquire_many_owned(size) {
-            Ok(room) => self.push(record, partitions, room).map_err(TryEnqueue::Refused),
-            Err(tokio::sync::TryAcquireError::NoPermits) => Err(TryEnqueue::Full(Box::new(record))),
-            Err(tokio::sync::TryAcquireError::Closed) => Err(TryEnqueue::Refused(closed())),
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(producer: Producer) -> Result<()> {
+    /// match producer.try_enqueue(Record::new("clicks").value("home")) {
+    ///     Ok(delivery) => drop(delivery),
+    ///     Err(TryEnqueue::Full(record)) => eprintln!("dropping {record:?}"),
+    ///     Err(TryEnqueue::Unknown(record)) => drop(producer.enqueue(*record).await?),
+    ///     Err(TryEnqueue::Refused(error)) => return Err(error),
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub fn try_enqueue(&self, mut record: Record) -> std::result::Result<Delivery, TryEnqueue> {
+        if record.topic.is_empty() {
+            record.topic = self.topic_of("").map_err(TryEnqueue::Refused)?.to_owned();
         }
+        self.try_push(&record.borrowed()).map_err(TryEnqueue::Refused)?.map_err(|obstacle| match obstacle {
+            Obstacle::UnknownTopic => TryEnqueue::Unknown(Box::new(record)),
+            Obstacle::Full => TryEnqueue::Full(Box::new(record)),
+        })
     }
 
     /// Sends a record with a null value, which deletes the key from a compacted topic.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(producer: Producer) -> Result<()> {
+    /// producer.tombstone("customers", "42").await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn tombstone(&self, topic: impl Into<String>, key: impl Into<bytes::Bytes>) -> Result<RecordMeta> {
         self.send(Record::new(topic).key(key)).await
     }
 
     /// Waits until all records enqueued so far are acknowledged or have failed.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(producer: Producer) -> Result<()> {
+    /// let delivery = producer.enqueue(Record::new("orders").value("paid")).await?;
+    /// producer.flush().await;
+    /// delivery.await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn flush(&self) {
         self.handle.shared.flush().await;
     }
 
     /// Returns the number of records without an acknowledgement, and why the first of them fails to be written, if it
     /// has failed already. The producer continues to retry.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(producer: Producer) -> Result<()> {
+    /// if let (records, Some(cause)) = producer.unacknowledged() {
+    ///     eprintln!("{records} records wait: {cause}");
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub fn unacknowledged(&self) -> (usize, Option<Error>) {
         self.handle.shared.accumulator.lock().unacknowledged()
     }
@@ -439,6 +515,14 @@ impl Producer {
 
     /// Like [`Producer::close`], but with a time limit. Records that are not acknowledged by then fail, and the error
     /// has their number and the reason.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example(producer: Producer) -> Result<()> {
+    /// producer.close_within(Duration::from_secs(10)).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn close_within(self, time: Duration) -> Result<()> {
         if tokio::time::timeout(time.min(property::MAX_DURATION), self.wait_until_ended()).await.is_ok() {
             return Ok(());
@@ -459,7 +543,7 @@ impl Producer {
 
     /// Stops accepting records and waits until the sender has stopped.
     async fn wait_until_ended(&self) {
-        self.handle.room.close();
+        self.handle.shared.room.close();
         self.handle.shared.closing.store(true, Ordering::Release);
         let mut ended = self.handle.shared.ended.subscribe();
         self.handle.shared.wake.notify_one();
@@ -467,32 +551,85 @@ impl Producer {
         let _ended = ended.wait_for(|ended| *ended).await;
     }
 
-    fn check_record(&self, mut record: Record) -> Result<(Record, u32)> {
-        if record.topic.is_empty() {
-            let none = || Error::new(Kind::Config, "the record names no topic, and the producer has no default topic");
-            record.topic = self.handle.default_topic.clone().ok_or_else(none)?;
-        }
+    /// Returns the topic that a record names, or the default topic.
+    #[inline]
+    fn topic_of<'a>(&'a self, named: &'a str) -> Result<&'a str> {
+        let none = || Error::new(Kind::Config, "the record names no topic, and the producer has no default topic");
+        if named.is_empty() { self.handle.default_topic.as_deref().ok_or_else(none) } else { Ok(named) }
+    }
+
+    fn checked_size(&self, record: &RecordRef<'_>) -> Result<u32> {
         let (size, limit) = (record.size(), self.handle.max_record_bytes.min(self.handle.room_bytes));
-        match u32::try_from(size) {
-            Ok(bytes) if size <= limit => Ok((record, bytes)),
-            _ => Err(Error::new(
-                Kind::Config,
-                format!("the record has {size} bytes, but max.request.size allows {limit}"),
+        u32::try_from(size).ok().filter(|_| size <= limit).ok_or_else(|| {
+            Error::new(Kind::Config, format!("the record has {size} bytes, but max.request.size allows {limit}"))
+        })
+    }
+
+    fn try_push(&self, record: &RecordRef<'_>) -> Result<std::result::Result<Delivery, Obstacle>> {
+        let Handle { client, shared, .. } = &*self.handle;
+        let (size, now_ms) = (self.checked_size(record)?, now_ms());
+        let mut accumulator = shared.accumulator.lock();
+        let look_up = || client.cached_partition_count(record.topic);
+        let Some(partitions) = accumulator.partition_count(record.topic, client.metadata_version(), look_up) else {
+            return Ok(Err(Obstacle::UnknownTopic));
+        };
+        match shared.room.try_acquire_many(size) {
+            Ok(room) => self.push(accumulator, record, partitions, now_ms, room).map(Ok),
+            Err(TryAcquireError::NoPermits) => Ok(Err(Obstacle::Full)),
+            Err(TryAcquireError::Closed) => Err(closed()),
+        }
+    }
+
+    async fn wait_and_push(&self, record: &RecordRef<'_>) -> Result<Delivery> {
+        let Handle { client, shared, creates_topics, max_block, room_bytes, .. } = &*self.handle;
+        let size = self.checked_size(record)?;
+        let partitions = match client.cached_partition_count(record.topic) {
+            Some(partitions) => partitions,
+            None => {
+                let topic = client.topic(record.topic, *creates_topics, *max_block).await?;
+                i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)
+            }
+        };
+        // No record fits until some batches are sent, so do not let them linger.
+        if shared.room.available_permits() < size as usize && shared.accumulator.lock().hurry() {
+            shared.wake.notify_one();
+        }
+        match tokio::time::timeout(*max_block, shared.room.acquire_many(size)).await {
+            Ok(Ok(room)) => self.push(shared.accumulator.lock(), record, partitions, now_ms(), room),
+            Ok(Err(_)) => Err(closed()),
+            Err(_) => Err(Error::new(
+                Kind::TimedOut,
+                format!(
+                    "no buffer space for {size} bytes within {max_block:?}: all {room_bytes} bytes hold unacknowledged \
+                     records"
+                ),
             )),
         }
     }
 
-    fn push(&self, record: Record, partitions: i32, room: OwnedSemaphorePermit) -> Result<Delivery> {
-        let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let now = (Instant::now(), i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX));
-        let shared = &self.handle.shared;
-        let has_leader = |topic: &str, partition| self.handle.client.leader(topic, partition).is_some();
-        let (reply, is_ready) = shared.accumulator.lock().push(record, partitions, has_leader, now, room)?;
-        if is_ready {
-            shared.wake.notify_one();
+    #[inline]
+    fn push(
+        &self,
+        mut accumulator: MutexGuard<'_, Accumulator>,
+        record: &RecordRef<'_>,
+        partitions: i32,
+        now_ms: i64,
+        room: SemaphorePermit<'_>,
+    ) -> Result<Delivery> {
+        let has_leader = |partition| self.handle.client.leader(record.topic, partition).is_some();
+        let (delivery, must_wake) = accumulator.push(record, partitions, has_leader, (Instant::now, now_ms))?;
+        drop(accumulator);
+        room.forget();
+        if must_wake {
+            self.handle.shared.wake.notify_one();
         }
-        Ok(Delivery { reply })
+        Ok(delivery)
     }
+}
+
+fn now_ms() -> i64 {
+    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX)
 }
 
 fn closed() -> Error {

@@ -2,14 +2,12 @@
 //! a key.
 
 use std::hash::{BuildHasher, RandomState};
-use std::time::Duration;
-
-use tokio::time::Instant;
-
-/// How long records go to a partition before its leader is checked again.
-const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Returns the murmur2 hash of a key, as the Java client computes it.
+///
+/// ```
+/// assert_eq!(highwater_client::producer::partitioner::murmur2(b"abc"), 479_470_107);
+/// ```
 pub fn murmur2(bytes: &[u8]) -> i32 {
     const SEED: u32 = 0x9747_b28c;
     const MULTIPLIER: u32 = 0x5bd1_e995;
@@ -34,6 +32,10 @@ pub fn murmur2(bytes: &[u8]) -> i32 {
 }
 
 /// Returns the partition of a key in a topic with this many partitions.
+///
+/// ```
+/// assert_eq!(highwater_client::producer::partitioner::partition_for_key(b"abc", 10), 7);
+/// ```
 pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
     (murmur2(key) & i32::MAX).checked_rem(partitions).unwrap_or(0)
 }
@@ -52,8 +54,8 @@ pub fn of_key(key: &[u8], partitions: i32) -> i32 {
 pub(crate) struct Sticky {
     current: i32,
     bytes: usize,
-    /// When the current partition was last known to have a leader.
-    checked: Option<Instant>,
+    /// The current partition was checked for a leader since the metadata last changed.
+    pub(crate) is_checked: bool,
 }
 
 impl Sticky {
@@ -64,7 +66,7 @@ impl Sticky {
     }
 
     fn starting_at(current: i32) -> Self {
-        Self { current, bytes: 0, checked: None }
+        Self { current, bytes: 0, is_checked: false }
     }
 
     pub(crate) fn partition(&self, partitions: i32) -> i32 {
@@ -72,8 +74,8 @@ impl Sticky {
     }
 
     /// Moves on to the next partition that has a leader, if the current one has none.
-    pub(crate) fn skip_leaderless(&mut self, partitions: i32, now: Instant, has_leader: impl Fn(i32) -> bool) {
-        if self.checked.is_some_and(|checked| now < checked + LEADER_CHECK_INTERVAL) {
+    pub(crate) fn skip_leaderless(&mut self, partitions: i32, has_leader: impl Fn(i32) -> bool) {
+        if self.is_checked {
             return;
         }
         let start = self.partition(partitions);
@@ -81,7 +83,7 @@ impl Sticky {
         if let Some(next) = next.filter(|next| *next != start) {
             *self = Self::starting_at(next);
         }
-        self.checked = Some(now);
+        self.is_checked = true;
     }
 
     pub(crate) fn add_bytes(&mut self, bytes: usize, batch_bytes: usize) {
@@ -129,7 +131,7 @@ mod tests {
     fn partitions_without_a_leader_are_skipped() {
         let next = |start, leaders: &[bool; 3]| {
             let mut sticky = Sticky::starting_at(start);
-            sticky.skip_leaderless(3, Instant::now(), |partition| leaders[usize::try_from(partition).expect("small")]);
+            sticky.skip_leaderless(3, |partition| leaders[usize::try_from(partition).expect("small")]);
             sticky.partition(3)
         };
         assert_eq!(next(1, &[true, true, true]), 1);

@@ -5,24 +5,26 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::InitProducerIdRequest;
-use highwater_protocol::message::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use highwater_protocol::message::produce_response::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceResponse,
 };
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::accumulator::{Accumulator, Outcome, OutgoingBatch, PartitionId, ProducerIdentity};
+use super::accumulator::{Accumulator, BatchSettings, Outcome, OutgoingBatch, PartitionId, ProducerIdentity};
+use super::request::{Request, TOPIC_ID_VERSION, TopicBatches};
 use super::session::Session;
+use crate::buffers::Buffers;
 use crate::cluster::{Broker, Client, RETRY_BACKOFF};
-use crate::connection::Connection;
+use crate::connection::{Connection, decode};
 use crate::denial::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 
@@ -30,6 +32,8 @@ use crate::error::{Error, Kind, Result, check_code};
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) accumulator: Mutex<Accumulator>,
+    /// The free bytes of the buffer.
+    pub(crate) room: Arc<Semaphore>,
     pub(crate) wake: Notify,
     pub(crate) closing: AtomicBool,
     pub(crate) ended: tokio::sync::watch::Sender<bool>,
@@ -65,6 +69,7 @@ enum Event {
         sent: Vec<(PartitionId, u64)>,
         outcomes: Vec<Outcome>,
         named: NamedLeaders,
+        throttle_time_ms: i32,
     },
     Connected {
         leader: i32,
@@ -86,10 +91,20 @@ struct NamedLeaders {
     brokers: Vec<Broker>,
 }
 
+/// A batch with its header.
+struct SealedBatch {
+    partition: PartitionId,
+    number: u64,
+    bytes: Bytes,
+}
+
 pub(crate) struct Sender {
     pub(crate) client: Client,
     pub(crate) shared: Arc<Shared>,
     pub(crate) requests: RequestSettings,
+    batch_settings: BatchSettings,
+    /// For compressed batches.
+    buffers: Buffers,
     /// Only a transactional producer has one.
     session: Option<Arc<Session>>,
     is_adding_partitions: bool,
@@ -113,7 +128,10 @@ impl Sender {
         requests: RequestSettings,
         session: Option<Arc<Session>>,
     ) -> Self {
+        let batch_settings = shared.accumulator.lock().settings.clone();
         Self {
+            batch_settings,
+            buffers: Buffers::default(),
             next_refresh: Instant::now() + requests.metadata_max_age,
             client,
             shared,
@@ -135,18 +153,28 @@ impl Sender {
     pub(crate) async fn run(mut self) {
         loop {
             let now = Instant::now();
-            if self.send_ready(now) {
+            let has_ended = self.send_ready(now);
+            let (deadline, finished) = {
+                let mut accumulator = self.shared.accumulator.lock();
+                // This loop runs at least once a second, or a batch waits.
+                accumulator.buffers.expire(now);
+                (accumulator.deadline(now), accumulator.take_finished())
+            };
+            self.buffers.expire(now);
+            finished.iter().for_each(|batch| self.client.hooks().call(|hooks| batch.report(hooks)));
+            if has_ended {
                 break;
             }
-            let deadline = self.shared.accumulator.lock().deadline(now);
             // Wake up after the shortest pause between retries.
             let deadline =
                 deadline.unwrap_or(now + Duration::from_secs(1)).min(self.next_try(now)).min(self.next_refresh);
             tokio::select! {
                 () = self.shared.wake.notified() => {}
                 Some(done) = self.tasks.join_next() => {
-                    if let Ok(event) = done {
+                    let mut done = Some(done);
+                    while let Some(Ok(event)) = done {
                         self.handle(event);
+                        done = self.tasks.try_join_next();
                     }
                 }
                 () = tokio::time::sleep_until(deadline) => {}
@@ -166,7 +194,7 @@ impl Sender {
             let mut accumulator = self.shared.accumulator.lock();
             accumulator.expire(now);
             if self.shared.closing.load(Ordering::Acquire) {
-                accumulator.close_batches();
+                accumulator.hurry();
                 if accumulator.end_if_empty() {
                     return true;
                 }
@@ -220,46 +248,68 @@ impl Sender {
             return;
         };
         while !targets.is_empty() && self.in_flight.get(&leader).copied().unwrap_or(0) < self.requests.max_in_flight {
-            let mut batches: Vec<OutgoingBatch> = Vec::new();
-            let (mut bytes, mut left) = (0usize, Vec::new());
-            for target in targets {
-                if bytes >= self.requests.max_bytes {
-                    left.push(target);
-                    continue;
-                }
-                // If a batch cannot be encoded, its records have already failed.
-                if let Ok(Some(batch)) = self.shared.accumulator.lock().take(&target, now) {
+            let (mut batches, mut bytes) = (Vec::new(), 0usize);
+            let mut left = targets.into_iter();
+            while bytes < self.requests.max_bytes
+                && let Some(target) = left.next()
+            {
+                if let Some(batch) = self.seal_next(leader, target, now) {
                     bytes = bytes.saturating_add(batch.bytes.len());
                     batches.push(batch);
-                    left.push(target);
                 }
             }
-            targets = left;
+            // Partitions that had their turn go last.
+            targets = left.chain(batches.iter().map(|batch| batch.partition.clone())).collect();
             if batches.is_empty() || !self.send(leader, &connection, batches) {
                 break;
             }
         }
     }
 
+    /// Takes the next batch of a partition, compresses it and completes its header.
+    fn seal_next(&mut self, leader: i32, partition: PartitionId, now: Instant) -> Option<SealedBatch> {
+        let OutgoingBatch { number, contents, producer } = self.shared.accumulator.lock().take(&partition, now)?;
+        match contents.seal(producer, &self.batch_settings, &mut self.buffers) {
+            Ok(bytes) => {
+                self.shared.accumulator.lock().keep(&partition, number, bytes.clone());
+                Some(SealedBatch { partition, number, bytes })
+            }
+            Err(error) => {
+                self.handle_outcomes(leader, vec![((partition, number), Outcome::Unwritten(error))]);
+                self.shared.wake.notify_one();
+                None
+            }
+        }
+    }
+
     /// Sends batches in one request. Returns whether the connection accepts more.
-    fn send(&mut self, leader: i32, connection: &Connection, batches: Vec<OutgoingBatch>) -> bool {
-        let sent: Vec<(PartitionId, u64)> =
-            batches.iter().map(|batch| (batch.partition.clone(), batch.number)).collect();
+    fn send(&mut self, leader: i32, connection: &Connection, batches: Vec<SealedBatch>) -> bool {
+        let sent = || batches.iter().map(|batch| (batch.partition.clone(), batch.number));
         let started = connection.version(ApiKey::Produce).and_then(|version| {
-            let version = self.session.as_ref().map_or(version, |session| version.min(session.protocol.produce));
-            let (request, ids) = self.request(batches, version);
+            let session = self.session.as_deref();
+            let version = session.map_or(version, |session| version.min(session.protocol.produce));
+            let request = Request {
+                transactional_id: session.map(|session| session.id.as_str()),
+                acks: self.requests.acks,
+                timeout_ms: self.requests.timeout_ms,
+                topics: by_topic(&self.client, &batches, version),
+            };
+            let frame = |correlation_id, client_id: &str| request.frame(correlation_id, client_id, version);
             if self.requests.acks == 0 {
-                let written = connection.send_without_response(&request, version)?;
-                self.tasks.spawn(wait_until_written(leader, sent.clone(), written));
+                let written = connection.send_without_response(ApiKey::Produce, &frame)?;
+                self.tasks.spawn(wait_until_written(leader, sent().collect(), written));
             } else {
-                let response = connection.send(&request, version)?;
-                self.tasks.spawn(wait_for_response(leader, sent.clone(), ids, response));
+                let ids = request.topics.iter().map(|(name, topic)| ((*name).to_owned(), topic.id)).collect();
+                let (response, address) =
+                    (connection.send_frame(ApiKey::Produce, &frame, None)?, connection.address().to_owned());
+                let response = async move { decode(response.await?, version, &address) };
+                self.tasks.spawn(wait_for_response(leader, sent().collect(), ids, response));
             }
             Ok(())
         });
         if let Err(error) = started {
             let failed = Outcome::Unwritten(error);
-            self.handle_outcomes(leader, sent.into_iter().map(|sent| (sent, failed.clone())).collect());
+            self.handle_outcomes(leader, sent().map(|sent| (sent, failed.clone())).collect());
             // Wake up at once: another leader may be known by now.
             self.shared.wake.notify_one();
             return false;
@@ -268,32 +318,10 @@ impl Sender {
         true
     }
 
-    fn request(&self, batches: Vec<OutgoingBatch>, version: i16) -> (ProduceRequest, HashMap<String, Uuid>) {
-        let by_id = version >= 13;
-        let mut topics: BTreeMap<String, Vec<PartitionProduceData>> = BTreeMap::new();
-        for batch in batches {
-            let data = PartitionProduceData { index: batch.partition.1, records: Some(batch.bytes) };
-            topics.entry(batch.partition.0).or_default().push(data);
-        }
-        let id = |name: &String| self.client.cached_topic_id(name);
-        let ids: HashMap<String, Uuid> =
-            topics.keys().map(|name| (name.clone(), if by_id { id(name) } else { Uuid::nil() })).collect();
-        let topic_data = topics
-            .into_iter()
-            .map(|(name, partition_data)| TopicProduceData {
-                topic_id: ids.get(&name).copied().unwrap_or_default(),
-                name: if by_id { String::new() } else { name },
-                partition_data,
-            })
-            .collect();
-        let (acks, timeout_ms) = (self.requests.acks, self.requests.timeout_ms);
-        let transactional_id = self.session.as_ref().map(|session| session.id.clone());
-        (ProduceRequest { transactional_id, acks, timeout_ms, topic_data }, ids)
-    }
-
     fn handle(&mut self, event: Event) {
         match event {
-            Event::Answered { leader, sent, outcomes, named } => {
+            Event::Answered { leader, sent, outcomes, named, throttle_time_ms } => {
+                self.client.hooks().throttled(leader, throttle_time_ms);
                 if let Some(count) = self.in_flight.get_mut(&leader) {
                     *count = count.saturating_sub(1);
                 }
@@ -377,10 +405,8 @@ impl Sender {
             return;
         }
         if let Some((_, error)) = failure {
-            self.shared
-                .accumulator
-                .lock()
-                .set_obstacles(|target| targets.binary_search(target).is_ok().then(|| error.clone()));
+            let targets = BTreeSet::from_iter(targets);
+            self.shared.accumulator.lock().set_obstacles(|target| targets.contains(target).then(|| error.clone()));
             // There may be a new leader.
             self.stale_topics.extend(targets.iter().map(|target| target.0.clone()));
         }
@@ -432,6 +458,17 @@ impl Sender {
     }
 }
 
+/// Groups batches by topic. The ids are nil if this version of the request has names.
+fn by_topic<'a>(client: &Client, batches: &'a [SealedBatch], version: i16) -> BTreeMap<&'a str, TopicBatches> {
+    let mut topics = BTreeMap::new();
+    for SealedBatch { partition: (name, partition), bytes, .. } in batches {
+        let id = || if version >= TOPIC_ID_VERSION { client.cached_topic_id(name) } else { Uuid::nil() };
+        let topic = topics.entry(name.as_str()).or_insert_with(|| TopicBatches { id: id(), partitions: Vec::new() });
+        topic.partitions.push((*partition, bytes.clone()));
+    }
+    topics
+}
+
 fn topic_error(client: &Client, (name, code): (String, ErrorCode)) -> (String, Error) {
     let error = Error::broker(code, &format!("topic {name}"), None).needs(client, Operation::Write, &name);
     (name, error)
@@ -443,9 +480,10 @@ async fn wait_for_response(
     ids: HashMap<String, Uuid>,
     response: impl Future<Output = Result<ProduceResponse>>,
 ) -> Event {
-    let mut named = NamedLeaders::default();
+    let (mut named, mut throttle_time_ms) = (NamedLeaders::default(), 0);
     let outcomes = match response.await {
         Ok(response) => {
+            throttle_time_ms = response.throttle_time_ms;
             named.brokers = response.node_endpoints.iter().map(broker).collect();
             let outcome = |(target, _): &(PartitionId, u64)| {
                 let found = partition_response(&response, &ids, target);
@@ -461,7 +499,7 @@ async fn wait_for_response(
         }
         Err(error) => sent.iter().map(|_| Outcome::Failed(error.clone())).collect(),
     };
-    Event::Answered { leader, sent, outcomes, named }
+    Event::Answered { leader, sent, outcomes, named, throttle_time_ms }
 }
 
 /// Waits until a request with `acks=0` is written to the socket, which counts as its acknowledgement.
@@ -475,7 +513,7 @@ async fn wait_until_written(
         Err(error) => Outcome::Failed(error),
     };
     let outcomes = vec![outcome; sent.len()];
-    Event::Answered { leader, sent, outcomes, named: NamedLeaders::default() }
+    Event::Answered { leader, sent, outcomes, named: NamedLeaders::default(), throttle_time_ms: 0 }
 }
 
 fn broker(endpoint: &NodeEndpoint) -> Broker {

@@ -7,7 +7,7 @@ use highwater_protocol::message::produce_response::{PartitionProduceResponse, Pr
 use highwater_protocol::message::{InitProducerIdRequest, InitProducerIdResponse, ProduceRequest};
 
 use super::*;
-use crate::fake_broker::{ReceivedRequest, ResponseFrame, TOPIC, start_and_connect};
+use crate::fake_broker::{ReceivedRequest, ResponseFrame, TOPIC, start_and_connect, start_broker};
 
 fn answered(asked: ReceivedRequest, error_code: ErrorCode, message: Option<&str>) -> ResponseFrame {
     match asked.key {
@@ -71,4 +71,44 @@ async fn the_error_names_the_partition_of_the_record() {
     let producer = client.producer().delivery_timeout(Duration::from_millis(300)).build();
     let error = producer.send(Record::new(TOPIC).partition(1).value("x")).await.expect_err("it has no leader");
     assert!(error.to_string().contains("t-1 has no leader"), "{error}");
+}
+
+#[tokio::test]
+async fn statistics_count_throttling_and_failures() {
+    let (statistics, is_silent) = (crate::Statistics::new(), AtomicBool::new(false));
+    let address = start_broker(&[1], &[], move |asked| {
+        let throttled = ProduceResponse { throttle_time_ms: 250, ..ProduceResponse::default() };
+        // The first response lacks the partition, and there is no second one.
+        if is_silent.swap(true, Ordering::Relaxed) { None } else { asked.respond(|_: ProduceRequest| throttled) }
+    });
+    let builder = Client::builder(address.await.to_string()).hooks(statistics.clone());
+    let producer = builder.connect().await.expect("connects").producer().idempotent(false).build();
+    producer.send(Record::new(TOPIC).value("x")).await.expect_err("the response is invalid");
+    drop(producer.enqueue(Record::new(TOPIC).value("y")).await.expect("the buffer has space"));
+    producer.clone().close_within(Duration::from_millis(20)).await.expect_err("there is no response");
+    producer.close().await;
+    let counters = statistics.snapshot();
+    assert_eq!((counters.throttle_milliseconds, counters.records_failed, counters.records_written), (250, 2, 0));
+    assert_eq!(
+        (counters.connections, counters.connection_failures),
+        (2, 0),
+        "to the bootstrap address and to the broker"
+    );
+}
+
+#[tokio::test]
+async fn a_full_buffer_returns_the_record_and_has_room_after_the_acknowledgement() {
+    let client = start_and_connect(&[1], |asked| answered(asked, ErrorCode::None, None)).await;
+    let producer = client.producer().linger(Duration::from_secs(600)).max_buffered_bytes(300).build();
+    let record = || Record::new(TOPIC).value(vec![7; 100]);
+    for _ in 0..3 {
+        // A record that is refused gives its room back.
+        assert!(matches!(producer.try_enqueue(record().partition(9)), Err(TryEnqueue::Refused(_))));
+        let deliveries = [(); 2].map(|()| producer.try_enqueue(record()).expect("the buffer has space"));
+        assert!(matches!(producer.try_enqueue(record()), Err(TryEnqueue::Full(returned)) if *returned == record()));
+        producer.flush().await;
+        for (offset, delivery) in (0..).zip(deliveries) {
+            assert_eq!(delivery.await.expect("is written").offset, offset);
+        }
+    }
 }

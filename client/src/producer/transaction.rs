@@ -10,9 +10,18 @@ use super::session::Session;
 use super::{Delivery, Producer, ProducerBuilder};
 use crate::consumer::Consumer;
 use crate::error::{Error, Kind, Result};
-use crate::record::{Record, RecordMeta};
+use crate::record::{Record, RecordMeta, RecordRef};
 
 /// Configures a [`TransactionalProducer`].
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # use std::time::Duration;
+/// # async fn example(client: Client) -> Result<()> {
+/// let builder = client.producer().transactional("transfers-0");
+/// let producer = builder.transaction_timeout(Duration::from_secs(10)).build().await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct TransactionalProducerBuilder {
@@ -49,6 +58,18 @@ impl TransactionalProducerBuilder {
 }
 
 /// Writes transactions, one at a time.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let mut producer = client.producer().transactional("transfers-0").build().await?;
+/// let transaction = producer.begin().await?;
+/// transaction.enqueue(Record::new("debits").key("ann").value("10")).await?;
+/// transaction.enqueue_ref(RecordRef::new("credits").key("bob").value("10")).await?;
+/// transaction.commit().await?;
+/// producer.close().await?;
+/// # Ok(()) }
+/// ```
 #[derive(Debug)]
 pub struct TransactionalProducer {
     producer: Producer,
@@ -95,12 +116,24 @@ pub struct Transaction<'a> {
 impl Transaction<'_> {
     /// Adds a record, and waits only for buffer space.
     pub async fn enqueue(&self, record: Record) -> Result<()> {
+        self.enqueue_ref(record.borrowed()).await
+    }
+
+    /// Like [`Transaction::enqueue`], for a record that borrows its bytes.
+    pub async fn enqueue_ref(&self, record: RecordRef<'_>) -> Result<()> {
         self.delivery(record).await.map(drop)
     }
 
     /// Adds a record, and waits until its partition has it. Use [`Transaction::enqueue`] unless you need the offset.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(transaction: Transaction<'_>) -> Result<()> {
+    /// let offset = transaction.send(Record::new("debits").value("10")).await?.offset;
+    /// # Ok(()) }
+    /// ```
     pub async fn send(&self, record: Record) -> Result<RecordMeta> {
-        self.delivery(record).await?.await
+        self.delivery(record.borrowed()).await?.await
     }
 
     /// Waits until the partitions have all records that were added so far.
@@ -113,6 +146,18 @@ impl Transaction<'_> {
     ///
     /// This fails if a rebalance has revoked the partition of one of these records. Whenever the transaction is not
     /// committed, call [`Consumer::rewind`].
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example(mut transactional: TransactionalProducer, mut consumer: Consumer) -> Result<()> {
+    /// let orders = consumer.poll(500, Duration::from_secs(1)).await?;
+    /// let transaction = transactional.begin().await?;
+    /// transaction.enqueue(Record::new("counts").value(orders.len().to_string())).await?;
+    /// transaction.add_offsets(&consumer).await?;
+    /// transaction.commit().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn add_offsets(&self, consumer: &Consumer) -> Result<()> {
         let session = &self.owner.session;
         let added = async { session.add_offsets(consumer.group()?).await };
@@ -123,11 +168,30 @@ impl Transaction<'_> {
     ///
     /// After an error nothing is committed, unless [`Error::possibly_written`] is true. Then the result is unknown: the
     /// producer continues to commit, and [`TransactionalProducer::begin`] waits for that.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(transaction: Transaction<'_>) -> Result<()> {
+    /// match transaction.commit().await {
+    ///     Err(error) if error.kind() == Kind::Aborted => eprintln!("repeat the work: {error}"),
+    ///     result => result?,
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn commit(self) -> Result<()> {
         self.owner.session.commit().await
     }
 
     /// Aborts, and waits until the coordinator has confirmed it.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(transaction: Transaction<'_>) -> Result<()> {
+    /// if transaction.flush().await.is_err() {
+    ///     transaction.abort().await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn abort(self) -> Result<()> {
         self.owner.session.finish().await.map(drop)
     }
@@ -136,8 +200,8 @@ impl Transaction<'_> {
         self.owner.session.failure()
     }
 
-    async fn delivery(&self, record: Record) -> Result<Delivery> {
-        self.owner.producer.enqueue(record).await.inspect_err(|error| self.owner.session.fail(error))
+    async fn delivery(&self, record: RecordRef<'_>) -> Result<Delivery> {
+        self.owner.producer.enqueue_ref(record).await.inspect_err(|error| self.owner.session.fail(error))
     }
 }
 

@@ -1,17 +1,17 @@
 //! Batches and the errors of their broker.
 
-use std::sync::Arc;
-
+use futures_util::FutureExt;
 use highwater_protocol::records::batch::{BatchHeader, verify_crc};
 use proptest::prelude::*;
-use tokio::sync::Semaphore;
 
 use super::*;
 
-type Delivery = oneshot::Receiver<Result<RecordMeta>>;
+fn empty(settings: BatchSettings) -> Accumulator {
+    Accumulator::new(settings, Arc::new(Semaphore::new(0)), false)
+}
 
 fn accumulator(idempotent: bool) -> Accumulator {
-    let mut accumulator = Accumulator::new(BatchSettings {
+    let mut accumulator = empty(BatchSettings {
         transactional: false,
         compression: Compression::None,
         level: None,
@@ -31,14 +31,23 @@ fn accumulator(idempotent: bool) -> Accumulator {
 /// Returns an accumulator whose producer is known to the broker.
 fn known_accumulator() -> Accumulator {
     let mut accumulator = accumulator(true);
-    accumulator.queues.entry(partition_zero()).or_default().is_producer_known = true;
+    accumulator.queues.0.entry("t".to_owned()).or_insert_with(TopicQueues::new).queue("t", 0).is_producer_known = true;
     accumulator
 }
 
 fn push(accumulator: &mut Accumulator, text: &str, now: Instant) -> Delivery {
-    let room = Arc::new(Semaphore::new(1)).try_acquire_owned().expect("one permit");
-    let record = Record::new("t").partition(0).value(text.as_bytes().to_vec());
-    accumulator.push(record, 1, |_, _| true, (now, 1), room).expect("there is a partition 0").0
+    let record = RecordRef::new("t").partition(0).value(text);
+    accumulator.push(&record, 1, |_| true, (|| now, 1)).expect("there is a partition 0").0
+}
+
+/// Takes and seals the next batch, as the sender does. Returns its number and its header.
+fn send(accumulator: &mut Accumulator, partition: i32, now: Instant) -> Option<(u64, BatchHeader)> {
+    let target = ("t".to_owned(), partition);
+    let OutgoingBatch { number, contents, producer } = accumulator.take(&target, now)?;
+    let bytes = contents.seal(producer, &accumulator.settings, &mut Buffers::default()).expect("builds");
+    accumulator.keep(&target, number, bytes.clone());
+    verify_crc(&bytes).expect("the CRC covers the sequence");
+    Some((number, BatchHeader::decode(&bytes).expect("decodes")))
 }
 
 fn partition_zero() -> PartitionId {
@@ -46,9 +55,7 @@ fn partition_zero() -> PartitionId {
 }
 
 fn take(accumulator: &mut Accumulator, now: Instant) -> Option<(u64, i32)> {
-    let sending = accumulator.take(&partition_zero(), now).expect("builds")?;
-    verify_crc(&sending.bytes).expect("the CRC covers the sequence");
-    Some((sending.number, BatchHeader::decode(&sending.bytes).expect("decodes").base_sequence))
+    send(accumulator, 0, now).map(|(number, header)| (number, header.base_sequence))
 }
 
 fn rejected(code: ErrorCode) -> Outcome {
@@ -100,7 +107,7 @@ fn a_failed_batch_is_retried_before_later_ones() {
         );
     }
     let offsets: Vec<i64> =
-        deliveries.iter_mut().map(|one| one.try_recv().expect("done").expect("written").offset).collect();
+        deliveries.iter_mut().map(|one| one.now_or_never().expect("done").expect("written").offset).collect();
     assert_eq!(offsets, [10, 11, 12]);
     assert!(accumulator.is_empty());
 }
@@ -119,8 +126,7 @@ fn a_failed_batch_is_retried_at_once_if_a_new_leader_is_known() {
 
 /// Returns producer id, epoch and sequence number of the next batch.
 fn take_of(accumulator: &mut Accumulator, partition: i32, now: Instant) -> Option<(i64, i16, i32)> {
-    let sending = accumulator.take(&("t".to_owned(), partition), now).expect("builds")?;
-    let header = BatchHeader::decode(&sending.bytes).expect("decodes");
+    let (_, header) = send(accumulator, partition, now)?;
     Some((header.producer_id, header.producer_epoch, header.base_sequence))
 }
 
@@ -135,17 +141,16 @@ fn a_rejection_in_one_partition_does_not_change_sequences_of_others() {
         ErrorCode::RequestTimedOut,
     ] {
         let (mut accumulator, now) = (accumulator(true), Instant::now());
-        let room = || Arc::new(Semaphore::new(1)).try_acquire_owned().expect("one permit");
         let mut deliveries: Vec<Delivery> = (0..2)
-            .map(|partition| Record::new("t").partition(partition).value("x"))
-            .map(|record| accumulator.push(record, 2, |_, _| true, (now, 1), room()).expect("there are two").0)
+            .map(|partition| RecordRef::new("t").partition(partition).value("x"))
+            .map(|record| accumulator.push(&record, 2, |_| true, (|| now, 1)).expect("there are two").0)
             .collect();
         drop(accumulator.flush());
         assert_eq!(take_of(&mut accumulator, 0, now), Some((7, 0, 0)));
         assert_eq!(take_of(&mut accumulator, 1, now), Some((7, 0, 0)));
         accumulator.handle_outcome(&partition_zero(), 1, rejected(code), now);
         accumulator.handle_outcome(&("t".to_owned(), 1), 2, rejected(ErrorCode::MessageTooLarge), now);
-        assert!(!deliveries[1].try_recv().expect("done").expect_err("refused").possibly_written());
+        assert!(!(&mut deliveries[1]).now_or_never().expect("done").expect_err("refused").possibly_written());
         assert!(!accumulator.wants_identity());
         assert_eq!(
             take_of(&mut accumulator, 0, later(now, 200)),
@@ -154,26 +159,26 @@ fn a_rejection_in_one_partition_does_not_change_sequences_of_others() {
         );
         accumulator.expire(later(now, 10_000));
         accumulator.handle_outcome(&partition_zero(), 1, rejected(code), later(now, 10_000));
-        assert!(deliveries[0].try_recv().expect("done").expect_err("late").possibly_written(), "{code}");
+        assert!((&mut deliveries[0]).now_or_never().expect("done").expect_err("late").possibly_written(), "{code}");
     }
 }
 
 #[test]
 fn a_sequence_gap_starts_a_new_epoch() {
     let (mut accumulator, now) = (accumulator(true), Instant::now());
-    let mut first = push(&mut accumulator, "a", now);
+    let first = push(&mut accumulator, "a", now);
     drop(accumulator.flush());
     assert_eq!(take(&mut accumulator, now), Some((1, 0)));
     accumulator.handle_outcome(&partition_zero(), 1, rejected(ErrorCode::OutOfOrderSequenceNumber), now);
     assert_eq!(take(&mut accumulator, later(now, 50)), None, "the pause before the retry is not over");
     assert_eq!(take_of(&mut accumulator, 0, later(now, 100)), Some((7, 1, 0)));
     accumulator.handle_outcome(&partition_zero(), 1, Outcome::Written { base_offset: 5, log_append_time: -1 }, now);
-    assert_eq!(first.try_recv().expect("done").expect("written").offset, 5);
+    assert_eq!(first.now_or_never().expect("done").expect("written").offset, 5);
 }
 
 #[test]
 fn a_producer_id_without_epochs_left_is_replaced() {
-    let (mut accumulator, now) = (Accumulator::new(accumulator(true).settings), Instant::now());
+    let (mut accumulator, now) = (empty(accumulator(true).settings), Instant::now());
     accumulator.set_identity(ProducerIdentity { id: 7, epoch: i16::MAX });
     let _delivery = push(&mut accumulator, "a", now);
     drop(accumulator.flush());
@@ -197,7 +202,7 @@ fn a_rejected_record_does_not_fail_others() {
     accumulator.handle_outcome(&partition_zero(), 1, rejected(ErrorCode::MessageTooLarge), now);
     accumulator.handle_outcome(&partition_zero(), 2, rejected(ErrorCode::OutOfOrderSequenceNumber), now);
     accumulator.handle_outcome(&partition_zero(), 3, rejected(ErrorCode::OutOfOrderSequenceNumber), now);
-    deliveries[0].try_recv().expect("done").expect_err("the record is too large");
+    (&mut deliveries[0]).now_or_never().expect("done").expect_err("the record is too large");
     let again: Vec<_> = std::iter::from_fn(|| take(&mut accumulator, later(now, 200))).collect();
     assert_eq!(again, [(2, 0)], "the broker has not acknowledged the new epoch yet");
     accumulator.handle_outcome(&partition_zero(), 2, Outcome::Written { base_offset: 0, log_append_time: -1 }, now);
@@ -224,22 +229,47 @@ fn a_batch_that_is_too_large_is_split() {
     flushed[0].try_recv().expect("both halves are written");
     accumulator.handle_outcome(&partition_zero(), 2, Outcome::Written { base_offset: 13, log_append_time: -1 }, now);
     let offsets: Vec<i64> =
-        deliveries.iter_mut().map(|one| one.try_recv().expect("done").expect("written").offset).collect();
+        deliveries.iter_mut().map(|one| one.now_or_never().expect("done").expect("written").offset).collect();
     assert_eq!(offsets, [10, 11, 12, 13]);
+    assert_eq!(accumulator.ledger.room.available_permits(), 4 * RecordRef::new("t").value("a").size());
+}
+
+#[test]
+fn an_urgent_batch_does_not_linger_and_accepts_records_until_it_is_sent() {
+    let (mut accumulator, now) = (known_accumulator(), Instant::now());
+    let _first = push(&mut accumulator, "a", now);
+    assert_eq!([accumulator.hurry(), accumulator.hurry()], [true, false]);
+    let _second = push(&mut accumulator, "b", now);
+    assert_eq!(send(&mut accumulator, 0, now).map(|(_, header)| header.count), Some(2));
+}
+
+#[test]
+fn the_partition_with_the_oldest_batch_goes_first() {
+    let (mut accumulator, now) = (accumulator(true), Instant::now());
+    for partition in [2, 0, 1] {
+        drop(accumulator.push(&RecordRef::new("t").partition(partition), 3, |_| true, (|| now, 1)).expect("exists"));
+    }
+    assert_eq!(accumulator.ready(later(now, 5)).iter().map(|target| target.1).collect::<Vec<_>>(), [2, 0, 1]);
+}
+
+#[test]
+fn the_records_of_a_dropped_producer_fail() {
+    let delivery = push(&mut accumulator(true), "a", Instant::now());
+    assert_eq!(delivery.now_or_never().expect("done").expect_err("not sent").kind(), Kind::Closed);
 }
 
 #[test]
 fn a_record_without_a_response_is_possibly_written() {
     let (mut accumulator, now) = (accumulator(true), Instant::now());
-    let mut sent = push(&mut accumulator, "a", now);
+    let sent = push(&mut accumulator, "a", now);
     drop(accumulator.flush());
     take(&mut accumulator, now);
     let lost = Error::new(Kind::Disconnected, "gone");
     accumulator.handle_outcome(&partition_zero(), 1, Outcome::Failed(lost), now);
-    let mut waiting = push(&mut accumulator, "b", now);
+    let waiting = push(&mut accumulator, "b", now);
     accumulator.expire(later(now, 10_000));
-    assert!(sent.try_recv().expect("done").expect_err("expired").possibly_written());
-    assert!(!waiting.try_recv().expect("done").expect_err("expired").possibly_written());
+    assert!(sent.now_or_never().expect("done").expect_err("expired").possibly_written());
+    assert!(!waiting.now_or_never().expect("done").expect_err("expired").possibly_written());
     assert!(accumulator.is_empty());
 }
 
@@ -260,7 +290,7 @@ fn possibly_written_batch(now: Instant) -> (Accumulator, Delivery) {
 fn a_later_rejection_leaves_a_record_possibly_written() {
     let now = Instant::now();
     let is_doubted =
-        |mut delivery: Delivery| delivery.try_recv().expect("done").expect_err("the record fails").possibly_written();
+        |delivery: Delivery| delivery.now_or_never().expect("done").expect_err("the record fails").possibly_written();
     let (mut accumulator, delivery) = possibly_written_batch(now);
     accumulator.expire(later(now, 10_000));
     assert!(is_doubted(delivery));
@@ -280,27 +310,27 @@ fn a_possibly_written_batch_is_acknowledged_by_a_retry() {
     let now = Instant::now();
     let written = Outcome::Written { base_offset: 5, log_append_time: -1 };
     for (outcome, offset) in [(written, 5), (rejected(ErrorCode::DuplicateSequenceNumber), -1)] {
-        let (mut accumulator, mut delivery) = possibly_written_batch(now);
+        let (mut accumulator, delivery) = possibly_written_batch(now);
         assert_eq!(take(&mut accumulator, later(now, 400)), Some((1, 0)), "the same sequence number");
         accumulator.handle_outcome(&partition_zero(), 1, outcome, later(now, 400));
-        assert_eq!(delivery.try_recv().expect("done").expect("written").offset, offset);
+        assert_eq!(delivery.now_or_never().expect("done").expect("written").offset, offset);
     }
 }
 
 #[test]
 fn a_duplicate_sequence_counts_as_written() {
     let (mut accumulator, now) = (accumulator(true), Instant::now());
-    let mut delivery = push(&mut accumulator, "a", now);
+    let delivery = push(&mut accumulator, "a", now);
     drop(accumulator.flush());
     take(&mut accumulator, now);
     accumulator.handle_outcome(&partition_zero(), 1, rejected(ErrorCode::DuplicateSequenceNumber), now);
-    assert_eq!(delivery.try_recv().expect("done").expect("written").offset, -1);
+    assert_eq!(delivery.now_or_never().expect("done").expect("written").offset, -1);
 }
 
 #[test]
 fn an_expired_batch_reports_the_last_error_of_the_broker() {
     let (mut accumulator, now) = (accumulator(true), Instant::now());
-    let mut delivery = push(&mut accumulator, "a", now);
+    let delivery = push(&mut accumulator, "a", now);
     drop(accumulator.flush());
     take(&mut accumulator, now);
     let full = Error::broker(ErrorCode::KafkaStorageError, "producing to t-0", Some("the disk is full"));
@@ -308,7 +338,7 @@ fn an_expired_batch_reports_the_last_error_of_the_broker() {
     let unreachable = Error::new(Kind::Connect, "cannot connect");
     accumulator.set_obstacles(|_| Some(unreachable.clone()));
     accumulator.expire(later(now, 10_000));
-    let error = delivery.try_recv().expect("done").expect_err("expired");
+    let error = delivery.now_or_never().expect("done").expect_err("expired");
     assert_eq!((error.kind(), error.code()), (Kind::TimedOut, Some(ErrorCode::KafkaStorageError)));
     assert!(error.to_string().ends_with("producing to t-0: KAFKA_STORAGE_ERROR (56): the disk is full"), "{error}");
 }
@@ -362,9 +392,8 @@ proptest! {
                 deliveries.push(push(&mut accumulator, "x", now));
                 drop(accumulator.flush());
             }
-            if let Some(sending) = accumulator.take(&partition_zero(), now).expect("builds") {
-                let header = BatchHeader::decode(&sending.bytes).expect("decodes");
-                in_flight.push_back((sending.number, header.producer_epoch, header.base_sequence));
+            if let Some((number, header)) = send(&mut accumulator, 0, now) {
+                in_flight.push_back((number, header.producer_epoch, header.base_sequence));
             }
             if choice == 4 {
                 // Delay the response, so that more batches are in flight.
@@ -385,7 +414,7 @@ proptest! {
         prop_assert!(leader.log.is_sorted_by(|one, next| one < next), "{:?}", leader.log);
         for (number, delivery) in (1u64..).zip(&mut deliveries) {
             let offset = leader.log.iter().position(|one| *one == number).map(|at| i64::try_from(at).expect("small"));
-            match delivery.try_recv().expect("done") {
+            match delivery.now_or_never().expect("done") {
                 Ok(meta) => prop_assert_eq!(Some(meta.offset), offset),
                 Err(error) => {
                     prop_assert_eq!(error.code(), Some(ErrorCode::TopicAuthorizationFailed));

@@ -1,0 +1,323 @@
+//! A fetched batch. The fetcher checks all its records; they are decoded when the application asks for them.
+
+use std::fmt;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use highwater_protocol::records::batch::{Batch, BatchHeader, HEADER_BYTES, RecordsError};
+use highwater_protocol::records::compression::{Compression, decompress};
+use highwater_protocol::records::record::Header;
+
+use crate::buffers::Buffers;
+use crate::hooks::TransferredBatch;
+use crate::lz4;
+use crate::record::ConsumerRecord;
+
+/// Consecutive records of one partition, at least one. [`Consumer::next_batch`](super::Consumer::next_batch) has an
+/// example.
+#[derive(Clone, Debug)]
+pub struct ConsumerBatch {
+    topic: Arc<str>,
+    partition: i32,
+    header: BatchHeader,
+    compression: Compression,
+    /// The records without compression. They are valid.
+    bytes: Bytes,
+    /// Where the records begin that were not returned yet.
+    position: usize,
+    /// Records before this offset do not count.
+    first_offset: i64,
+    last_offset: i64,
+    records: usize,
+}
+
+/// A record that borrows its bytes from a [`ConsumerBatch`].
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct ConsumerRecordRef<'a> {
+    /// The offset.
+    pub offset: i64,
+    /// The timestamp, in milliseconds since the Unix epoch.
+    pub timestamp: i64,
+    /// The key, if it is not null.
+    pub key: Option<&'a [u8]>,
+    /// The value; `None` (null) marks the key as deleted.
+    pub value: Option<&'a [u8]>,
+    /// The encoded headers, without their number.
+    headers: &'a [u8],
+    batch: &'a ConsumerBatch,
+}
+
+/// An iterator over the records of a [`ConsumerBatch`].
+#[derive(Clone, Debug)]
+pub struct BatchRecords<'a> {
+    batch: &'a ConsumerBatch,
+    left: &'a [u8],
+}
+
+/// Why a record is invalid.
+type Invalid = &'static str;
+
+impl ConsumerBatch {
+    /// Returns the topic.
+    pub fn topic(&self) -> &str {
+        &self.topic
+    }
+
+    /// Returns the partition.
+    pub fn partition(&self) -> i32 {
+        self.partition
+    }
+
+    /// Returns the epoch of the leader that wrote the records.
+    pub fn leader_epoch(&self) -> i32 {
+        self.header.leader_epoch
+    }
+
+    /// Returns the offset of the last record.
+    pub fn last_offset(&self) -> i64 {
+        self.last_offset
+    }
+
+    /// Returns the number of records.
+    pub fn len(&self) -> usize {
+        self.records
+    }
+
+    /// Returns whether there are no records, which is never so in a batch from a consumer.
+    pub fn is_empty(&self) -> bool {
+        self.records == 0
+    }
+
+    /// Returns the records in order.
+    #[inline]
+    pub fn iter(&self) -> BatchRecords<'_> {
+        BatchRecords { batch: self, left: &self.bytes[self.position..] }
+    }
+
+    /// Decompresses a batch, to at most `limit` bytes, and checks its records. Those before `first_offset` are left out.
+    pub(super) fn open(
+        (topic, partition): (&Arc<str>, i32),
+        batch: &Batch,
+        first_offset: i64,
+        limit: usize,
+        buffers: &mut Buffers,
+    ) -> Result<Self, RecordsError> {
+        let (header, compression, payload) = (batch.header, batch.header.compression()?, batch.payload());
+        let usual = if compression == Compression::Lz4 { lz4::decompress(&payload, limit, buffers) } else { None };
+        let bytes = usual.map_or_else(|| decompress(compression, &payload, limit), Ok)?;
+        let topic = Arc::clone(topic);
+        let batch = Self {
+            topic,
+            partition,
+            header,
+            compression,
+            bytes,
+            position: 0,
+            first_offset,
+            last_offset: -1,
+            records: 0,
+        };
+        let (mut left, mut records, mut last_offset) = (&batch.bytes[..], 0, -1);
+        for index in 0..header.count {
+            let offset = batch.check(&mut left).map_err(|reason| RecordsError::BadRecord { index, reason })?;
+            if offset >= first_offset {
+                (records, last_offset) = (records + 1, offset);
+            }
+        }
+        // Java rejects this too, so all clients read the same records.
+        if !left.is_empty() {
+            return Err(RecordsError::BadRecord { index: header.count.max(0), reason: "bytes after the last record" });
+        }
+        Ok(Self { records, last_offset, ..batch })
+    }
+
+    /// Removes the first record.
+    pub(super) fn pop(&mut self) -> Option<ConsumerRecord> {
+        let mut records = self.iter();
+        let record = records.next()?.to_record();
+        self.position = self.bytes.len() - records.left.len();
+        self.records -= 1;
+        Some(record)
+    }
+
+    /// Returns the memory that the batch uses while it is buffered.
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.bytes.len() + size_of::<Self>()
+    }
+
+    pub(super) fn transferred(&self) -> TransferredBatch<'_> {
+        TransferredBatch {
+            topic: &self.topic,
+            partition: self.partition,
+            records: self.records,
+            bytes: HEADER_BYTES + self.bytes.len(),
+            compressed_bytes: self.header.total_bytes(),
+        }
+    }
+
+    /// Reads a record with all its headers, and returns its offset.
+    #[inline(always)]
+    fn check<'a>(&'a self, left: &mut &'a [u8]) -> Result<i64, Invalid> {
+        let (ConsumerRecordRef { offset, mut headers, .. }, count) = self.read(left)?;
+        if count > headers.len() {
+            return Err("more headers than bytes");
+        }
+        for _ in 0..count {
+            header(&mut headers)?;
+        }
+        if headers.is_empty() { Ok(offset) } else { Err("bytes after the record") }
+    }
+
+    /// Reads a record, and returns it with the number of its headers.
+    #[inline(always)]
+    fn read<'a>(&'a self, left: &mut &'a [u8]) -> Result<(ConsumerRecordRef<'a>, usize), Invalid> {
+        let body = field(left)?.ok_or("a record without a length")?;
+        let (_attributes, mut body) = body.split_first().ok_or("an empty record")?;
+        let (timestamp_delta, offset_delta) = (varint(&mut body)?, varint(&mut body)?);
+        let (key, value) = (field(&mut body)?, field(&mut body)?);
+        let count = length(&mut body)?.ok_or("a header count below zero")?;
+        let offset = self.header.base_offset.saturating_add(offset_delta);
+        let timestamp = if self.header.is_log_append_time() {
+            self.header.max_timestamp
+        } else {
+            self.header.base_timestamp.saturating_add(timestamp_delta)
+        };
+        Ok((ConsumerRecordRef { offset, timestamp, key, value, headers: body, batch: self }, count))
+    }
+}
+
+impl<'a> IntoIterator for &'a ConsumerBatch {
+    type Item = ConsumerRecordRef<'a>;
+    type IntoIter = BatchRecords<'a>;
+
+    fn into_iter(self) -> BatchRecords<'a> {
+        self.iter()
+    }
+}
+
+impl<'a> Iterator for BatchRecords<'a> {
+    type Item = ConsumerRecordRef<'a>;
+
+    #[inline]
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            // The records were checked, so only their end is an error.
+            let (record, _) = self.batch.read(&mut self.left).ok()?;
+            if record.offset >= self.batch.first_offset {
+                return Some(record);
+            }
+        }
+    }
+}
+
+impl<'a> ConsumerRecordRef<'a> {
+    /// Returns key and value of the headers in their original order, including duplicates.
+    pub fn headers(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> + use<'a> {
+        let mut left = self.headers;
+        std::iter::from_fn(move || header(&mut left).ok())
+    }
+
+    /// Returns the value of the last header with this key; `None` if there is none, or if its value is null.
+    pub fn header(&self, key: impl AsRef<[u8]>) -> Option<&'a [u8]> {
+        self.headers().filter(|(name, _)| *name == key.as_ref()).last()?.1
+    }
+
+    /// Returns a record that can outlive the batch. It shares the memory of the batch.
+    #[inline]
+    pub fn to_record(&self) -> ConsumerRecord {
+        let batch = self.batch;
+        let shared = |bytes| batch.bytes.slice_ref(bytes);
+        let header = |(key, value): (_, Option<_>)| Header { key: shared(key), value: value.map(shared) };
+        ConsumerRecord {
+            topic: Arc::clone(&batch.topic),
+            partition: batch.partition,
+            leader_epoch: batch.header.leader_epoch,
+            offset: self.offset,
+            timestamp: self.timestamp,
+            is_log_append_time: batch.header.is_log_append_time(),
+            compression: batch.compression,
+            key: self.key.map(shared),
+            value: self.value.map(shared),
+            headers: if self.headers.is_empty() { Vec::new() } else { self.headers().map(header).collect() },
+        }
+    }
+}
+
+/// Shows this record, not its whole batch.
+impl fmt::Debug for ConsumerRecordRef<'_> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.to_record().fmt(out)
+    }
+}
+
+fn header<'a>(left: &mut &'a [u8]) -> Result<(&'a [u8], Option<&'a [u8]>), Invalid> {
+    Ok((field(left)?.ok_or("a header without a key")?, field(left)?))
+}
+
+/// Reads a length and that many bytes.
+#[inline(always)]
+fn field<'a>(left: &mut &'a [u8]) -> Result<Option<&'a [u8]>, Invalid> {
+    let Some(length) = length(left)? else { return Ok(None) };
+    left.split_off(..length).map(Some).ok_or("a length beyond the end")
+}
+
+#[inline(always)]
+fn length(left: &mut &[u8]) -> Result<Option<usize>, Invalid> {
+    match varint(left)? {
+        -1 => Ok(None),
+        length => usize::try_from(length).map(Some).map_err(|_| "a negative length"),
+    }
+}
+
+#[inline(always)]
+fn varint(left: &mut &[u8]) -> Result<i64, Invalid> {
+    let (mut value, mut shift) = (0u64, 0);
+    loop {
+        let byte = *left.split_off_first().ok_or("a number beyond the end")?;
+        value |= u64::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            return Ok((value >> 1).cast_signed() ^ -(value & 1).cast_signed());
+        }
+        shift += 7;
+        if shift > 63 {
+            return Err("a number without an end");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_protocol::records::builder::BatchBuilder;
+    use highwater_protocol::records::record::{Record, records};
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::producer::any_records;
+
+    proptest! {
+        #[test]
+        fn records_and_errors_equal_those_of_the_protocol_crate(
+            written in any_records(),
+            first_offset in 0..3i64,
+            damage in prop::option::of((HEADER_BYTES - 4..HEADER_BYTES + 20, any::<u8>())),
+        ) {
+            let mut builder = BatchBuilder::new(Compression::None);
+            written.iter().for_each(|record| builder.push(record));
+            let mut bytes = builder.build().expect("builds");
+            if let Some((at, byte)) = damage.filter(|(at, _)| *at < bytes.len()) {
+                bytes[at] = byte;
+            }
+            let batch = Batch::split_off(&mut bytes.freeze()).expect("one batch");
+            let theirs: Result<Vec<Record>, _> = records(&batch, 1 << 20).expect("not compressed").collect();
+            let theirs = theirs.map(|all| all.into_iter().filter(|one| one.offset >= first_offset).collect::<Vec<_>>());
+            let ours = ConsumerBatch::open((&Arc::from("t"), 0), &batch, first_offset, 1 << 20, &mut Buffers::default());
+            let ours = ours.map(|mut batch| {
+                let popped = (0..batch.len()).map(|_| batch.pop().expect("as many as it says"));
+                let plain = |ConsumerRecord { offset, timestamp, key, value, headers, .. }| Record { offset, timestamp, key, value, headers };
+                popped.map(plain).collect::<Vec<_>>()
+            });
+            prop_assert_eq!(ours, theirs);
+        }
+    }
+}
