@@ -30,6 +30,7 @@ mod security;
 mod server;
 mod shell;
 mod start;
+pub mod testing;
 mod threads;
 mod transaction_metrics;
 
