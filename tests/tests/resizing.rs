@@ -71,7 +71,8 @@ fn one_four_three(during: impl Fn(&mut Cluster, usize)) -> (Cluster, Vec<String>
     cluster.operate(&["cluster", "drain", "2", "--wait"]);
     assert_eq!(column(&cluster, "leads")[1], 0);
     let refusal = cluster.try_operate(&["cluster", "drain", "3"]).expect_err("two of four voters would be left");
-    assert!(refusal.contains("no majority"), "{refusal}");
+    assert!(refusal.contains("no majority: first undrain node 2"), "{refusal}");
+    assert!(cluster.operate(&["cluster", "health", "--wait", "60"]).contains("node 2 is drained"));
     work();
     cluster.operate(&["cluster", "undrain", "2"]);
 
@@ -109,7 +110,7 @@ fn one_node_grows_to_four_and_shrinks_to_three_without_a_client_error() {
 
 #[test]
 fn moves_continue_when_a_node_is_killed_in_the_middle() {
-    if skips(Size::Full, "half a minute") {
+    if skips(Size::Long, "half a minute") {
         return;
     }
     let (cluster, _) = one_four_three(|cluster, node| {

@@ -119,6 +119,9 @@ pub const TRANSFER_TIMEOUT_MS: u64 = 30_000;
 /// that time.
 pub const TRANSFER_CHECK_RATE: u64 = 50_000;
 
+/// Followers take no records with less free space than this, or than a quarter of the floor below which leaders take none.
+pub const FOLLOWER_RESERVE_BYTES: u64 = 64 << 20;
+
 /// Free bytes that the disk needs before a segment is rolled because of its age, since the next segment needs room.
 pub const ROLL_FREE_BYTES: u64 = 256 << 10;
 

@@ -55,7 +55,7 @@ fn parts(text: &str) -> Option<(u64, String)> {
     Some((number.parse().ok()?, unit.trim_start().to_ascii_lowercase()))
 }
 
-/// Converts the value of a setting. If the setting's name ends with `.ms` or `.bytes`, the value may have a unit, as in `7d` or `10GiB`.
+/// Converts the value of a setting. If the setting's name ends with `.ms`, `.bytes` or `.throttled.rate`, the value may have a unit, as in `7d` or `10GiB`.
 /// The broker checks everything else.
 pub(crate) fn setting(name: &str, value: &str) -> Result<String, String> {
     let value = value.trim();
@@ -64,7 +64,7 @@ pub(crate) fn setting(name: &str, value: &str) -> Result<String, String> {
     if has_unit && name.ends_with(".ms") {
         return span(value).map(|span| span.as_millis().to_string()).map_err(named);
     }
-    if has_unit && name.ends_with(".bytes") {
+    if has_unit && (name.ends_with(".bytes") || name.ends_with(".throttled.rate")) {
         return size(value).map(|size| size.to_string()).map_err(named);
     }
     Ok(value.to_owned())

@@ -69,17 +69,20 @@ fn an_upgrade_that_is_finished_says_so() {
     assert_eq!(
         rows(&status),
         [
-            "highwater.version is at level 3; the upgrade is finished",
+            "highwater.version is at level 4; the upgrade is finished",
             "transaction.version is at level 2",
-            "BROKER SUPPORTED",
-            "1 1-3"
+            "BROKER SUPPORTED RELEASE STATE",
+            concat!("1 1-4 ", env!("CARGO_PKG_VERSION"), " alive")
         ]
     );
     let object = broker.ok(&["cluster", "upgrade", "status", "--json"], "").objects().remove(0);
-    let brokers = json!([{ "id": 1, "lowest": 1, "highest": 3 }]);
+    let brokers = json!([{ "id": 1, "lowest": 1, "highest": 4, "release": env!("CARGO_PKG_VERSION") }]);
     let transactions = json!({ "level": 2, "highest": 2 });
-    assert_eq!(object, json!({ "level": 3, "highest": 3, "brokers": brokers, "transaction_version": transactions }));
+    let expected = json!({
+        "level": 4, "highest": 4, "brokers": brokers, "silent": [], "obstacle": null, "transaction_version": transactions,
+    });
+    assert_eq!(object, expected);
     let object = broker.ok(&["cluster", "upgrade", "finish", "--json"], "").objects().remove(0);
-    let unchanged = json!({ "level": 3, "was": 3, "transaction_version": { "level": 2, "was": 2 } });
+    let unchanged = json!({ "level": 4, "was": 4, "transaction_version": { "level": 2, "was": 2 } });
     assert_eq!(object, unchanged, "no confirmation is needed for nothing");
 }

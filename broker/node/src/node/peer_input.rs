@@ -1,11 +1,16 @@
 //! Input from other nodes: their frames and heartbeats, and what happens when they are lost.
 
 use bytes::Bytes;
+use highwater_storage::entry::{Frame, parse_trusted};
+use raft::eraftpb::{Entry, Message};
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
+use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::cluster::heartbeats::SilentNode;
+use crate::error::Rejection;
+use crate::limits::FOLLOWER_RESERVE_BYTES;
 use crate::node::Node;
 use crate::peer::frame::{Heartbeat, PeerFrameError, PeerMessage};
 
@@ -20,6 +25,7 @@ impl Node {
     ) -> Result<(), PeerFrameError> {
         match PeerMessage::decode(frame)? {
             PeerMessage::Raft { topic_id, partition, held_by_all, message } => {
+                self.keep_room((topic_id, partition), &message, outbox);
                 self.hosting.deliver((topic_id, partition), *message, held_by_all, outbox);
             }
             PeerMessage::Hibernate(rest) => self.hosting.hibernate(&rest, outbox),
@@ -43,6 +49,23 @@ impl Node {
             }
         }
         Ok(())
+    }
+
+    /// Takes a follower offline that would fill the last of the disk with records. The rest is for the controller's log: without it,
+    /// the node could neither start, nor learn that topics were deleted or moved to make room.
+    fn keep_room(&self, (topic_id, partition): PartitionId, message: &Message, outbox: &mut dyn Outbox) {
+        let space = self.store.check_space();
+        let is_batch = |entry: &Entry| matches!(parse_trusted(&entry.data), Ok(Frame::Batch(..)));
+        if space.usable() < (space.floor / 4).min(FOLLOWER_RESERVE_BYTES)
+            && message.get_entries().iter().any(is_batch)
+            && let Some(replica) = self.data(topic_id, partition).filter(|replica| replica.raft_id() == message.to)
+            && replica.serving().is_none()
+            && replica.state().offline.is_none()
+        {
+            let reason =
+                "the disk has no storage space left for records; make room, and the cluster replaces the replica";
+            replica.close(Rejection::Offline { reason: reason.to_owned() }, outbox);
+        }
     }
 
     /// Handles the end of another node's process: the connection broke, and nobody listens on its address.

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use highwater_core::controller::image::{Broker, Image};
 use highwater_core::controller::operations::{Move, NodeAddress, Operation, Rejection};
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation::Alter;
@@ -10,6 +11,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_nodes_response::PlannedMove;
 use highwater_protocol::message::{AlterNodesRequest, AlterNodesResponse};
 use highwater_protocol::node_operation::NodeOperation;
+use tokio::time::Instant;
 
 use super::signed;
 use crate::actions::Actions;
@@ -17,7 +19,7 @@ use crate::api::admin::controller_code;
 use crate::api::authorization::{Resource, missing_right};
 use crate::api::{Answer, RequestContext};
 use crate::config::PeerAddress;
-use crate::limits::CONTROLLER_WAIT;
+use crate::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
 use crate::operations::plan;
 use crate::shell::Shell;
 
@@ -43,6 +45,7 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
     let operation = match NodeOperation::from_number(request.operation) {
         Some(NodeOperation::Add) => {
             let node = PeerAddress::parse(node_id, &request.peer_address).map_err(invalid)?;
+            wait_for_addresses(shell).await;
             Operation::Add(NodeAddress { node_id, address: node.address() })
         }
         Some(NodeOperation::Drain) => shell.node.plan_drain(node_id)?,
@@ -79,5 +82,17 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
         other => {
             Err((controller_code(other), "the controller does not answer: see `highwater cluster health`".to_owned()))
         }
+    }
+}
+
+/// Waits for the addresses that the nodes of a cluster report just after its upgrade.
+async fn wait_for_addresses(shell: &Shell) {
+    let deadline = Instant::now() + USAGE_WAIT;
+    let lacks_one = |image: &Image| {
+        let is_missing = |broker: &Broker| !broker.is_fenced && !image.operations.nodes.contains_key(&broker.node_id);
+        image.has_operations() && image.brokers.len() > 1 && image.brokers.values().any(is_missing)
+    };
+    while lacks_one(&shell.image()) && Instant::now() < deadline {
+        tokio::time::sleep(IMAGE_CHECK).await;
     }
 }

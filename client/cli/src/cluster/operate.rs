@@ -1,8 +1,10 @@
 //! `cluster add`, `drain`, `undrain`, `remove`, `balance` and `moves`. The cluster does the work, so a command may be interrupted, and
 //! run again against any node.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use highwater_client::Topic;
 use highwater_client::admin::{Admin, NodeChange, NodeMode, NodeStatus, Nodes, PartitionMove};
 use serde_json::{Value, json};
 
@@ -13,6 +15,9 @@ use crate::{confirm, output, units};
 
 /// How long `undrain --wait` waits for leaderships to return. They do once the node has run for 10 s.
 const LEADERSHIPS_RETURN: Duration = Duration::from_secs(30);
+
+/// How long `balance` waits for a node that was added to join.
+const JOINS_WITHIN: Duration = Duration::from_secs(20);
 
 /// The options of all these commands.
 #[derive(clap::Args, Clone, Debug)]
@@ -63,7 +68,7 @@ pub struct RemoveArguments {
 /// Arguments of `cluster moves`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct MovesArguments {
-    /// Cancel the moves of `balance` and `remove`. Those that have finished stay.
+    /// Cancel a balance and all removals. Moves that have finished stay.
     #[arg(long)]
     cancel: bool,
     #[command(flatten)]
@@ -148,6 +153,7 @@ pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) ->
 /// Runs `cluster undrain`.
 pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) -> Result<(), Failure> {
     let admin = options.admin().await?;
+    let was_leaving = find(&admin.describe_nodes().await?, id).is_some_and(|node| node.mode == NodeMode::Leaving);
     admin.alter_nodes(NodeChange::Undrain(id), options.dry_run).await?;
     if options.wait {
         let mut deadline = Instant::now() + LEADERSHIPS_RETURN;
@@ -166,7 +172,12 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
     }
     let (result, sentence) =
         if options.dry_run { ("planned", "can be made active again") } else { ("active", "is active again") };
-    output::changed(options.json, &json!({ "node": id, "result": result }), &format!("node {id} {sentence}"))
+    let advice = if was_leaving {
+        "; moves that have started still finish, and `highwater cluster balance` brings replicas back"
+    } else {
+        ""
+    };
+    output::changed(options.json, &json!({ "node": id, "result": result }), &format!("node {id} {sentence}{advice}"))
 }
 
 /// Runs `cluster remove`.
@@ -196,7 +207,7 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
         if node.replicas == 0 {
             let silent = nodes.nodes.iter().find(|other| other.is_voter && !other.is_alive);
             let reason = silent.map(|other| format!("; waiting, because node {} is silent", other.id));
-            return Some(format!("taking node {id} out of the controller's Raft group{}", reason.unwrap_or_default()));
+            return Some(format!("taking node {id} out of the cluster{}", reason.unwrap_or_default()));
         }
         match progress {
             Some(progress) => Some(progress),
@@ -215,7 +226,17 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
 /// Runs `cluster balance`.
 pub(super) async fn balance(options: Options) -> Result<(), Failure> {
     let admin = options.admin().await?;
-    let nodes = admin.describe_nodes().await?;
+    let deadline = Instant::now() + JOINS_WITHIN;
+    let joining = |nodes: &Nodes| nodes.nodes.iter().find(|node| node.mode == NodeMode::Joining).map(|node| node.id);
+    let waiting = async |nodes: &Nodes, _| {
+        joining(nodes).filter(|_| Instant::now() < deadline).map(|id| format!("waiting for node {id} to start"))
+    };
+    let nodes = until(&admin, waiting).await?;
+    if let Some(id) = joining(&nodes) {
+        return Err(Failure::error(format!(
+            "node {id} was added, and has not joined: start it first, or run `highwater cluster remove {id}`"
+        )));
+    }
     for node in nodes.nodes.iter().filter(|node| !node.is_alive || node.mode == NodeMode::Drained) {
         let state = if node.is_alive { "drained" } else { "silent" };
         eprintln!("node {} is {state}, so it neither gives nor gets replicas", node.id);
@@ -234,6 +255,15 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
     }
     eprintln!("balancing, with {running}");
     until(&admin, async |_, progress| progress).await?;
+    let topics = admin.list_topics().await?;
+    let topics: BTreeMap<&str, &Topic> = topics.iter().map(|topic| (topic.name.as_str(), topic)).collect();
+    let is_elsewhere = |one: &&PartitionMove| {
+        let partitions = topics.get(one.partition.topic.as_str()).into_iter().flat_map(|topic| &topic.partitions);
+        partitions.filter(|found| found.index == one.partition.partition).any(|found| found.replicas != one.to)
+    };
+    if let left @ 1.. = moves.iter().filter(is_elsewhere).count() {
+        return Err(Failure::error(format!("somebody has cancelled or replaced {left} of the {} moves", moves.len())));
+    }
     options.report(&moves, "balanced", None, "all moves have finished")
 }
 
@@ -241,12 +271,21 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
 pub(super) async fn moves(MovesArguments { cancel, options }: MovesArguments) -> Result<(), Failure> {
     let admin = options.admin().await?;
     if cancel {
+        let before = admin.describe_nodes().await?;
         let moves = admin.alter_nodes(NodeChange::Cancel, options.dry_run).await?;
         if options.wait {
             until(&admin, async |_, progress| progress).await?;
         }
         let (result, done) = if options.dry_run { ("planned", "would cancel") } else { ("cancelled", "cancelled") };
-        return options.report(&moves, result, None, &format!("{done} {}", output::count(moves.len(), "move")));
+        let mut sentence = format!("{done} {}", output::count(moves.len(), "move"));
+        for node in before.nodes.iter().filter(|node| node.mode == NodeMode::Leaving) {
+            sentence += &format!(", and the removal of node {}", node.id);
+        }
+        if before.moves.len() > moves.len() {
+            sentence +=
+                "; the other moves belong to no balance or removal: `highwater partition move` takes a partition back";
+        }
+        return options.report(&moves, result, None, &sentence);
     }
     let nodes =
         if options.wait { until(&admin, async |_, progress| progress).await? } else { admin.describe_nodes().await? };

@@ -138,6 +138,9 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
         format!("all brokers support {highest}: run `highwater cluster upgrade finish` to allow {}", gained.join("; "))
     } else if highest_transaction_level > transaction_level {
         format!("run `highwater cluster upgrade finish` to raise {TRANSACTION_VERSION} to {highest_transaction_level}")
+    } else if usize::try_from(level).is_ok_and(|level| level <= FEATURES.len()) {
+        "that is all that the brokers support; this command is from a newer release, which they would need for more"
+            .to_owned()
     } else {
         "the upgrade is finished".to_owned()
     };

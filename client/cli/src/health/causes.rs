@@ -94,7 +94,12 @@ impl Symptoms {
             [id] => format!("broker {id} is behind"),
             _ => format!("brokers {} are behind", output::ranges(&brokers)),
         };
-        let advice = "This passes after a start or a move: wait for it before you stop another node".to_owned();
+        let advice = if self.full.iter().flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
+            "Replicas go offline on a full disk, and are copied again once it has room"
+        } else {
+            "This passes after a start or a move: wait for it before you stop another node"
+        };
+        let advice = advice.to_owned();
         let effects = replicas.into_iter().chain(controller).collect();
         Some(Problem { kind: Cause::Behind, brokers, cause, effects, advice })
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 
 use futures_util::future::join_all;
 use highwater_client::Client;
-use highwater_client::admin::{ConfigResource, LogDir};
+use highwater_client::admin::{ConfigResource, LogDir, NodeMode};
 use tokio::time::timeout;
 
 use self::causes::Symptoms;
@@ -98,14 +98,29 @@ async fn examine(client: &Client) -> Result<Health, Failure> {
     let topics = first_answer(LISTS_WITHIN, || admin.list_topics()).await?;
     let cluster = first_answer(LISTS_WITHIN, || admin.describe_cluster()).await?;
     let unfenced = cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id));
-    let (silent, quorum, details) = tokio::join!(
+    let (nodes, silent, quorum, details) = tokio::join!(
+        timeout(PATIENCE, admin.describe_nodes()),
         silent_brokers(client, &cluster),
         first_answer(PATIENCE, || async { Ok(admin.describe_quorum().await) }),
         join_all(unfenced.map(|id| timeout(PATIENCE, details(client, id)))),
     );
     let (full, warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
     let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), full: full.concat() };
-    Ok(Health { problems: symptoms.problems(), warnings: warnings.concat() })
+    // Apache Kafka and older releases cannot describe nodes.
+    let modes =
+        nodes.into_iter().flatten().flat_map(|all| all.nodes).filter_map(|node| unusual_mode(node.id, node.mode));
+    Ok(Health { problems: symptoms.problems(), warnings: modes.chain(warnings.concat()).collect() })
+}
+
+fn unusual_mode(id: i32, mode: NodeMode) -> Option<String> {
+    match mode {
+        NodeMode::Joining => Some(format!("node {id} was added, and has not joined: start it")),
+        NodeMode::Drained => {
+            Some(format!("node {id} is drained: after its maintenance, run `highwater cluster undrain {id}`"))
+        }
+        NodeMode::Leaving => Some(format!("node {id} is being removed: see `highwater cluster moves`")),
+        _ => None,
+    }
 }
 
 /// Returns the full disks and the warnings of a broker. What the broker does not report is skipped.
@@ -133,7 +148,9 @@ fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {
             brokers: vec![broker],
             cause: format!("broker {broker} rejects records"),
             effects: vec![format!("{free} bytes are free for {}, and {FREE_SPACE_FLOOR} is {floor}", dir.path)],
-            advice: "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest".to_owned(),
+            advice: format!(
+                "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest. In a cluster, `highwater cluster balance` moves replicas away, and `highwater cluster drain {broker}` lets others take the records"
+            ),
         })
     };
     dirs.iter().filter_map(problem).collect()

@@ -165,6 +165,11 @@ impl World {
     /// Fills a disk almost completely with other files.
     fn fill(&mut self, host: usize) {
         let room = self.chance.below(ROOM);
+        self.leave_room(host, room);
+    }
+
+    /// Fills a disk with other files, except for this many bytes.
+    pub fn leave_room(&mut self, host: usize, room: u64) {
         let disk = &self.hosts[host].disk;
         let used = disk.space(DATA.as_ref()).map_or(0, |space| space.total - space.free);
         self.hosts[host].limit(used + room);

@@ -74,6 +74,26 @@ fn a_drained_node_leads_nothing_even_after_a_restart() {
     check(story, 3, NO_MISTAKES);
 }
 
+/// A follower copied records until its disk had no byte left. Then the controller's log failed, and the node could not learn that its
+/// replicas were moved away to make room.
+#[test]
+fn a_follower_leaves_room_for_the_controllers_log() -> Result<(), Violation> {
+    let mut world = World::calm(1, 4)?;
+    let place = world.first_place();
+    let host = world.hosts_of(place)[1];
+    world.live(2000)?;
+    world.drain(host)?;
+    world.live(2000)?;
+    world.leave_room(host, 12_000);
+    let reason = |world: &World| world.node(host).partition(place.0, place.1)?.state().offline;
+    expect(&mut world, 30, "the follower goes offline", |world| reason(world).is_some())?;
+    assert!(reason(&world).is_some_and(|reason| reason.contains("left for records")), "{:?}", reason(&world));
+    let others: Vec<usize> = (0..4).filter(|other| *other != host).collect();
+    world.move_to(place, &others);
+    expect(&mut world, 10, "it deletes the replica", |world| world.node(host).partition(place.0, place.1).is_none())?;
+    world.end()
+}
+
 /// The node to remove leads the controller, and random nodes lose power on the way.
 #[test]
 fn a_removal_continues_whichever_node_fails() {

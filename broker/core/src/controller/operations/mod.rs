@@ -185,11 +185,11 @@ fn invalid<T>(message: String) -> Result<T, Rejection> {
     Err((ErrorCode::InvalidRequest, message))
 }
 
-/// Names the first few of some partitions.
-fn named(partitions: &[String]) -> String {
+/// Names the first few of a list.
+fn named(all: &[String]) -> String {
     const NAMED: usize = 3;
-    let first = partitions[..partitions.len().min(NAMED)].join(", ");
-    match partitions.len().saturating_sub(NAMED) {
+    let first = all[..all.len().min(NAMED)].join(", ");
+    match all.len().saturating_sub(NAMED) {
         0 => first,
         more => format!("{first} and {more} more"),
     }

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::planner::{Usage, plan_evacuation};
 use super::{NodeAddress, Observation, PartitionId, Rejection, invalid, moves, named};
 use crate::controller::change::{Change, Kind};
-use crate::controller::image::{Image, Partition};
+use crate::controller::image::{Broker, Image, Partition};
 use crate::controller::registration::Registration;
 
 /// Number of earlier addresses that are kept for a node.
@@ -139,6 +139,14 @@ pub(super) fn add(image: &Image, NodeAddress { node_id, address }: &NodeAddress)
     {
         return invalid(format!("{address} is the address of node {}: give node {node_id} its own", other.node_id));
     }
+    let serves_clients =
+        |broker: &&Broker| broker.listeners.iter().any(|one| format!("{}:{}", one.host, one.port) == *address);
+    if let Some(other) = image.brokers.values().find(serves_clients) {
+        let other = other.node_id;
+        return invalid(format!(
+            "{address} is where node {other} serves clients: name the new node's port for other nodes"
+        ));
+    }
     if matches!(entry.mode(), Mode::Leaving | Mode::Stopping) {
         return invalid(format!(
             "node {node_id} is being removed: wait with `highwater cluster remove {node_id} --wait`, or give the new node another id"
@@ -192,12 +200,21 @@ pub fn check_drain(
         let is_alive = image.brokers.get(&other).is_some_and(|broker| !broker.is_fenced);
         other != node_id && is_alive && image.operations.mode(other) != Mode::Drained
     };
+    let away = |(other, broker): (&i32, &Broker)| match image.operations.mode(*other) {
+        _ if *other == node_id => None,
+        Mode::Drained => Some(format!("undrain node {other}")),
+        _ => (broker.is_fenced || !has_caught_up((Uuid::nil(), 0), *other)).then(|| format!("start node {other}")),
+    };
+    let away: Vec<String> = image.brokers.iter().filter_map(away).collect();
+    let advice =
+        |otherwise: &str| if away.is_empty() { otherwise.to_owned() } else { format!("first {}", named(&away)) };
     let voters = image.controller_voters();
     let left = voters.iter().filter(|other| stays(**other) && has_caught_up((Uuid::nil(), 0), **other)).count();
     if voters.contains(&node_id) && left * 2 <= voters.len() {
         return invalid(format!(
-            "without node {node_id}, the controller would have {left} of its {} voters, which is no majority: start silent nodes, undrain drained ones, or add nodes first",
-            voters.len()
+            "without node {node_id}, the controller would have {left} of its {} voters, which is no majority: {}",
+            voters.len(),
+            advice("a cluster needs three nodes for maintenance")
         ));
     }
     let mut lost = Vec::new();
@@ -212,8 +229,11 @@ pub fn check_drain(
         return Ok(());
     }
     invalid(format!(
-        "without node {node_id}, {} would have no majority: wait until the other replicas are back and have caught up, or give these partitions three replicas with `highwater partition move`",
-        named(&lost)
+        "without node {node_id}, {} would have no majority: {}",
+        named(&lost),
+        advice(
+            "wait until the other replicas have caught up, or give these partitions three replicas with `highwater partition move`"
+        )
     ))
 }
 
