@@ -52,6 +52,10 @@ impl Followers {
         if !seen.is_alive && seen.matched < committed {
             *follower = unknown();
         }
+        // There are no checks while the partition hibernates, and a follower that had everything then lacked nothing until now.
+        if follower.last.1.after_ms(UNKNOWN_MS) < now {
+            follower.last.1 = now;
+        }
         for (index, at) in [follower.target, follower.last] {
             if seen.matched >= index {
                 follower.caught_up_at = follower.caught_up_at.max(Some(at));
@@ -126,6 +130,15 @@ mod tests {
         assert!(!is_behind(&mut followers, (990, 50_000), true, 30_000));
         assert!(is_behind(&mut followers, (990, 90_000), true, 36_000), "it has received nothing for 31 s");
         assert!(!is_behind(&mut followers, (90_000, 90_010), true, 36_050));
+    }
+
+    /// `cluster health` failed for a moment after the first write to a partition that had been idle.
+    #[test]
+    fn a_follower_is_in_sync_when_its_partition_wakes_up() {
+        let mut followers = Followers::default();
+        assert!(!is_behind(&mut followers, (10, 10), true, 0));
+        assert!(!is_behind(&mut followers, (10, 11), true, 2 * LAG_MS));
+        assert!(is_behind(&mut followers, (10, 11), true, 4 * LAG_MS), "it never got the new entry");
     }
 
     #[test]
