@@ -137,7 +137,9 @@ fn a_node_that_is_lost_for_good_is_replaced_by_one_with_another_id() {
     // The two others still have the removed node in their lists.
     cluster.restart(0);
     cluster.wait_until_healthy(WITHIN);
-    cluster.finish(KILLED);
+    let (status, log) = cluster.start_and_fail(2);
+    assert!(!status.success() && log.iter().any(|line| line.contains("node 3 was removed")), "{log:#?}");
+    cluster.finish(&[KILLED, &["node 3 was removed"]].concat());
 }
 
 #[test]

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use highwater_core::controller::operations::peer_addresses;
+use highwater_core::controller::operations::{NodeEntry, peer_addresses};
 use highwater_protocol::ids::Monotonic;
 
 use crate::base::clock::Clock;
@@ -32,11 +32,12 @@ impl Node {
         Arc::clone(&self.peer_list.lock().addresses)
     }
 
-    /// Whether the cluster has removed this node, which should stop.
+    /// Whether the cluster has removed this node, which should stop. A node that was away then learns that from another node's list.
     pub fn is_removed(&self) -> bool {
-        let image = self.image();
-        let own = image.operations.nodes.get(&self.identity.node_id);
-        own.is_some_and(|own| own.is_removed() && own.removed_directory == self.identity.directory_id.as_bytes())
+        let is_this =
+            |node: &NodeEntry| node.is_removed() && node.removed_directory == self.identity.directory_id.as_bytes();
+        self.image().operations.nodes.get(&self.identity.node_id).is_some_and(is_this)
+            || self.peer_list.lock().newest.nodes.iter().any(is_this)
     }
 
     /// Returns who this node is, and which nodes it knows.
