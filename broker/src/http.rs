@@ -13,6 +13,7 @@ mod login;
 mod records;
 mod session;
 mod ticket;
+mod unknown;
 
 use std::sync::{Arc, OnceLock};
 
@@ -92,10 +93,14 @@ fn router(port: Port) -> Router {
     let pages = console::router(&port);
     #[cfg(not(feature = "console"))]
     let pages = Router::new();
-    pages
+    let api = Router::new()
         .route("/v1/session", get(session::describe).post(session::create).delete(session::delete))
         .route("/v1/tickets", post(ticket::create))
         .merge(records::router())
+        .method_not_allowed_fallback(unknown::method);
+    pages
+        .merge(api)
+        .fallback(unknown::path)
         .layer(middleware::from_fn_with_state(port.clone(), browser::add_headers))
         .with_state(port)
         .merge(probes)

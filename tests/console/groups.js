@@ -40,6 +40,19 @@ export function testGroups(node) {
       consumer.kill();
     }));
 
+  test("partitions without a commit are listed, and a list that has failed does not read as empty", async () => {
+    await node.run("group reset audit -t orders -p 1 --to 190 --yes");
+    await withPage(node, "groups/audit", async (page) => {
+      await see(page, "The lag leaves out 2 partitions");
+      assert.equal(await row(page, "orders").count(), 3);
+      await page.route("**/api/groups", (route) => route.fulfill({ json: { groups: [], missing: ["no answer"] } }));
+      await visit(page, "groups");
+      await see(page, "the list may be incomplete");
+      await visit(page, "");
+      await see(figure(page, "Groups"), "the list is incomplete");
+    });
+  });
+
   test("any text can be the name of a group", async () => {
     const names = ["..", `a/b?c#d&e=%2F+ <img src=x onerror=alert(1)> "ü"`];
     for (const name of names) await node.run(["group", "reset", name, "-t", "orders", "--to", "-1", "--yes"]);

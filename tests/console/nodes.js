@@ -23,7 +23,12 @@ export function testNodes(nodes) {
 
   test("a node is drained, undrained and removed, each after a preview", () =>
     withPage(first, "nodes", async (page) => {
-      await change(page, "Drain node 2");
+      await button(page, "Remove node 1").click();
+      await see(page, "Node 1 serves this page");
+      await button(page, "Close").click();
+      await button(page, "Drain node 2").click();
+      await see(page, /Node 2 leads \d+ partitions/);
+      await button(page, "Drain").click();
       await eventually(async () => assert.match(await row(page, "Node 2").innerText(), /drained\s+0\s/));
       await inspect(page, "nodes");
       await change(page, "Undrain node 2");

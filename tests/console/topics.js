@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { button, change, eventually, fill, inspect, row, see, submit, withPage } from "./support/browser.js";
+import { button, change, eventually, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
 
 export function testTopics(node) {
   test("a topic is created, gets a record that appears live, is changed and is deleted by its name", () =>
@@ -35,12 +35,26 @@ export function testTopics(node) {
       await submit(page, "Edit retention.bytes", { Value: "<img src=x onerror=alert(1)>" });
       await see(dialog.getByRole("alert"), "<img src=x onerror=alert(1)>");
       await button(dialog, "Cancel").click();
-      await change(page, "Edit retention.bytes", { Value: "10GiB" });
-      await change(page, "Reset retention.ms");
+      const confirmation = { "Type “refunds” to confirm": "refunds" };
+      await submit(page, "Edit retention.ms", { Value: "7" });
+      await see(dialog, "7 ms: older records are deleted");
+      await inspect(page, "lower-retention");
+      assert.match(await node.run("topic describe refunds"), /172800000/);
+      await button(dialog, "Close").click();
+      await submit(page, "Edit cleanup.policy", { Value: "compact" });
+      await see(dialog, "all records but the newest of each key are deleted");
+      await button(dialog, "Close").click();
+      await change(page, "Edit retention.ms", { Value: "3d" });
+      await submit(page, "Edit retention.bytes", { Value: "10GiB" });
+      await see(dialog, "10 GiB: the oldest records");
+      await fill(dialog, confirmation);
+      await button(dialog, "Save").click();
+      await dialog.waitFor({ state: "detached" });
+      await change(page, "Reset retention.ms", confirmation);
       await eventually(async () => {
         const described = await node.run("topic describe refunds");
         assert.match(described, /10737418240/);
-        assert.doesNotMatch(described, /172800000/);
+        assert.doesNotMatch(described, /259200000/);
       });
 
       await button(page, "Delete").click();
@@ -50,5 +64,7 @@ export function testTopics(node) {
       await button(dialog, "Delete").click();
       await row(page, "orders").waitFor();
       await eventually(async () => assert.doesNotMatch(await node.run("topics"), /refunds/));
+      await visit(page, "topics/refunds");
+      await see(page.getByRole("alert"), "topic refunds does not exist");
     }));
 }

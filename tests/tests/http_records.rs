@@ -167,11 +167,14 @@ fn a_read_starts_at_any_position_and_waits_for_records() {
         ("from=yesterday", 400, "from=yesterday: write earliest"),
         ("max=0", 400, "max=0: write 1 to 10000"),
         ("as=xml", 400, "write json or text or base64"),
+        ("preview=x", 400, "preview=x: write a whole number"),
         ("form=1", 400, "unknown parameter form"),
     ] {
         node.http.get(&format!("{READ}?{query}")).fails(status, reason);
     }
     node.http.get("/v1/topics/t/partitions/1/records").fails(404, "topic t has no partition 1");
+    node.http.get(WRITE).fails(405, "GET /v1/topics/TOPIC/partitions/N/records");
+    node.http.get("/v1/topics").fails(404, "there is no route /v1/topics: the routes are POST");
 
     let waiting = node.http.begin("GET", &format!("{READ}?from=20&wait_ms=20000"));
     // A line is written when it arrives, long before its request ends.

@@ -31,6 +31,8 @@ export type Partition = {
   in_sync: number[];
   start: string | null;
   end: string | null;
+  /** The offset at which the oldest one begins. */
+  open_transaction: string | null;
   bytes: number | null;
 };
 export type Setting = { name: string; value: string | null; source: string; documentation: string | null };

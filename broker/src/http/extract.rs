@@ -68,6 +68,11 @@ impl Query {
         value.map(parse).transpose()
     }
 
+    /// Parses a number that has only the limits of its type.
+    pub(crate) fn number<T: FromStr<Err: Display>>(&self, name: &str) -> Result<Option<T>, HttpError> {
+        self.parse(name).map_err(|_| self.wrong(name, "a whole number from 0 to 2147483647"))
+    }
+
     /// Parses a number that has limits.
     pub(crate) fn within<T>(&self, name: &str, limits: RangeInclusive<T>) -> Result<Option<T>, HttpError>
     where

@@ -1,7 +1,7 @@
 // The messages of a topic: a query, which is kept in the address, and what it finds.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { CHANGED, messageOf } from "../api";
+import { CHANGED, messageOf, type Partition } from "../api";
 import { count, duration, number, size, time } from "../format";
 import { go, useRoute } from "../router";
 import { Choice, Field, type Values, valuesOf } from "../ui/form";
@@ -19,7 +19,7 @@ const STARTS = [
   ["live", "Live"],
 ];
 
-type Props = { topic: string; partitions: number };
+type Props = { topic: string; partitions: Partition[] };
 
 export function partitionChoices(partitions: number, none: string): string[][] {
   return [["", none], ...Array.from({ length: partitions }, (_, index) => [`${index}`, `${index}`])];
@@ -124,6 +124,8 @@ function Results({ topic, query }: { topic: string; query: Values }) {
     </button>
   );
   const isWaiting = isLive && isRunning && cursor;
+  const nothing =
+    failures.size > 0 || cursor ? "No records were found in the part that was read." : "No records were found.";
   const exportAll = () => save(topic, query, reading.received).catch((error) => setSaveError(messageOf(error)));
   return (
     <>
@@ -164,9 +166,7 @@ function Results({ topic, query }: { topic: string; query: Values }) {
             </ol>
           </>
         ) : (
-          !error && (
-            <Empty>{isWaiting ? "Waiting for records…" : isRunning ? "Searching…" : "No records were found."}</Empty>
-          )
+          !error && <Empty>{isWaiting ? "Waiting for records…" : isRunning ? "Searching…" : nothing}</Empty>
         )}
         {!isLive && !isRunning && cursor && <p class="more">{button("Find more", () => reading.run())}</p>}
       </Card>
@@ -190,6 +190,12 @@ export function Messages({ topic, partitions }: Props) {
   if (form.shows !== `${parameters}` && form.submitted !== location.hash)
     [form.key, form.submitted] = [form.key + 1, ""];
   form.shows = `${parameters}`;
+  const stops = partitions
+    .filter(
+      ({ index, open_transaction }) =>
+        open_transaction && (!query.partition || query.partition.split(",").includes(`${index}`)),
+    )
+    .map(({ index, open_transaction }) => `offset ${number(open_transaction)} of partition ${index}`);
   const search = (wanted: Values) => {
     const before = location.hash;
     go(["topics", topic, "messages"], wanted);
@@ -198,7 +204,12 @@ export function Messages({ topic, partitions }: Props) {
   };
   return (
     <>
-      <QueryForm key={form.key} partitions={partitions} query={query} search={search} />
+      <QueryForm key={form.key} partitions={partitions.length} query={query} search={search} />
+      {stops.length > 0 && (
+        <Notice tone="warning">
+          The list stops at an open transaction: {stops.join(", ")}. Later records appear when it has ended.
+        </Notice>
+      )}
       <Results key={`${runs}?${parameters}`} topic={topic} query={query} />
     </>
   );

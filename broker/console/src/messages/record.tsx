@@ -2,7 +2,7 @@
 
 import { useMemo, useState } from "preact/hooks";
 import { messageOf, request } from "../api";
-import { size, time } from "../format";
+import { size, time, UNKNOWN } from "../format";
 import { link } from "../router";
 import { Icon } from "../ui/icon";
 import { Badge, Notice } from "../ui/parts";
@@ -123,7 +123,7 @@ function Details({ record }: { record: KafkaRecord }) {
           </a>
         </dd>
         <dt>Key</dt>
-        <dd>{key === undefined ? <span class="muted">none</span> : <code>{key}</code>}</dd>
+        <dd>{key === undefined ? <span class="muted">none</span> : key ? <code>{key}</code> : <Badge>empty</Badge>}</dd>
         {lines.length > 0 && (
           <>
             <dt>Headers</dt>
@@ -152,7 +152,10 @@ export function RecordLine({ record, onOpen }: { record: KafkaRecord; onOpen: ()
         <time>{time(timestamp, true)}</time>
         <span class="record-partition">{partition}</span>
         <span class="record-offset">{offset}</span>
-        <code class="record-key">{keyOf(record, LINE_LENGTH)}</code>
+        <code class="record-key">
+          {keyOf(record, LINE_LENGTH) ?? <span class="muted">{UNKNOWN}</span>}
+          {record.key === "" && <Badge>empty</Badge>}
+        </code>
         <code class="record-value">
           {isTombstone(record) && <Badge>tombstone</Badge>}
           {value_bytes && <Badge tone="accent">{size(value_bytes)}</Badge>}

@@ -1,7 +1,7 @@
 // One consumer group: its lag, partitions and members.
 
 import { type GroupDetails, type GroupPartition, type Member, send } from "../api";
-import { duration, number, UNKNOWN } from "../format";
+import { count, duration, number, UNKNOWN } from "../format";
 import { useLoad, useTrail } from "../load";
 import { go, link } from "../router";
 import { Chart } from "../ui/chart";
@@ -49,7 +49,7 @@ function Partitions({ partitions, members }: GroupDetails) {
       kind: "number",
       cell: (row) =>
         row.offset === null ? (
-          UNKNOWN
+          "none"
         ) : (
           <a class="name" href={next(row)} title="Show the records that the group reads next">
             {number(row.offset)}
@@ -77,8 +77,15 @@ function Details({ group }: { group: GroupDetails }) {
   const trail = useTrail(group, ({ partitions }) => lagOf(partitions));
   const times = trail.map(([at]) => at);
   const lag = lagOf(group.partitions);
+  const uncommitted = group.partitions.filter(({ offset }) => offset === null).length;
   return (
     <>
+      {uncommitted > 0 && (
+        <Notice tone="plain">
+          The lag leaves out {count(uncommitted, "partition")} in which the group has not committed, so more records may
+          be unread.
+        </Notice>
+      )}
       {group.members.length === 0 && !!lag.records && (
         <Notice tone="warning">The group has no members. It stays behind until a consumer joins or commits.</Notice>
       )}

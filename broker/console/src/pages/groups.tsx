@@ -47,7 +47,10 @@ export function GroupsPage() {
   const [filter, setFilter] = useParameter("filter");
   return (
     <>
-      <Heading title="Groups" about="Lag in time is the age of the oldest record that a group has not committed." />
+      <Heading
+        title="Groups"
+        about="Lag in time is the age of the oldest record that a group has not committed. Partitions without a commit do not count."
+      />
       <div class="toolbar">
         <Filter label="Filter by group or topic" value={filter} onInput={setFilter} />
       </div>

@@ -6,7 +6,7 @@ import { count, duration, size, sum, UNKNOWN } from "../format";
 import { type Loaded, useLoad, useTrail } from "../load";
 import { queryText } from "../router";
 import { Action, Form } from "../ui/form";
-import { Answer, Badge, Bar, Card, Heading, Name } from "../ui/parts";
+import { Answer, Badge, Bar, Card, Heading, Name, Notice } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
 
 const OPERATIONS = {
@@ -43,10 +43,23 @@ const MOVE_COLUMNS: Column<Move>[] = [
   },
 ];
 
-type OperationProps = { verb: keyof typeof OPERATIONS; node?: number };
+type OperationProps = { verb: keyof typeof OPERATIONS; node?: number; leaders?: number };
+
+const isInternal = ({ topic }: Move) => topic.startsWith("__");
+
+function OwnNodeWarning({ node }: { node?: number }) {
+  const health = useLoad("health", {}, 60_000).data;
+  if (!health || health.node_id !== node) return null;
+  return (
+    <Notice tone="warning">
+      Node {node} serves this page, which stops working when the node has left. Follow the removal in the console of
+      another node.
+    </Notice>
+  );
+}
 
 /** Shows what an operation would move, or why the controller rejects it, before it can be started. */
-function Preview({ verb, node, close }: OperationProps & { close: () => void }) {
+function Preview({ verb, node, leaders, close }: OperationProps & { close: () => void }) {
   const [plan, setPlan] = useState<Loaded<Move[]>>({});
   const operation = verb.toLowerCase();
   useEffect(() => {
@@ -58,6 +71,13 @@ function Preview({ verb, node, close }: OperationProps & { close: () => void }) 
   return (
     <div class="form">
       <p>{OPERATIONS[verb]}</p>
+      {verb === "Drain" && (
+        <p>
+          Node {node} leads {count(leaders ?? 0, "partition")}, internal ones included. Each gets another leader if it
+          has another replica in sync.
+        </p>
+      )}
+      {verb === "Remove" && <OwnNodeWarning node={node} />}
       <Answer of={plan}>
         {(moves) => (
           <Form
@@ -71,7 +91,9 @@ function Preview({ verb, node, close }: OperationProps & { close: () => void }) 
             {moves.length > 0 ? (
               <Card title={`${count(moves.length, "move")}, ${size(sum(moves, ({ bytes }) => bytes))} to copy`}>
                 <Table
-                  rows={moves.toSorted((one, other) => other.bytes - one.bytes)}
+                  rows={moves.toSorted(
+                    (one, other) => +isInternal(one) - +isInternal(other) || other.bytes - one.bytes,
+                  )}
                   columns={PLAN_COLUMNS}
                   id={moveId}
                   empty=""
@@ -88,7 +110,7 @@ function Preview({ verb, node, close }: OperationProps & { close: () => void }) 
   );
 }
 
-function Operation({ verb, node }: OperationProps) {
+function Operation({ verb, node, leaders }: OperationProps) {
   const isOfNode = node !== undefined;
   return (
     <Action
@@ -96,7 +118,7 @@ function Operation({ verb, node }: OperationProps) {
       title={`${verb} ${isOfNode ? `node ${node}` : verb === "Cancel" ? "all moves" : "the cluster"}`}
       look={verb === "Balance" ? undefined : "small"}
     >
-      {(close) => <Preview verb={verb} node={node} close={close} />}
+      {(close) => <Preview verb={verb} node={node} leaders={leaders} close={close} />}
     </Action>
   );
 }
@@ -143,9 +165,11 @@ const NODE_COLUMNS: Column<ClusterNode>[] = [
   {
     title: "Actions",
     kind: "buttons",
-    cell: ({ id, mode }) => (
+    cell: ({ id, mode, leaders }) => (
       <>
-        {mode !== "joining" && <Operation key={mode} verb={mode === "active" ? "Drain" : "Undrain"} node={id} />}
+        {mode !== "joining" && (
+          <Operation key={mode} verb={mode === "active" ? "Drain" : "Undrain"} node={id} leaders={leaders} />
+        )}
         {mode !== "leaving" && <Operation verb="Remove" node={id} />}
       </>
     ),

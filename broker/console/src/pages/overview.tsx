@@ -61,8 +61,12 @@ function Verdict({ problems, warnings }: Health) {
 export function OverviewPage({ health }: { health: Loaded<Health> }) {
   // A user may lack the right to see some of them. Their own pages say so.
   const nodes = useLoad("nodes").data?.nodes;
-  const topics = useLoad("topics", {}, 15_000).data?.topics.filter((topic) => !topic.is_internal);
-  const groups = useLoad("groups", {}, 15_000).data?.groups;
+  const allTopics = useLoad("topics", {}, 15_000).data?.topics;
+  const topics = allTopics?.filter((topic) => !topic.is_internal);
+  const internal = sum(allTopics ?? [], (topic) => (topic.is_internal ? topic.partitions : 0));
+  const listed = useLoad("groups", {}, 15_000);
+  const groups = listed.data?.groups;
+  const lacksGroups = !!listed.error || !!listed.data?.missing.length;
   const samples = useLoad("history").data;
   const behind = groups?.filter((group) => lagOf(group.topics).records);
   behind?.sort((one, other) => (lagOf(other.topics).ms ?? 0) - (lagOf(one.topics).ms ?? 0));
@@ -76,8 +80,20 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
         of={{
           "Nodes alive": nodes ? `${alive?.length} of ${nodes.length}` : UNKNOWN,
           Topics: number(topics?.length),
-          Partitions: number(topics && sum(topics, (topic) => topic.partitions)),
-          Groups: number(groups?.length),
+          Partitions: (
+            <>
+              {number(topics && sum(topics, (topic) => topic.partitions))}
+              {internal > 0 && <small>and {number(internal)} internal</small>}
+            </>
+          ),
+          Groups: lacksGroups ? (
+            <>
+              {groups?.length ? `at least ${number(groups.length)}` : UNKNOWN}
+              <small>the list is incomplete</small>
+            </>
+          ) : (
+            number(groups?.length)
+          ),
           Stored: size(nodes && sum(nodes, (node) => node.log_bytes)),
           "Disk free": size(alive && sum(alive, (node) => node.free_bytes)),
         }}

@@ -1,11 +1,12 @@
 // The settings of a topic.
 
-import { type Setting, send } from "../api";
+import { useState } from "preact/hooks";
+import { get, type Setting, send } from "../api";
 import { duration, matches, size } from "../format";
 import { useLoad } from "../load";
-import { useParameter } from "../router";
-import { Field, FormAction } from "../ui/form";
-import { Answer, Badge, Card, Filter, Toggle } from "../ui/parts";
+import { queryText, useParameter } from "../router";
+import { Action, Field, Form, FormAction, type Values } from "../ui/form";
+import { Answer, Badge, Card, Filter, Notice, Toggle } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 
 /** How the documentation of a setting begins that exists only for Kafka's tools. */
@@ -13,35 +14,110 @@ const INERT = "Has no effect";
 
 const isOwn = (setting: Setting) => setting.source === "topic";
 
-/** Says what a long number of milliseconds or bytes means. */
-function meaning({ name, value }: Setting): string | undefined {
-  const amount = Number(value);
+/** Returns a number of milliseconds or bytes with its unit. */
+function meaning(name: string, value: string | null): string | undefined {
   const format = name.endsWith(".ms") ? duration : name.endsWith(".bytes") ? size : undefined;
-  if (format && amount > Number.MAX_SAFE_INTEGER) return "no limit";
-  return amount >= 1000 ? format?.(amount) : undefined;
+  const amount = Number(value ?? undefined);
+  if (!format || Number.isNaN(amount) || amount < -1) return undefined;
+  return amount < 0 || amount > Number.MAX_SAFE_INTEGER ? "no limit" : format(amount);
 }
 
-function Edit({ topic, setting }: { topic: string; setting: Setting }) {
-  const { name, value, documentation } = setting;
-  const change = (value: string | null) => send("POST", "api/settings", { topic, name, value });
-  const units = name.endsWith(".ms") ? "30s, 12h or 7d" : name.endsWith(".bytes") && "64KiB or 10GiB";
+/** What a lower value of these settings deletes. */
+const LIMITS: Record<string, string> = {
+  "retention.ms": "older records are deleted",
+  "retention.bytes": "the oldest records of a larger partition are deleted",
+  "delete.retention.ms": "compaction deletes older tombstones",
+  "min.compaction.lag.ms": "compaction deletes older records whose key has a newer one",
+};
+const POLICY = "cleanup.policy";
+const POLICIES: Record<string, string> = {
+  delete: "records beyond retention.ms or retention.bytes are deleted",
+  compact: "all records but the newest of each key are deleted",
+};
+
+/** Says what the topic deletes with a new value that it keeps now. */
+function loss({ name, value }: Setting, wanted: string): string | undefined {
+  if (name === POLICY) {
+    const added = Object.entries(POLICIES).filter(
+      ([word]) => wanted.toLowerCase().includes(word) && !value?.includes(word),
+    );
+    return added.length > 0 ? `${wanted}: ${added.map(([, effect]) => effect).join(", and ")}` : undefined;
+  }
+  const limit = (text: string | null) => (Number(text) < 0 ? Infinity : Number(text));
+  return LIMITS[name] && limit(wanted) < limit(value) ? `${meaning(name, wanted)}: ${LIMITS[name]}` : undefined;
+}
+
+type Props = { topic: string; setting: Setting };
+
+const change = ({ topic, setting: { name } }: Props, value: string | null) =>
+  send("POST", "api/settings", { topic, name, value });
+
+/** Saves a value at once, unless it makes the topic delete more. */
+function Edit({ close, ...props }: Props & { close: () => void }) {
+  const { name, value, documentation } = props.setting;
+  const [asked, setAsked] = useState<{ wanted: string; warning: string }>();
+  const save = (wanted: string) => change(props, wanted).then(close);
+  const check = async ({ value }: Values) => {
+    const wanted = await get<string>(`api/setting${queryText({ name, value })}`);
+    const warning = loss(props.setting, wanted);
+    return warning ? setAsked({ wanted, warning }) : save(wanted);
+  };
+  const now = meaning(name, value) ?? value;
+  const units = name.endsWith(".ms")
+    ? "milliseconds, or with a unit: 30s, 12h or 7d"
+    : name.endsWith(".bytes") && "bytes, or with a unit: 64KiB or 10GiB";
   return (
     <>
-      {isOwn(setting) && (
-        <FormAction label="Reset" title={`Reset ${name}`} look="small" submit={() => change(null)}>
-          <p>The topic will use the cluster's value. If that keeps records for less long, older ones are deleted.</p>
+      <div hidden={!!asked}>
+        <Form verb="Save" submit={check} cancel={close}>
+          <p>{documentation}</p>
+          <Field label="Value" name="value" initial={value ?? ""} hint={units && `Now ${now}. Write ${units}.`} />
+        </Form>
+      </div>
+      {asked && (
+        <Form
+          verb="Save"
+          isDangerous
+          confirm={props.topic}
+          submit={() => save(asked.wanted)}
+          cancel={() => setAsked(undefined)}
+          cancelVerb="Back"
+        >
+          <Notice tone="warning">
+            <p>
+              <strong>{asked.warning}.</strong>
+            </p>
+            That cannot be undone. The value is now {now}.
+          </Notice>
+        </Form>
+      )}
+    </>
+  );
+}
+
+function Buttons(props: Props) {
+  const { name } = props.setting;
+  const mayDelete = name === POLICY || name in LIMITS;
+  return (
+    <>
+      {isOwn(props.setting) && (
+        <FormAction
+          label="Reset"
+          title={`Reset ${name}`}
+          look="small"
+          isDangerous={mayDelete}
+          confirm={mayDelete ? props.topic : undefined}
+          submit={() => change(props, null)}
+        >
+          <p>
+            The topic will use the cluster's value.
+            {mayDelete && " If that keeps fewer records, the others are deleted. That cannot be undone."}
+          </p>
         </FormAction>
       )}
-      <FormAction
-        label="Edit"
-        title={`Edit ${name}`}
-        verb="Save"
-        look="small"
-        submit={({ value = "" }) => change(value)}
-      >
-        <p>{documentation}</p>
-        <Field label="Value" name="value" initial={value ?? ""} hint={units && `A number, or with a unit: ${units}.`} />
-      </FormAction>
+      <Action label="Edit" title={`Edit ${name}`} look="small">
+        {(close) => <Edit {...props} close={close} />}
+      </Action>
     </>
   );
 }
@@ -68,12 +144,12 @@ export function Settings({ topic }: { topic: string }) {
       cell: (setting) => (
         <>
           <code class="value">{setting.value}</code>
-          <small>{meaning(setting)}</small>
+          <small>{meaning(setting.name, setting.value)}</small>
         </>
       ),
     },
     { title: "Set by", cell: (setting) => <Badge tone={isOwn(setting) ? "good" : "plain"}>{setting.source}</Badge> },
-    { title: "Actions", kind: "buttons", cell: (setting) => <Edit topic={topic} setting={setting} /> },
+    { title: "Actions", kind: "buttons", cell: (setting) => <Buttons topic={topic} setting={setting} /> },
   ];
   return (
     <>

@@ -117,7 +117,7 @@ export function TopicPage({ topic, tab }: { topic: string; tab: string }) {
           if (tab === "partitions") return <Partitions topic={topic} partitions={partitions} />;
           if (tab === "settings") return <Settings topic={topic} />;
           if (tab === "groups") return <Groups topic={topic} />;
-          return <Messages topic={topic} partitions={partitions.length} />;
+          return <Messages topic={topic} partitions={partitions} />;
         }}
       </Answer>
     </>

@@ -11,6 +11,12 @@ const MIN_SPAN = 60_000;
 
 const multiples = (unit: number, factors: number[]) => factors.map((factor) => unit * factor);
 
+/** The distances that times on the axis may have. uPlot's own go from 1 min to 5 min, which can leave a chart without any. */
+const TIME_STEPS = [
+  ...multiples(1000, [5, 10, 15, 30]),
+  ...multiples(60_000, [1, 2, 5, 10, 15, 30, 60, 120, 360, 720]),
+];
+
 /** How a value is written, and the distances that lines of the grid may have. */
 const UNITS = {
   count: { format: rounded, steps: undefined },
@@ -55,14 +61,19 @@ function options(box: HTMLElement, unit: Unit): uPlot.Options {
     legend: { show: false },
     cursor: { y: false, drag: { x: false } },
     scales: {
-      x: { range: (_, min, max) => [Math.min(min, max - MIN_SPAN), max] },
+      // For a single point, uPlot proposes the day after it.
+      x: {
+        range: ({ data: [times] }, min, max) =>
+          times.length === 1 ? [min - MIN_SPAN, min] : [Math.min(min, max - MIN_SPAN), max],
+      },
       y: { range: (_, _min, max) => [0, Math.max(max * 1.15, 4)] },
     },
     axes: [
       {
         ...axis,
         size: 26,
-        space: 80,
+        space: 70,
+        incrs: TIME_STEPS,
         grid: { show: false },
         values: (_, all, _a, _s, step) => all.map((at) => clock(at, step)),
       },

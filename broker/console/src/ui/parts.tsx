@@ -1,7 +1,7 @@
 // Small parts that all pages use.
 
-import type { ComponentChildren } from "preact";
-import { useEffect } from "preact/hooks";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useEffect } from "preact/hooks";
 import type { Loaded } from "../load";
 import { link } from "../router";
 import { Icon } from "./icon";
@@ -63,8 +63,16 @@ export function Sentence({ text }: { text: string }) {
   return <p>{text.split(/`([^`]*)`/).map((part, index) => (index % 2 ? <code key={part}>{part}</code> : part))}</p>;
 }
 
+/** Whether the answer that a part of the page shows is incomplete or out of date. */
+const InDoubt = createContext(false);
+
+/** Stands for a list without rows. It claims that there are none only if the answer is whole. */
 export function Empty({ children }: Children) {
-  return <p class="empty">{children}</p>;
+  return (
+    <p class="empty">
+      {useContext(InDoubt) ? "Nothing can be shown: the list may be incomplete, as the notice above says." : children}
+    </p>
+  );
 }
 
 /** Shows an answer with what is missing from it, or why there is none. */
@@ -79,8 +87,12 @@ export function Answer<T extends object>(props: { of: Loaded<T>; children: (data
           {data && <p>This is the last answer that arrived.</p>}
         </Notice>
       )}
-      {missing.length > 0 && <Notice tone="warning">Some values are missing: {missing.join("; ")}</Notice>}
-      {data ? props.children(data) : !error && <p class="empty loading">Loading…</p>}
+      {missing.length > 0 && <Notice tone="warning">This page is incomplete: {missing.join("; ")}</Notice>}
+      {data ? (
+        <InDoubt.Provider value={!!error || missing.length > 0}>{props.children(data)}</InDoubt.Provider>
+      ) : (
+        !error && <p class="empty loading">Loading…</p>
+      )}
     </>
   );
 }

@@ -88,6 +88,12 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     for (topic, numbers) in group.members.iter().flat_map(|member| &member.partitions) {
         partitions.extend(numbers.iter().map(|number| ((topic.as_str(), *number), Default::default())));
     }
+    // A partition without a commit has no lag, but may have unread records.
+    let image = caller.shell.image();
+    for name in offsets.iter().map(|one| one.topic.as_str()).collect::<BTreeSet<_>>() {
+        let count = image.topic(name).map_or(0, |topic| topic.partitions.len());
+        partitions.extend((0..).take(count).map(|number| ((name, number), Default::default())));
+    }
     for (committed, lag) in offsets.iter().zip(lags) {
         let (offset, behind) = partitions.entry((&committed.topic, committed.partition)).or_default();
         *offset = Some(committed.offset.to_string());

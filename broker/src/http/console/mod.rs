@@ -48,6 +48,7 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/topics", get(topics::list).post(topics::create).delete(topics::delete))
         .route("/partitions", get(topics::partitions).post(topics::add_partitions))
         .route("/settings", get(topics::settings).post(topics::change_setting))
+        .route("/setting", get(topics::preview_setting))
         .route("/groups", get(groups::list))
         .route("/group", get(groups::describe).delete(groups::delete))
         .route("/offsets", get(groups::preview_reset).post(groups::reset))

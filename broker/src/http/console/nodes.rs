@@ -53,7 +53,7 @@ fn change(operation: &str, node: Option<i32>) -> Result<NodeChange, HttpError> {
 
 /// Returns the moves that an operation would start or cancel.
 pub(super) async fn preview(caller: Caller, query: Query) -> Answer {
-    let change = change(required(&query, "operation")?, query.parse("node")?)?;
+    let change = change(required(&query, "operation")?, query.number("node")?)?;
     Ok(Json(describe_moves(&caller.client().await?.admin().alter_nodes(change, true).await?)))
 }
 

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 use highwater_client::admin::{Admin, CLUSTER, ConfigChange, ConfigResource, NewTopic, Operation, ResourceType};
-use highwater_client::{Partition, StartFrom, Topic};
+use highwater_client::{Isolation, Partition, StartFrom, Topic};
+use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::time::Instant;
@@ -79,8 +80,21 @@ pub(super) async fn list(caller: Caller) -> Answer {
 
 pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
     let admin = caller.client().await?.admin();
-    let topic = admin.describe_topic(required(&query, "topic")?).await?;
-    let logs = Logs::of(&caller, &admin, std::slice::from_ref(&topic)).await;
+    let name = required(&query, "topic")?;
+    let topic = admin.describe_topic(name).await.map_err(|error| match error.code() {
+        Some(code @ ErrorCode::UnknownTopicOrPartition) => HttpError::new(code, format!("topic {name} does not exist")),
+        _ => error.into(),
+    })?;
+    let mut logs = Logs::of(&caller, &admin, std::slice::from_ref(&topic)).await;
+    // These are read after the high watermarks, so only an open transaction makes one of them lower.
+    let ends: Vec<_> = logs.offsets.keys().map(|(topic, index)| (topic.clone(), *index, StartFrom::Latest)).collect();
+    let admin = admin.isolation(Isolation::ReadCommitted);
+    let stable = part(Instant::now() + PART_WAIT, "open transactions", admin.list_offsets(&ends)).await;
+    let stable = stable.map_err(|why| logs.missing.insert(why)).unwrap_or_default();
+    let open: BTreeMap<_, _> = (logs.offsets.iter().zip(stable))
+        .filter(|((_, (_, end)), stable)| stable.offset < *end)
+        .map(|((key, _), stable)| (key, stable.offset.to_string()))
+        .collect();
     let describe = |partition: &Partition| {
         let key = (topic.name.clone(), partition.index);
         let offsets = logs.offsets.get(&key);
@@ -92,6 +106,7 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
             "in_sync": partition.isr,
             "start": offsets.map(|(start, _)| start.to_string()),
             "end": offsets.map(|(_, end)| end.to_string()),
+            "open_transaction": open.get(&key),
             "bytes": logs.bytes.get(&key),
         })
     };
@@ -147,6 +162,12 @@ pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
         |one| json!({ "name": one.name, "value": one.value, "source": one.source, "documentation": one.documentation }),
     );
     Ok(Json(settings.collect()))
+}
+
+/// Returns a value as it would be stored: without its unit.
+pub(super) async fn preview_setting(_: Caller, query: Query) -> Answer {
+    let value = highwater_cli::setting(required(&query, "name")?, query.get("value").unwrap_or_default());
+    Ok(Json(value.map_err(HttpError::invalid)?.into()))
 }
 
 #[derive(Deserialize)]

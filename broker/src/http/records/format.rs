@@ -33,7 +33,7 @@ impl Format {
     pub(super) fn of(query: &Query) -> Result<Self, HttpError> {
         let encodings = [("json", Encoding::Json), ("text", Encoding::Text), ("base64", Encoding::Base64)];
         let encoding = query.choose("as", &encodings)?.unwrap_or(Encoding::Json);
-        Ok(Self { encoding, preview: query.parse("preview")?.unwrap_or(usize::MAX) })
+        Ok(Self { encoding, preview: query.number("preview")?.unwrap_or(usize::MAX) })
     }
 
     pub(super) fn json(self, partition: &TopicPartition, record: &Record) -> Vec<u8> {

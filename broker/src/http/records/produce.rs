@@ -56,7 +56,7 @@ pub(super) async fn produce(
         }
         _ => {
             query.allow(&[&["key", "partition"]])?;
-            let (key, partition) = (query.get("key").map(str::to_owned), query.parse("partition")?);
+            let (key, partition) = (query.get("key").map(str::to_owned), query.number("partition")?);
             let record = GivenRecord { key, partition, ..GivenRecord::default() }.record(&topic.name);
             writer.write(Ok(record.map_err(HttpError::invalid)?.value(body.rest().await?))).await;
         }
