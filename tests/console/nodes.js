@@ -21,6 +21,13 @@ export function testNodes(nodes) {
       await inspect(page, "overview");
     }));
 
+  // Only the node that took a request has its author, so this runs before a node is removed.
+  test("events name the client that made a change", () =>
+    withPage(first, "events", async (page) => {
+      await fill(page, { "Filter events": "topic:orders" });
+      await see(row(page, "topic:orders"), "highwater-cli");
+    }));
+
   test("a node is drained, undrained and removed, each after a preview", () =>
     withPage(first, "nodes", async (page) => {
       await button(page, "Remove node 1").click();
@@ -49,8 +56,6 @@ export function testNodes(nodes) {
       await visit(page, "events");
       await row(page, "node removed").first().waitFor();
       await inspect(page, "events");
-      await fill(page, { "Filter events": "topic:orders" });
-      await see(row(page, "topic:orders"), "highwater-cli");
     }));
 
   test("without a node, pages have a banner and what the others know", () =>
