@@ -105,7 +105,7 @@ fn one_node_grows_to_four_and_shrinks_to_three_without_a_client_error() {
     cluster.wait_until_healthy(WITHIN);
     let (status, log) = cluster.start_and_fail(0);
     assert!(!status.success() && log.iter().any(|line| line.contains("node 1 was removed")), "{log:#?}");
-    cluster.finish(KILLED);
+    cluster.finish(&[KILLED, &["node 1 was removed"]].concat());
 }
 
 #[test]

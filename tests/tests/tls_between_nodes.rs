@@ -62,7 +62,8 @@ fn a_certificate_is_valid_only_for_the_nodes_whose_host_it_names() {
     let (_, log) = cluster.start_and_fail(2);
     assert!(log.iter().any(|line| line.contains(&format!("it does not name {third}"))), "{log:#?}");
     // So an intruder with node 2's certificate writes a list of nodes in which node 3 is on that host.
-    let list = format!("cluster.nodes=1={first}:9093,2={third}:9093,3={second}:9999");
+    // The two other addresses are correct, since either node may be the controller.
+    let list = format!("cluster.nodes=1={first}:9093,2={second}:9093,3={second}:9999");
     let peer = format!("node.peer={second}:9999");
     present(&mut cluster, 2, &certificates, &second, &["-D", &list, "-D", &peer]);
     cluster.start_during(2, || {
