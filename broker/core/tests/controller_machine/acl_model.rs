@@ -70,6 +70,21 @@ fn stored(rules: &[Acl]) -> Acls {
     bench.image().security.acls.clone()
 }
 
+#[test]
+fn denying_the_prefix_star_leaves_the_other_names_of_a_wildcard() {
+    let rule = |pattern_type, permission| Acl {
+        resource_type: ResourceType::Topic,
+        resource_name: WILDCARD.to_owned(),
+        pattern_type,
+        principal: "User:a".to_owned(),
+        host: WILDCARD.to_owned(),
+        operation: Operation::Write,
+        permission,
+    };
+    let acls = stored(&[rule(PatternType::Prefixed, Permission::Deny), rule(PatternType::Literal, Permission::Allow)]);
+    assert!(acls.allows_any(&Subject { principal: "User:a", host: HOSTS[0] }, Operation::Write, ResourceType::Topic));
+}
+
 fn cases() -> u32 {
     if std::env::var("TEST_SIZE").is_ok_and(|size| size == "long") { 50_000 } else { 512 }
 }

@@ -184,6 +184,8 @@ impl Acls {
             rules.of_name(name).any(|(other, other_pattern, entries)| {
                 let covers_all = match (pattern, other_pattern) {
                     (PatternType::Prefixed, PatternType::Literal) => other == WILDCARD,
+                    // A literal `*` stands for all names, but the prefix `*` only for those that start with it.
+                    (PatternType::Literal, PatternType::Prefixed) => name != WILDCARD,
                     _ => true,
                 };
                 covers_all && has(entries, Permission::Deny)
