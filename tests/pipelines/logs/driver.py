@@ -117,9 +117,9 @@ def main(run: Pipeline) -> str:
             file.write(count)
 
     def shippers_miss_broker() -> bool:
-        # rsyslog notices only when it has a line to send.
+        # rsyslog notices only when it has a line to send. It may suspend its action before it hears that all brokers are down.
         write(1)
-        return all("are down" in shipper.output() for shipper in shippers)
+        return all(any(text in shipper.output() for text in ("are down", "Broker transport failure")) for shipper in shippers)
 
     def wait_for_index() -> None:
         run.wait_for("the last line of each file in the index", lambda: indexed.has_ends_of(files), seconds=120)
