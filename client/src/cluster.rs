@@ -37,6 +37,15 @@ const ASK_LAST: Duration = Duration::from_secs(10);
 pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// A broker of the cluster.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// for broker in client.metadata(Some(&[])).await?.brokers {
+///     println!("broker {} is at {}, in rack {:?}", broker.id, broker.address(), broker.rack);
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Broker {
     /// Kafka's `node.id`.
@@ -61,6 +70,16 @@ impl Broker {
 }
 
 /// A partition and its replicas.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let topic = client.admin().describe_topic("orders").await?;
+/// for partition in topic.partitions.iter().filter(|one| one.isr.len() < one.replicas.len()) {
+///     println!("partition {}: only {:?} are in sync", partition.index, partition.isr);
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Partition {
     /// The partition number.
@@ -78,6 +97,14 @@ pub struct Partition {
 }
 
 /// A topic and its partitions.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let topic = client.admin().describe_topic("orders").await?;
+/// println!("{} has the id {} and {} partitions", topic.name, topic.id, topic.partitions.len());
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Topic {
     /// The name.
@@ -120,6 +147,14 @@ impl Topic {
 }
 
 /// The cluster's metadata.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let metadata = client.metadata(None).await?;
+/// println!("{} topics on {} brokers", metadata.topics.len(), metadata.brokers.len());
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug, Default)]
 pub struct Metadata {
     /// The cluster id.
@@ -133,6 +168,17 @@ pub struct Metadata {
 }
 
 /// The result of connecting to a broker's advertised address.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// for BrokerCheck { broker, error } in client.diagnose().await {
+///     if let Some(error) = error {
+///         eprintln!("broker {} is not reachable: {error}", broker.id);
+///     }
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 pub struct BrokerCheck {
     /// The broker.
@@ -152,6 +198,7 @@ pub type Reached = BrokerCheck;
 /// # async fn example() -> Result<()> {
 /// let client = Client::builder("broker-1:9092,broker-2:9092").connect().await?;
 /// let (producer, admin) = (client.producer().build(), client.admin());
+/// println!("connected through {:?}, TLS: {}", client.bootstrap(), client.has_tls());
 /// # Ok(()) }
 /// ```
 #[derive(Clone, Debug)]
@@ -184,6 +231,13 @@ struct Shared {
 
 impl Client {
     /// Configures a client. `bootstrap` is a comma-separated list of broker addresses.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example() -> Result<()> {
+    /// let client = Client::builder("broker-1:9092,broker-2:9092").client_id("orders").connect().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn builder(bootstrap: impl Into<String>) -> ClientBuilder {
         ClientBuilder::new(bootstrap.into())
     }
@@ -218,21 +272,47 @@ impl Client {
     }
 
     /// Returns the property names that [`ClientBuilder::set`] accepts.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// assert!(Client::properties().contains(&"client.id"));
+    /// ```
     pub fn properties() -> &'static [&'static str] {
         builder::KEYS
     }
 
     /// Configures a producer.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let producer = client.producer().compression(Compression::Zstd).build();
+    /// # Ok(()) }
+    /// ```
     pub fn producer(&self) -> ProducerBuilder {
         ProducerBuilder::new(self.clone())
     }
 
     /// Configures a consumer.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let consumer = client.consumer().group("billing").topic("orders").build().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn consumer(&self) -> ConsumerBuilder {
         ConsumerBuilder::new(self.clone())
     }
 
     /// Returns an admin client.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let topics = client.admin().list_topics().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn admin(&self) -> Admin {
         Admin::new(self.clone())
     }

@@ -9,6 +9,7 @@ use highwater_protocol::records::record::{Header, Record as Decoded};
 /// ```
 /// # use highwater_client::Record;
 /// let record = Record::new("orders").key("42").value("paid").header("source", "web");
+/// let replayed = Record::new("orders").value("paid").partition(3).timestamp(1_767_225_600_000).null_header("replay");
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[must_use]
@@ -23,6 +24,12 @@ pub struct Record {
 
 impl Record {
     /// Creates a record without a key and with a null value.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// // With a key and no value, the record deletes that key from a compacted topic.
+    /// let tombstone = Record::new("customers").key("42");
+    /// ```
     pub fn new(topic: impl Into<String>) -> Self {
         Self { topic: topic.into(), ..Self::default() }
     }
@@ -76,7 +83,16 @@ impl Record {
 }
 
 /// A record to send that borrows its bytes, so that it allocates nothing.
-/// [`Producer::enqueue_ref`](crate::Producer::enqueue_ref) has an example.
+/// [`Producer::enqueue_ref`](crate::Producer::enqueue_ref) sends it.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(producer: Producer, line: String) -> Result<()> {
+/// let headers = [Header { key: "source".into(), value: Some("web".into()) }];
+/// let record = RecordRef::new("lines").key("42").value(&line).headers(&headers);
+/// let delivery = producer.enqueue_ref(record.partition(3).timestamp(1_767_225_600_000)).await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[must_use]
 pub struct RecordRef<'a> {
@@ -90,6 +106,12 @@ pub struct RecordRef<'a> {
 
 impl<'a> RecordRef<'a> {
     /// Creates a record without a key and with a null value.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// let buffer = b"42 paid";
+    /// let record = RecordRef::new("orders").key(&buffer[..2]).value(&buffer[3..]);
+    /// ```
     #[inline]
     pub fn new(topic: &'a str) -> Self {
         Self { topic, partition: None, timestamp: None, key: None, value: None, headers: &[] }
@@ -136,6 +158,14 @@ impl<'a> RecordRef<'a> {
 }
 
 /// Where a record was written.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(producer: Producer) -> Result<()> {
+/// let meta = producer.send(Record::new("orders").value("paid")).await?;
+/// println!("{}-{} offset {}, at {}", meta.topic, meta.partition, meta.offset, meta.timestamp);
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordMeta {
     /// The topic.
@@ -149,6 +179,17 @@ pub struct RecordMeta {
 }
 
 /// A record read from a topic. It shares memory with the response that contained it.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # use std::time::Duration;
+/// # async fn example(mut consumer: Consumer) -> Result<()> {
+/// for record in consumer.poll(500, Duration::from_secs(1)).await? {
+///     let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
+///     println!("{}-{} offset {}: {value}", record.topic, record.partition, record.offset);
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConsumerRecord {
     /// The topic.

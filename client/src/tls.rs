@@ -47,16 +47,31 @@ pub struct Tls {
 
 impl Tls {
     /// Trusts the CAs that the operating system trusts.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// let builder = Client::builder("broker.example:9093").tls(Tls::system());
+    /// ```
     pub fn system() -> Self {
         Self { is_enabled: true, ..Self::default() }
     }
 
     /// Trusts the CAs in a file: PEM, or a PKCS#12 key store without a password.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// let builder = Client::builder("broker.example:9093").tls(Tls::ca("tls/ca.crt"));
+    /// ```
     pub fn ca(file: impl Into<PathBuf>) -> Self {
         Self { ca: Some(Source::File(file.into())), ..Self::system() }
     }
 
     /// Takes everything from a directory as `highwater certificates` makes it: `ca.crt`, and `tls.crt` and `tls.key` if they exist.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// let builder = Client::builder("broker.example:9093").tls(Tls::directory("tls/orders"));
+    /// ```
     pub fn directory(path: impl AsRef<Path>) -> Self {
         let path = path.as_ref();
         let (certificate, key) = (path.join("tls.crt"), path.join("tls.key"));
@@ -65,12 +80,23 @@ impl Tls {
     }
 
     /// Presents a certificate to the broker. Both are PEM files, and may be the same.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// let tls = Tls::ca("tls/ca.crt").certificate("tls/orders.crt", "tls/orders.key");
+    /// ```
     pub fn certificate(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
         (self.certificate, self.key) = (Some(Source::File(certificate.into())), Some(Source::File(key.into())));
         self
     }
 
     /// Expects this name in the certificates of brokers, and not the host that the client connects to.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// // Connect through a tunnel on this host.
+    /// let builder = Client::builder("localhost:9093").tls(Tls::ca("tls/ca.crt").server_name("broker.example"));
+    /// ```
     pub fn server_name(mut self, name: impl Into<String>) -> Self {
         self.server_name = Some(name.into());
         self

@@ -15,6 +15,16 @@ const ANY: i8 = 1;
 
 impl Admin {
     /// Returns the ACLs that a filter finds, in order.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// let filter = AclFilter { principal: Some("User:billing".to_owned()), ..AclFilter::default() };
+    /// for acl in admin.list_acls(&filter).await? {
+    ///     println!("{} {} on {}", acl.permission.name(), acl.operation.name(), acl.resource_name);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn list_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>> {
         let request = DescribeAclsRequest {
             resource_type_filter: filter.resource_type.map_or(ANY, ResourceType::number),
@@ -43,6 +53,22 @@ impl Admin {
     }
 
     /// Creates ACLs. One that exists already is not an error.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// let read_orders = Acl {
+    ///     resource_type: ResourceType::Topic,
+    ///     resource_name: "orders".to_owned(),
+    ///     pattern_type: PatternType::Literal,
+    ///     principal: "User:billing".to_owned(),
+    ///     host: WILDCARD.to_owned(),
+    ///     operation: Operation::Read,
+    ///     permission: Permission::Allow,
+    /// };
+    /// admin.create_acls(&[read_orders]).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn create_acls(&self, acls: &[Acl]) -> Result<()> {
         let creation = |acl: &Acl| AclCreation {
             resource_type: acl.resource_type.number(),
@@ -66,6 +92,15 @@ impl Admin {
     }
 
     /// Deletes the ACLs that a filter finds, and returns them.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// // The default filter finds all ACLs, so narrow it.
+    /// let filter = AclFilter { principal: Some("User:billing".to_owned()), ..AclFilter::default() };
+    /// println!("deleted {} ACLs", admin.delete_acls(&filter).await?.len());
+    /// # Ok(()) }
+    /// ```
     pub async fn delete_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>> {
         let filter = DeleteAclsFilter {
             resource_type_filter: filter.resource_type.map_or(ANY, ResourceType::number),

@@ -16,6 +16,15 @@ use crate::error::{Result, check_code};
 const BROKER_LOGGER: i8 = 8;
 
 /// A topic or broker with settings.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// for resource in [ConfigResource::Topic("orders".to_owned()), ConfigResource::Broker(1)] {
+///     println!("{resource} has {} settings", admin.describe_configs(&resource, None, false).await?.len());
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConfigResource {
     /// A topic, by name.
@@ -47,6 +56,16 @@ impl std::fmt::Display for ConfigResource {
 }
 
 /// A setting and its value.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// let entries = admin.describe_configs(&ConfigResource::Broker(1), None, false).await?;
+/// for entry in entries.iter().filter(|entry| !entry.is_default) {
+///     println!("{}={} from {}", entry.name, entry.value.as_deref().unwrap_or("(secret)"), entry.source);
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigEntry {
     /// The name.
@@ -66,6 +85,17 @@ pub struct ConfigEntry {
 }
 
 /// A change of one setting. The first string is its name.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// let changes = [
+///     ConfigChange::Append("cleanup.policy".to_owned(), "compact".to_owned()),
+///     ConfigChange::Unset("retention.ms".to_owned()),
+/// ];
+/// admin.alter_configs(&ConfigResource::Topic("customers".to_owned()), &changes, false).await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConfigChange {
     /// Set a value.
@@ -92,6 +122,16 @@ impl ConfigChange {
 
 impl Admin {
     /// Returns all settings of a topic or broker, or only those in `keys`.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// let topic = ConfigResource::Topic("orders".to_owned());
+    /// for entry in admin.describe_configs(&topic, Some(&["retention.ms".to_owned()]), false).await? {
+    ///     println!("{}: {:?}", entry.name, entry.value);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn describe_configs(
         &self,
         resource: &ConfigResource,
@@ -132,6 +172,15 @@ impl Admin {
 
     /// Returns the settings that a new topic of this name would have, and creates nothing. The list is empty if this client may
     /// not see them.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// for entry in admin.settings_of_new_topic("refunds").await? {
+    ///     println!("{} would be {:?}", entry.name, entry.value);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn settings_of_new_topic(&self, name: &str) -> Result<Vec<ConfigEntry>> {
         let topic =
             CreatableTopic { name: name.to_owned(), num_partitions: 1, replication_factor: 1, ..Default::default() };
@@ -155,6 +204,14 @@ impl Admin {
     }
 
     /// Changes settings: all of them, or none if one is invalid. With `validate_only`, only checks them.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// let one_hour = ConfigChange::Set("retention.ms".to_owned(), "3600000".to_owned());
+    /// admin.alter_configs(&ConfigResource::Topic("orders".to_owned()), &[one_hour], false).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn alter_configs(
         &self,
         resource: &ConfigResource,
@@ -175,6 +232,15 @@ impl Admin {
     }
 
     /// Sets the level of a broker's log until it restarts, such as `DEBUG`. With `None`, Highwater returns to its configured level.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// admin.set_log_level(1, Some("DEBUG"), false).await?;
+    /// // Reproduce the problem, then return to the configured level.
+    /// admin.set_log_level(1, None, false).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn set_log_level(&self, broker: i32, level: Option<&str>, validate_only: bool) -> Result<()> {
         let root = "root".to_owned();
         let change = match level {

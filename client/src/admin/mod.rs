@@ -42,6 +42,15 @@ use crate::consumer::Isolation;
 const TIMEOUT_MS: i32 = 30_000;
 
 /// Administers a cluster. Clones share its connections.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(client: Client) -> Result<()> {
+/// let admin = client.admin();
+/// admin.create_topic(NewTopic::new("orders").partitions(6), false).await?;
+/// println!("{} topics", admin.list_topics().await?.len());
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 pub struct Admin {
     client: Client,
@@ -54,6 +63,14 @@ impl Admin {
     }
 
     /// Sets where partitions end for [`Admin::list_offsets`]: with [`Isolation::ReadCommitted`], at the last stable offset.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let admin = client.admin().isolation(Isolation::ReadCommitted);
+    /// let last_stable = admin.list_offsets(&[("orders".to_owned(), 0, StartFrom::Latest)]).await?[0].offset;
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn isolation(self, isolation: Isolation) -> Self {
         Self { isolation, ..self }

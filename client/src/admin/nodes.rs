@@ -11,6 +11,14 @@ use crate::denial::Needs;
 use crate::error::{Result, check_code};
 
 /// The nodes of a cluster, and what is moving between them.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// let cluster = admin.describe_nodes().await?;
+/// println!("{} nodes, {} moves, controller {:?}", cluster.nodes.len(), cluster.moves.len(), cluster.controller);
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Nodes {
@@ -23,6 +31,15 @@ pub struct Nodes {
 }
 
 /// A node.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// for node in admin.describe_nodes().await?.nodes.iter().filter(|node| node.is_alive) {
+///     println!("node {} has {} replicas and leads {}", node.id, node.replicas, node.leaders);
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct NodeStatus {
@@ -55,6 +72,15 @@ pub struct NodeStatus {
 }
 
 /// What a node is used for.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// for node in admin.describe_nodes().await?.nodes.iter().filter(|node| node.mode != NodeMode::Active) {
+///     println!("node {} is {}", node.id, node.mode.name());
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NodeMode {
@@ -81,6 +107,15 @@ impl NodeMode {
 }
 
 /// A move of a partition's replicas.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// for one in admin.describe_nodes().await?.moves {
+///     println!("{} moves from {:?} to {:?}: {} bytes left", one.partition, one.from, one.to, one.bytes_left);
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PartitionMove {
@@ -101,6 +136,15 @@ pub struct PartitionMove {
 }
 
 /// A change of the cluster's nodes.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// admin.alter_nodes(NodeChange::Add(4, "node-4:9093".to_owned()), false).await?;
+/// // Once node 4 has started, move partitions to it.
+/// admin.alter_nodes(NodeChange::Balance, false).await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NodeChange {
@@ -120,6 +164,17 @@ pub enum NodeChange {
 
 impl Admin {
     /// Returns all nodes and moves.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # use std::time::Duration;
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// // Wait until all moves have finished.
+    /// while !admin.describe_nodes().await?.moves.is_empty() {
+    ///     tokio::time::sleep(Duration::from_secs(1)).await;
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn describe_nodes(&self) -> Result<Nodes> {
         let response = self.client.call_any(&DescribeNodesRequest { include_moves: true }).await?;
         check_code(response.error_code, || "describing nodes".to_owned(), response.error_message.as_deref()).needs(

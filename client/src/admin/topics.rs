@@ -18,6 +18,14 @@ use crate::denial::Needs;
 use crate::error::{Error, Kind, Result, check_code, no_partition};
 
 /// A topic to create.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// let topic = NewTopic::new("customers").partitions(6).replication(3).config("cleanup.policy", "compact");
+/// admin.create_topic(topic, false).await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[must_use]
 pub struct NewTopic {
@@ -29,6 +37,13 @@ pub struct NewTopic {
 
 impl NewTopic {
     /// Creates a description with the broker's default number of partitions and replicas.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// admin.create_topic(NewTopic::new("orders"), false).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), partitions: -1, replication: -1, configs: Vec::new() }
     }
@@ -54,6 +69,16 @@ impl NewTopic {
 
 impl Admin {
     /// Creates a topic. With `validate_only`, only checks whether that is possible.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// match admin.create_topic(NewTopic::new("orders").partitions(6), false).await {
+    ///     Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => println!("the topic exists already"),
+    ///     result => result?,
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn create_topic(&self, topic: NewTopic, validate_only: bool) -> Result<()> {
         let name = topic.name.clone();
         let config = |(name, value)| CreatableTopicConfig { name, value: Some(value) };
@@ -75,6 +100,13 @@ impl Admin {
     }
 
     /// Deletes a topic.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// admin.delete_topic("orders").await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
         let request = |version| {
             let state = DeleteTopicState { name: Some(name.to_owned()), topic_id: Uuid::nil() };
@@ -92,6 +124,15 @@ impl Admin {
     }
 
     /// Returns all topics, ordered by name.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// for topic in admin.list_topics().await?.iter().filter(|topic| !topic.is_internal) {
+    ///     println!("{}", topic.name);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn list_topics(&self) -> Result<Vec<Topic>> {
         let (metadata, _) = self.client.refresh_metadata(None, false).await?;
         let mut topics: Vec<Topic> = metadata.topics.into_values().collect();
@@ -100,6 +141,15 @@ impl Admin {
     }
 
     /// Returns a topic. Fails if it does not exist.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// for partition in admin.describe_topic("orders").await?.partitions {
+    ///     println!("broker {} leads partition {}", partition.leader, partition.index);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn describe_topic(&self, name: &str) -> Result<Topic> {
         let (mut metadata, errors) = self.client.refresh_metadata(Some(&[name]), false).await?;
         let missing = || {
@@ -110,6 +160,14 @@ impl Admin {
     }
 
     /// Adds partitions to a topic until it has `total`. With `validate_only`, only checks whether that is possible.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// // Grow the topic to 12 partitions. Keys may then map to other partitions than before.
+    /// admin.create_partitions("orders", 12, false).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn create_partitions(&self, name: &str, total: i32, validate_only: bool) -> Result<()> {
         let topic = CreatePartitionsTopic { name: name.to_owned(), count: total, assignments: None };
         let request = CreatePartitionsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, validate_only };
@@ -124,6 +182,16 @@ impl Admin {
 
     /// Deletes the records below an offset in each of these partitions; -1 means the end. Returns the new log start of
     /// each.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// // Delete offsets 0 to 99 of partition 0, and all records of partition 1.
+    /// for (partition, start) in admin.delete_records("orders", &[(0, 100), (1, -1)]).await? {
+    ///     println!("partition {partition} now starts at {start}");
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn delete_records(&self, name: &str, before: &[(i32, i64)]) -> Result<Vec<(i32, i64)>> {
         let topic = self.describe_topic(name).await?;
         let mut leaders: BTreeMap<i32, Vec<DeleteRecordsPartition>> = BTreeMap::new();

@@ -137,6 +137,14 @@ impl ClientBuilder {
     }
 
     /// Adds hooks, such as [`Statistics`](crate::Statistics). They are called in the order in which they were added.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example() -> Result<()> {
+    /// let statistics = Statistics::new();
+    /// let client = Client::builder("localhost:9092").hooks(statistics.clone()).connect().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn hooks(mut self, hooks: impl Hooks) -> Self {
         self.settings.hooks.add(hooks);
         self
@@ -210,6 +218,15 @@ impl ClientBuilder {
     /// Asks a bootstrap address for the brokers, and connects to each at its advertised address.
     ///
     /// Fails if none of them is reachable; the error then lists the reason for each.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example() -> Result<()> {
+    /// // The broker may start later than this program.
+    /// let client = Client::builder("localhost:9092").wait_for_broker(Duration::from_secs(60)).connect().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn connect(mut self) -> Result<Client> {
         let bootstrap = self.check()?;
         let wait = self.wait;

@@ -61,6 +61,15 @@ impl Consumer {
 
     /// Returns the offset that is read next in a partition; `None` if the partition is not assigned or its start is not
     /// known yet.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # fn example(consumer: Consumer) {
+    /// if let Some(offset) = consumer.position("orders", 0) {
+    ///     println!("orders-0 continues at {offset}");
+    /// }
+    /// # }
+    /// ```
     pub fn position(&self, topic: &str, partition: i32) -> Option<i64> {
         let partitions = self.shared.partitions.lock();
         let found = partitions.iter().find(|one| one.is_owned && &*one.topic == topic && one.partition == partition);
@@ -151,6 +160,17 @@ impl Consumer {
     ///
     /// A static member stays in the group, because it is expected to restart. An error means that the commit failed;
     /// the consumer has left the group nevertheless.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example(mut consumer: Consumer) -> Result<()> {
+    /// for record in consumer.poll(500, Duration::from_secs(1)).await? {
+    ///     println!("{:?}", record.value);
+    /// }
+    /// consumer.close().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn close(mut self) -> Result<()> {
         self.shared.mark_processed(&mut self.unprocessed);
         self.leave().await

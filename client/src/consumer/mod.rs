@@ -244,6 +244,19 @@ impl Consumer {
     }
 
     /// Returns whether the consumer has ended because the group rejected it.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example(mut consumer: Consumer) -> Result<()> {
+    /// while !consumer.is_ended() {
+    ///     match consumer.poll(500, Duration::from_secs(1)).await {
+    ///         Ok(records) => println!("{} records", records.len()),
+    ///         Err(error) => eprintln!("{error}"),
+    ///     }
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub fn is_ended(&self) -> bool {
         self.is_ended
     }
@@ -311,6 +324,15 @@ impl Consumer {
     }
 
     /// Resumes a paused partition.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(mut consumer: Consumer) -> Result<()> {
+    /// for TopicPartition { topic, partition } in consumer.assignment() {
+    ///     consumer.resume(&topic, partition)?;
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<()> {
         self.shared.update(topic, partition, |one| one.is_paused = false)
     }

@@ -122,6 +122,13 @@ impl ProducerBuilder {
 
     /// Sets the replicas that must have a record before it is acknowledged. Anything less than [`Acks::All`] disables
     /// idempotence.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let producer = client.producer().acks(Acks::Leader).build();
+    /// # Ok(()) }
+    /// ```
     pub fn acks(mut self, acks: Acks) -> Self {
         self.acks = acks;
         self.batch_settings.idempotent &= acks == Acks::All;
@@ -130,6 +137,14 @@ impl ProducerBuilder {
 
     /// Sets whether retries are free of duplicates and keep the order of records. The default is `true`. It needs
     /// [`Acks::All`].
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// // Without idempotence, only one request at a time keeps the order of records.
+    /// let producer = client.producer().idempotent(false).max_in_flight(1).build();
+    /// # Ok(()) }
+    /// ```
     pub fn idempotent(mut self, idempotent: bool) -> Self {
         self.batch_settings.idempotent = idempotent;
         if idempotent {
@@ -163,6 +178,14 @@ impl ProducerBuilder {
     }
 
     /// Sets the largest request, which also limits the size of a record.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// // The topic's `max.message.bytes` must allow such records, too.
+    /// let producer = client.producer().max_request_bytes(8 << 20).build();
+    /// # Ok(()) }
+    /// ```
     pub fn max_request_bytes(mut self, bytes: usize) -> Self {
         self.max_request_bytes = bytes;
         self
@@ -181,12 +204,27 @@ impl ProducerBuilder {
     }
 
     /// Sets how often to look for added partitions.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let producer = client.producer().metadata_max_age(Duration::from_secs(30)).build();
+    /// # Ok(()) }
+    /// ```
     pub fn metadata_max_age(mut self, age: Duration) -> Self {
         self.metadata_max_age = age.max(Duration::from_millis(1));
         self
     }
 
     /// Sets the number of unanswered requests per broker. With idempotence it is at most 5.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let producer = client.producer().max_in_flight(2).build();
+    /// # Ok(()) }
+    /// ```
     pub fn max_in_flight(mut self, requests: usize) -> Self {
         self.batch_settings.max_in_flight = requests.max(1);
         self
@@ -200,6 +238,13 @@ impl ProducerBuilder {
 
     /// Sets whether the broker creates a missing topic, if it allows that. The default is `true`. Otherwise sending to
     /// it is an error, which reveals misspelt names.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let producer = client.producer().create_topics(false).build();
+    /// # Ok(()) }
+    /// ```
     pub fn create_topics(mut self, create: bool) -> Self {
         self.creates_topics = create;
         self
@@ -212,6 +257,11 @@ impl ProducerBuilder {
     }
 
     /// Returns the property names that [`ProducerBuilder::set`] accepts.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// assert!(ProducerBuilder::properties().contains(&"linger.ms"));
+    /// ```
     pub fn properties() -> &'static [&'static str] {
         KEYS
     }
@@ -261,12 +311,27 @@ impl ProducerBuilder {
     }
 
     /// Makes the producer write in transactions, under this `transactional.id`. Call it after the other settings.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let producer = client.producer().compression(Compression::Zstd).transactional("transfers-0").build().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn transactional(mut self, id: impl Into<String>) -> TransactionalProducerBuilder {
         self.batch_settings.transactional = true;
         TransactionalProducerBuilder::new(self, id.into())
     }
 
     /// Starts the producer on the current Tokio runtime. It connects to brokers when there are records to send.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let producer = client.producer().build();
+    /// producer.send(Record::new("orders").value("paid")).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn build(mut self) -> Producer {
         let shared = self.prepare();
         self.start(shared, None)
@@ -360,6 +425,17 @@ impl Drop for Handle {
 }
 
 /// Why [`Producer::try_enqueue`] did not accept a record.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(producer: Producer, record: Record) -> Result<()> {
+/// let delivery = match producer.try_enqueue(record) {
+///     Ok(delivery) => delivery,
+///     Err(TryEnqueue::Full(record) | TryEnqueue::Unknown(record)) => producer.enqueue(*record).await?,
+///     Err(TryEnqueue::Refused(error)) => return Err(error),
+/// };
+/// # Ok(()) }
+/// ```
 #[derive(Clone, Debug)]
 pub enum TryEnqueue {
     /// The buffer is full. Contains the record.
@@ -501,6 +577,16 @@ impl Producer {
     ///
     /// While no broker is reachable, this takes up to [`ProducerBuilder::delivery_timeout`], and a warning gives the
     /// reason. To wait no longer than a given time, use [`Producer::close_within`].
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(producer: Producer) -> Result<()> {
+    /// let delivery = producer.enqueue(Record::new("orders").value("paid")).await?;
+    /// producer.close().await;
+    /// // Only the delivery says whether the record was written.
+    /// delivery.await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn close(self) {
         if tokio::time::timeout(CLOSE_WARNING_DELAY, self.wait_until_ended()).await.is_err() {
             let (records, cause) = self.unacknowledged();

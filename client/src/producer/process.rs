@@ -20,6 +20,24 @@ impl TransactionalProducer {
     /// the same records, and so it does after this future was dropped.
     ///
     /// The consumer needs a group, [`Isolation::ReadCommitted`] and [`Commit::Manual`](crate::Commit::Manual).
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let mut producer = client.producer().transactional("billing-0").build().await?;
+    /// let orders = client.consumer().group("billing").topic("orders").start_from(StartFrom::Earliest);
+    /// let mut consumer = orders.isolation(Isolation::ReadCommitted).commit(Commit::Manual).build().await?;
+    /// producer
+    ///     .process(&mut consumer, 500, tokio::signal::ctrl_c(), async |orders, transaction| {
+    ///         for order in orders {
+    ///             transaction.enqueue(Record::new("invoices").value(order.value.unwrap_or_default())).await?;
+    ///         }
+    ///         Ok::<(), Error>(())
+    ///     })
+    ///     .await?;
+    /// consumer.close().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn process<E: From<Error>>(
         &mut self,
         consumer: &mut Consumer,

@@ -42,6 +42,14 @@ impl TransactionalProducerBuilder {
     }
 
     /// Takes over the transactional id: fences the last producer that had it, and aborts its open transaction.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// // Use the same id after a restart.
+    /// let producer = client.producer().transactional("transfers-0").build().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn build(mut self) -> Result<TransactionalProducer> {
         if self.id.is_empty() {
             return Err(Error::new(Kind::Config, "the transactional id is empty: use a name that outlives a restart"));
@@ -81,6 +89,15 @@ pub struct TransactionalProducer {
 
 impl TransactionalProducer {
     /// Begins a transaction, once the last one has ended.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(mut producer: TransactionalProducer) -> Result<()> {
+    /// let transaction = producer.begin().await?;
+    /// transaction.enqueue(Record::new("debits").key("ann").value("10")).await?;
+    /// transaction.commit().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn begin(&mut self) -> Result<Transaction<'_>> {
         self.finish_last().await?;
         self.session.begin().await?;
@@ -88,6 +105,15 @@ impl TransactionalProducer {
     }
 
     /// Waits until the last transaction has ended, and stops the producer.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(mut producer: TransactionalProducer) -> Result<()> {
+    /// drop(producer.begin().await?);
+    /// // Wait until the dropped transaction is aborted.
+    /// producer.close().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn close(mut self) -> Result<()> {
         let finished = self.finish_last().await;
         self.producer.close().await;
@@ -107,6 +133,17 @@ impl TransactionalProducer {
 /// An open transaction. If it is dropped, a background task aborts it.
 ///
 /// If any of its records or offsets fails, so does the commit. So it is enough to check that result.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(mut producer: TransactionalProducer) -> Result<()> {
+/// // Consumers of committed records see both records or neither.
+/// let transaction = producer.begin().await?;
+/// transaction.enqueue(Record::new("debits").key("ann").value("10")).await?;
+/// transaction.enqueue(Record::new("credits").key("bob").value("10")).await?;
+/// transaction.commit().await?;
+/// # Ok(()) }
+/// ```
 #[derive(Debug)]
 #[must_use = "a transaction is aborted unless it is committed"]
 pub struct Transaction<'a> {
@@ -115,11 +152,29 @@ pub struct Transaction<'a> {
 
 impl Transaction<'_> {
     /// Adds a record, and waits only for buffer space.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(transaction: Transaction<'_>) -> Result<()> {
+    /// transaction.enqueue(Record::new("debits").key("ann").value("10")).await?;
+    /// transaction.commit().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn enqueue(&self, record: Record) -> Result<()> {
         self.enqueue_ref(record.borrowed()).await
     }
 
     /// Like [`Transaction::enqueue`], for a record that borrows its bytes.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(transaction: Transaction<'_>, text: String) -> Result<()> {
+    /// for line in text.lines() {
+    ///     transaction.enqueue_ref(RecordRef::new("lines").value(line)).await?;
+    /// }
+    /// transaction.commit().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn enqueue_ref(&self, record: RecordRef<'_>) -> Result<()> {
         self.delivery(record).await.map(drop)
     }
@@ -137,6 +192,15 @@ impl Transaction<'_> {
     }
 
     /// Waits until the partitions have all records that were added so far.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(transaction: Transaction<'_>) -> Result<()> {
+    /// transaction.enqueue(Record::new("debits").key("ann").value("10")).await?;
+    /// // Learn of a rejected record before doing more work.
+    /// transaction.flush().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn flush(&self) -> Result<()> {
         self.owner.producer.flush().await;
         self.failure().map_or(Ok(()), Err)

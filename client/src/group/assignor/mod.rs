@@ -69,6 +69,11 @@ impl Subscriber {
 
 impl Assignor {
     /// Returns Kafka's name of the assignor.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// assert_eq!(Assignor::CooperativeSticky.name(), "cooperative-sticky");
+    /// ```
     pub fn name(self) -> &'static str {
         match self {
             Self::Range => "range",
