@@ -668,3 +668,71 @@ async fn offsets_of_a_recreated_topic_are_committed() {
     reader.close().await;
     assert_eq!(stand.committed().await, all_read);
 }
+
+/// After a partition was lost, `commit` and `close` returned `Ok` although they had committed nothing.
+#[tokio::test(flavor = "multi_thread")]
+async fn records_of_a_lost_partition_fail_the_commit_and_the_close() {
+    let stand = Stand::new().await;
+    stand.send(2).await;
+    let overdue = async |protocol, name: &str, commit| {
+        let builder = stand.consumer(protocol).group(format!("{protocol:?}-{name}")).commit(commit);
+        let mut consumer = builder.max_poll_interval(Duration::from_secs(1)).build().await.expect("builds");
+        // On a slow host, the consumer may be overdue before its first record.
+        while within("a record", consumer.next()).await.expect("goes on").is_err() {}
+        until("the loss", async || consumer.assignment().is_empty()).await;
+        consumer
+    };
+    let check = async |protocol| {
+        let (manual, closing, leaving) = tokio::join!(
+            overdue(protocol, "commit", Commit::Manual),
+            overdue(protocol, "close", Commit::Auto(DEADLINE)),
+            overdue(protocol, "leave", Commit::Auto(DEADLINE)),
+        );
+        assert_eq!(manual.commit().await.expect_err("the partition is lost").kind(), Kind::Lost);
+        manual.commit().await.expect("the loss is reported once");
+        assert_eq!(closing.close().await.expect_err("the partition is lost").kind(), Kind::Lost);
+        leaving.leave().await.expect("no record was processed");
+    };
+    futures_util::future::join_all(BOTH.map(check)).await;
+}
+
+/// After an eager rebalance, `commit` returned `Ok`, and the records came again.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_commit_fails_if_an_eager_rebalance_brings_its_records_again() {
+    let stand = Stand::new().await;
+    stand.send(1).await;
+    let builder = || stand.consumer(GroupProtocol::Classic).commit(Commit::Manual);
+    let mut consumer = builder().build().await.expect("builds");
+    let read = async |consumer: &mut Consumer, records| {
+        for _ in 0..records {
+            within("a record", consumer.next()).await.expect("goes on").expect("no error");
+        }
+    };
+    read(&mut consumer, 4).await;
+    let _other = builder().build().await.expect("builds");
+    until("half of the partitions", async || consumer.assignment().len() == 2).await;
+    assert_eq!(consumer.commit().await.expect_err("all partitions were revoked").kind(), Kind::Lost);
+    read(&mut consumer, 2).await;
+    consumer.commit().await.expect("commits");
+    assert_eq!(stand.committed().await, consumer.assignment().iter().map(|one| (one.partition, 1)).collect());
+}
+
+/// A consumer with buffered records never yielded, so heartbeats and commits stopped on a runtime with one thread.
+#[tokio::test]
+async fn a_busy_member_lets_other_tasks_run() {
+    const WORK: Duration = Duration::from_millis(10);
+    let stand = Stand::new().await;
+    stand.send(10).await;
+    let mut consumer = stand.consumer(GroupProtocol::Classic).session_timeout(DEADLINE).build().await.expect("builds");
+    within("a record", consumer.next()).await.expect("goes on").expect("no error");
+    for form in ["next", "poll", "next_batch"] {
+        let (other, begun) = (tokio::spawn(async {}), Instant::now());
+        while begun.elapsed() < WORK {}
+        match form {
+            "next" => drop(consumer.next().await.expect("goes on").expect("no error")),
+            "poll" => assert_eq!(consumer.poll(1, Duration::ZERO).await.expect("polls").len(), 1),
+            _ => drop(consumer.next_batch().await.expect("goes on").expect("no error")),
+        }
+        assert!(other.is_finished(), "{form}");
+    }
+}

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_protocol::acl::Operation;
@@ -29,6 +30,8 @@ use crate::error::{Error, Kind, Result};
 
 /// First version of Fetch with `last_fetched_epoch`.
 const LAST_FETCHED_EPOCH_VERSION: i16 = 12;
+/// Longest pause between retries while no broker responds.
+const MAX_RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// A topic and the broker that leads some of its partitions.
 type TopicOnBroker = (Arc<str>, i32);
@@ -63,6 +66,15 @@ impl PartitionFetch {
     }
 }
 
+/// A partition's part of a fetch response, from the position in `requested` on.
+struct Undecoded {
+    requested: PartitionFetch,
+    set: Bytes,
+    aborted: AbortedTransactions,
+    /// The end of the partition.
+    end: i64,
+}
+
 enum Event {
     Fetched {
         leader: i32,
@@ -70,7 +82,9 @@ enum Event {
         requested: Vec<PartitionFetch>,
         response: Result<FetchResponse>,
     },
-    Refreshed,
+    Refreshed {
+        has_failed: bool,
+    },
     /// The new offset of a partition whose position does not exist.
     ResetOffset {
         requested: PartitionFetch,
@@ -95,6 +109,10 @@ pub(crate) struct Fetcher {
     connections: HashMap<i32, Connection>,
     stale_topics: BTreeSet<String>,
     is_refreshing: bool,
+    /// Grows only while metadata is unavailable too, so that it does not delay the change to a new leader.
+    retry_pause: Duration,
+    /// Batches that wait for room in the buffer before they are decompressed. Their partitions count as fetching.
+    undecoded: VecDeque<Undecoded>,
     /// For decompressed batches.
     buffers: Buffers,
 }
@@ -118,6 +136,8 @@ impl Fetcher {
             connections: HashMap::new(),
             stale_topics: BTreeSet::new(),
             is_refreshing: false,
+            retry_pause: RETRY_BACKOFF,
+            undecoded: VecDeque::new(),
             buffers: Buffers::default(),
         }
     }
@@ -125,6 +145,11 @@ impl Fetcher {
     /// Fetches until the consumer is dropped.
     pub(crate) async fn run(mut self) {
         loop {
+            while self.room() > 0
+                && let Some(part) = self.undecoded.pop_front()
+            {
+                self.buffer_records(part);
+            }
             let next_try = self.start_fetches(Instant::now());
             tokio::select! {
                 () = self.events.closed() => return,
@@ -139,12 +164,17 @@ impl Fetcher {
         }
     }
 
+    /// Returns the free bytes of the buffer.
+    fn room(&self) -> usize {
+        self.fetch.max_buffered_bytes.saturating_sub(self.shared.buffered.load(Ordering::Acquire))
+    }
+
     /// Sends a fetch to every broker that has none in flight. Returns the time of the next retry.
     fn start_fetches(&mut self, now: Instant) -> Instant {
-        let mut next_try = self.buffers.expire(now).unwrap_or(now + std::time::Duration::from_secs(3600));
+        let mut next_try = self.buffers.expire(now).unwrap_or(now + Duration::from_secs(3600));
         let mut fetches: BTreeMap<i32, Vec<PartitionFetch>> = BTreeMap::new();
         let mut lookups: BTreeMap<TopicOnBroker, Vec<(PartitionFetch, StartFrom)>> = BTreeMap::new();
-        let is_full = self.shared.buffered.load(Ordering::Acquire) >= self.fetch.max_buffered_bytes;
+        let is_full = self.room() == 0 || !self.undecoded.is_empty();
         let mut partitions = self.shared.partitions.lock();
         for (at, one) in partitions.iter_mut().enumerate() {
             if let Some(moment) = one.retry_at.filter(|moment| *moment > now) {
@@ -232,7 +262,10 @@ impl Fetcher {
                 self.connections.extend(connection.map(|connection| (leader, connection)));
                 self.handle_response(leader, requested, response);
             }
-            Event::Refreshed => self.is_refreshing = false,
+            Event::Refreshed { has_failed } => {
+                self.is_refreshing = false;
+                self.retry_pause = if has_failed { (self.retry_pause * 2).min(MAX_RETRY_PAUSE) } else { RETRY_BACKOFF };
+            }
             Event::ResetOffset { requested, offset } => self.reset(&requested, offset),
             Event::StartOffsets { requested, offsets } => self.set_start_offsets(requested, offsets),
         }
@@ -246,6 +279,7 @@ impl Fetcher {
         });
         let (brokers, mut found) = match whole {
             Ok(response) => {
+                self.retry_pause = RETRY_BACKOFF;
                 let brokers: Vec<Broker> = response.node_endpoints.iter().map(broker).collect();
                 (brokers, by_partition(response))
             }
@@ -310,18 +344,19 @@ impl Fetcher {
 
     fn handle_records(&mut self, requested: &PartitionFetch, data: PartitionData) {
         let set = data.records.as_ref().and_then(|records| records.bytes()).cloned().unwrap_or_default();
-        let wire_bytes = set.len();
         let (end, aborted) = match self.isolation {
             Isolation::ReadUncommitted => (data.high_watermark, Vec::new()),
             Isolation::ReadCommitted => (data.last_stable_offset, data.aborted_transactions.unwrap_or_default()),
         };
-        let decoded = decode_records(
-            requested,
-            set,
-            AbortedTransactions::new(aborted),
-            self.fetch.max_decompressed_bytes,
-            &mut self.buffers,
-        );
+        let aborted = AbortedTransactions::new(aborted);
+        self.buffer_records(Undecoded { requested: requested.clone(), set, aborted, end });
+    }
+
+    /// Passes batches to the consumer until the buffer is full, and keeps the others for later.
+    fn buffer_records(&mut self, mut part: Undecoded) {
+        let (set_bytes, room) = (part.set.len(), self.room());
+        let decoded = decode_records(&mut part, room, self.fetch.max_decompressed_bytes, &mut self.buffers);
+        let (requested, wire_bytes, has_more) = (&part.requested, set_bytes - part.set.len(), !part.set.is_empty());
         let (batches, next, leader_epoch) = match decoded {
             Ok(decoded) => decoded,
             Err(error) => {
@@ -330,7 +365,7 @@ impl Fetcher {
             }
         };
         let is_current = self.finish_fetch(requested, |one| {
-            one.end = Some(end);
+            (one.end, one.is_fetching) = (Some(part.end), has_more);
             (one.position, one.position_epoch, one.topic_id) = (next, leader_epoch, requested.id);
             one.reported_error = None;
         });
@@ -341,6 +376,10 @@ impl Fetcher {
             let (slot, position_version) = (requested.slot, requested.position_version);
             let records = FetchedRecords { slot, position_version, next_offset: next, leader_epoch, bytes, batches };
             self.report(ConsumerEvent::Records(records));
+        }
+        if is_current && has_more {
+            (part.requested.position, part.requested.leader_epoch) = (next, leader_epoch);
+            self.undecoded.push_back(part);
         }
     }
 
@@ -430,7 +469,7 @@ impl Fetcher {
             || matches!(code, Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId));
         let mut must_report = false;
         self.finish_fetch(requested, |one| {
-            one.retry_at = Some(Instant::now() + RETRY_BACKOFF);
+            one.retry_at = Some(Instant::now() + self.retry_pause);
             let as_code = code.unwrap_or(ErrorCode::UnknownServerError);
             must_report = is_permanent && one.reported_error != Some(as_code);
             one.reported_error = is_permanent.then_some(as_code);
@@ -464,14 +503,14 @@ impl Fetcher {
         }
         self.is_refreshing = true;
         let topics: Vec<String> = std::mem::take(&mut self.stale_topics).into_iter().collect();
-        let client = self.client.clone();
+        let (client, pause) = (self.client.clone(), self.retry_pause);
         self.tasks.spawn(async move {
             let names: Vec<&str> = topics.iter().map(String::as_str).collect();
-            if let Err(error) = client.refresh_metadata(Some(&names), false).await {
-                tracing::debug!(%error, "failed to refresh metadata");
-            }
-            tokio::time::sleep(RETRY_BACKOFF).await;
-            Event::Refreshed
+            let refreshed = client.refresh_metadata(Some(&names), false).await;
+            let has_failed =
+                refreshed.inspect_err(|error| tracing::debug!(%error, "failed to refresh metadata")).is_err();
+            tokio::time::sleep(if has_failed { pause } else { RETRY_BACKOFF }).await;
+            Event::Refreshed { has_failed }
         });
     }
 }
@@ -553,11 +592,11 @@ async fn find_reset_offset(admin: &Admin, requested: &PartitionFetch, start: Sta
     }
 }
 
-/// Checks the records from the position on. Returns them with the offset after the last batch and that batch's epoch.
+/// Takes batches until they fill `room`, and checks their records from the position on. Returns them with the offset after
+/// the last batch and that batch's epoch.
 fn decode_records(
-    requested: &PartitionFetch,
-    mut set: Bytes,
-    mut aborted: AbortedTransactions,
+    Undecoded { requested, set, aborted, .. }: &mut Undecoded,
+    mut room: usize,
     limit: usize,
     buffers: &mut Buffers,
 ) -> Result<(VecDeque<ConsumerBatch>, i64, i32)> {
@@ -566,11 +605,14 @@ fn decode_records(
         Error::new(Kind::Corrupt, format!("{place}: {error}"))
     };
     let (mut found, mut next, mut leader_epoch) = (VecDeque::new(), requested.position, requested.leader_epoch);
-    while !set.is_empty() {
-        let batch = match Batch::split_off(&mut set) {
+    while !set.is_empty() && room > 0 {
+        let batch = match Batch::split_off(set) {
             Ok(batch) => batch,
             // A response may end in the middle of a batch.
-            Err(RecordsError::Truncated { .. }) => break,
+            Err(RecordsError::Truncated { .. }) => {
+                set.clear();
+                break;
+            }
             Err(error) => return Err(corrupt(error)),
         };
         verify_crc(&batch.bytes).map_err(corrupt)?;
@@ -583,6 +625,7 @@ fn decode_records(
         let partition = (&requested.topic, requested.partition);
         let batch = ConsumerBatch::open(partition, &batch, requested.position, limit, buffers).map_err(corrupt)?;
         if !batch.is_empty() {
+            room = room.saturating_sub(batch.memory_bytes());
             found.push_back(batch);
         }
     }
@@ -602,8 +645,8 @@ mod tests {
     /// Returns the offsets of the records, the next offset and the last epoch.
     fn decode(position: i64, set: Bytes) -> Result<(Vec<i64>, i64, i32)> {
         let requested = PartitionFetch::new(0, &PartitionState::new("t", 0, None, position), Uuid::nil());
-        let aborted = AbortedTransactions::new(Vec::new());
-        let (found, next, leader_epoch) = decode_records(&requested, set, aborted, 1 << 20, &mut Buffers::default())?;
+        let mut part = Undecoded { requested, set, aborted: AbortedTransactions::new(Vec::new()), end: 0 };
+        let (found, next, leader_epoch) = decode_records(&mut part, usize::MAX, 1 << 20, &mut Buffers::default())?;
         Ok((found.iter().flatten().map(|record| record.offset).collect(), next, leader_epoch))
     }
 
@@ -636,5 +679,23 @@ mod tests {
         let mut bytes = set().to_vec();
         bytes[70] ^= 1;
         assert_eq!(decode(10, Bytes::from(bytes)).expect_err("damaged").kind(), Kind::Corrupt);
+    }
+
+    /// During an outage, a consumer tried to connect 31 times a second and never slowed down.
+    #[tokio::test]
+    async fn retries_slow_down_while_no_broker_responds() {
+        let client = crate::fake_broker::start_and_connect(&[1], |_| None).await;
+        let one = PartitionState::new("t", 0, None, 0);
+        let (requested, shared) = (PartitionFetch::new(0, &one, Uuid::nil()), Arc::new(Shared::new(vec![one])));
+        let events = mpsc::unbounded_channel().0;
+        let mut fetcher = Fetcher::new(client, Arc::clone(&shared), Fetch::default(), Isolation::default(), events);
+        for (has_failed, pause_ms) in [(true, 200), (true, 400), (true, 800), (true, 1000), (true, 1000), (false, 100)]
+        {
+            fetcher.handle(Event::Refreshed { has_failed });
+            let before = Instant::now();
+            fetcher.handle_error(&requested, Error::new(Kind::Connect, "connection refused"));
+            let failed_at = shared.partitions.lock()[0].retry_at.expect("a retry") - Duration::from_millis(pause_ms);
+            assert!((before..=Instant::now()).contains(&failed_at), "{pause_ms} ms");
+        }
     }
 }

@@ -78,6 +78,9 @@ impl Consumer {
 
     /// Commits the positions after all records that this consumer has returned, and waits for the result.
     ///
+    /// Fails with [`Kind::Lost`] if a partition was revoked or lost with uncommitted records, even if it is assigned
+    /// again. The group delivers those records again. The consumer stays usable: continue to read and to commit.
+    ///
     /// ```no_run
     /// # use highwater_client::*;
     /// # use std::time::Duration;
@@ -88,8 +91,7 @@ impl Consumer {
     /// # Ok(()) }
     /// ```
     pub async fn commit(&self) -> Result<()> {
-        let group = self.group()?;
-        group.commit(group.delivered(), false).await
+        self.group()?.commit_delivered().await
     }
 
     /// Commits these offsets and waits for the result. [`OffsetAndMetadata::after`] returns the offset to commit for a
@@ -159,7 +161,8 @@ impl Consumer {
     /// Marks all returned records as processed, commits them unless commits are manual, and leaves the group.
     ///
     /// A static member stays in the group, because it is expected to restart. An error means that the commit failed;
-    /// the consumer has left the group nevertheless.
+    /// the consumer has left the group nevertheless. It is [`Kind::Lost`] if a partition with uncommitted records was
+    /// revoked or lost after the last request for a record.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -173,11 +176,11 @@ impl Consumer {
     /// ```
     pub async fn close(mut self) -> Result<()> {
         self.shared.mark_processed(&mut self.unprocessed);
-        self.leave().await
+        self.leave_and_check(true).await
     }
 
-    /// Like [`Consumer::close`], but without marking the last returned record as processed: the group delivers it
-    /// again.
+    /// Like [`Consumer::close`], but without marking as processed what the last call returned, be it a record, a batch
+    /// or the records of a `poll`: the group delivers them again.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -188,16 +191,21 @@ impl Consumer {
     /// }
     /// # Ok(()) }
     /// ```
-    pub async fn leave(mut self) -> Result<()> {
+    pub async fn leave(self) -> Result<()> {
+        self.leave_and_check(false).await
+    }
+
+    /// Leaves the group. `is_finished` says whether the application has processed the last returned records.
+    async fn leave_and_check(mut self, is_finished: bool) -> Result<()> {
         let Some(mut group) = self.group.take() else { return Ok(()) };
         let (tell, left) = oneshot::channel();
         let (leave, _) = oneshot::channel();
         // The task has already ended if the group rejected the consumer.
-        if std::mem::replace(&mut group.leave, leave).send(tell).is_err() {
-            return Ok(());
+        if std::mem::replace(&mut group.leave, leave).send(tell).is_ok() {
+            let gone = |_| Err(Error::new(Kind::Closed, "the consumer's group task stopped before it left the group"));
+            left.await.unwrap_or_else(gone)?;
         }
-        let gone = |_| Err(Error::new(Kind::Closed, "the consumer's group task stopped before it left the group"));
-        left.await.unwrap_or_else(gone)
+        group.group.check_last_commit(is_finished)
     }
 
     /// Goes back to the first records that were returned but not committed. Call it after a transaction was aborted.

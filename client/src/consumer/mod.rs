@@ -10,13 +10,14 @@ pub(crate) mod partitions;
 mod tests;
 
 use std::future::poll_fn;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_core::Stream;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 
 pub use batch::{BatchRecords, ConsumerBatch, ConsumerRecordRef};
 pub use builder::ConsumerBuilder;
@@ -26,6 +27,10 @@ use partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
 use crate::error::{Error, Kind, Result};
 use crate::property::{MAX_DURATION, invalid_value};
 use crate::record::ConsumerRecord;
+
+/// How long a group member returns buffered records before it lets other tasks run. Its heartbeats and commits may need
+/// the same thread. Tokio's budget does not help, because it counts calls, however long the work between them takes.
+const YIELD_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The first record to read.
 ///
@@ -97,7 +102,8 @@ pub struct Fetch {
     pub max_bytes: i32,
     /// Largest part of a response for one partition, in bytes (`max.partition.fetch.bytes`).
     pub max_partition_bytes: i32,
-    /// Size of the buffer in bytes (`queued.max.bytes`). One response of each broker may exceed it.
+    /// Size of the buffer in bytes (`queued.max.bytes`). It counts decompressed records, and one batch may exceed it.
+    /// Responses that do not fit yet wait beside it, still compressed.
     pub max_buffered_bytes: usize,
     /// Largest decompressed size of a batch, in bytes.
     pub max_decompressed_bytes: usize,
@@ -144,6 +150,8 @@ pub struct Consumer {
     is_ended: bool,
     /// Slots of the partitions whose records were returned since the last request for a record.
     unprocessed: Vec<usize>,
+    /// Since when a group member has returned records without letting other tasks run.
+    busy_since: Option<Instant>,
     group: Option<Membership>,
     task: tokio::task::AbortHandle,
 }
@@ -168,13 +176,14 @@ impl Consumer {
             pending_error: None,
             is_ended: false,
             unprocessed: Vec::new(),
+            busy_since: None,
             group,
             task,
         }
     }
 
-    /// Returns up to `limit` records, or fewer if no more arrive within `wait`. Fails with [`Kind::Closed`] once the
-    /// consumer has ended.
+    /// Waits up to `wait` for a record, and returns it at once with those that are already fetched, up to `limit` in
+    /// all. Fails with [`Kind::Closed`] once the consumer has ended.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -186,12 +195,19 @@ impl Consumer {
     /// # Ok(()) }
     /// ```
     pub async fn poll(&mut self, limit: usize, wait: Duration) -> Result<Vec<ConsumerRecord>> {
-        let deadline = tokio::time::Instant::now() + wait.min(MAX_DURATION);
+        let now = Instant::now();
+        let deadline = now + wait.min(MAX_DURATION);
         let mut records = Vec::new();
         self.shared.mark_processed(&mut self.unprocessed);
+        // Not under the time limit, which could end meanwhile although there are records.
+        if self.take_turn_to_yield(now) {
+            self.shared.note_poll(now, false);
+            tokio::task::yield_now().await;
+        }
         while records.len() < limit {
             let next = if records.is_empty() {
-                tokio::time::timeout_at(deadline, poll_fn(|context| self.poll_with(context, Shared::next_record))).await
+                let first = |context: &mut Context<'_>| self.poll_with(context, false, Shared::next_record);
+                tokio::time::timeout_at(deadline, poll_fn(first)).await
             } else {
                 // Return what is available instead of waiting for more.
                 let available = |context: &mut Context<'_>| match self.poll_events(context, Shared::next_record) {
@@ -203,7 +219,7 @@ impl Consumer {
             match next {
                 Ok(Some(Ok(record))) => records.push(record),
                 Ok(Some(Err(error))) if records.is_empty() => {
-                    self.shared.note_poll(false);
+                    self.shared.note_poll(Instant::now(), false);
                     return Err(error);
                 }
                 Ok(Some(Err(error))) => {
@@ -219,7 +235,7 @@ impl Consumer {
                 _ => break,
             }
         }
-        self.shared.note_poll(false);
+        self.shared.note_poll(Instant::now(), false);
         Ok(records)
     }
 
@@ -232,15 +248,16 @@ impl Consumer {
     /// ```no_run
     /// # async fn example(mut consumer: highwater_client::Consumer) -> highwater_client::Result<()> {
     /// while let Some(batch) = consumer.next_batch().await {
-    ///     for record in &batch? {
-    ///         println!("offset {}: {:?} from {:?}", record.offset, record.value, record.header("source"));
+    ///     match batch {
+    ///         Ok(batch) => batch.iter().for_each(|record| println!("offset {}: {:?}", record.offset, record.value)),
+    ///         Err(error) => eprintln!("{error}"),
     ///     }
     /// }
     /// # Ok(()) }
     /// ```
     pub async fn next_batch(&mut self) -> Option<Result<ConsumerBatch>> {
         self.shared.mark_processed(&mut self.unprocessed);
-        poll_fn(|context| self.poll_with(context, Shared::next_batch)).await
+        poll_fn(|context| self.poll_with(context, true, Shared::next_batch)).await
     }
 
     /// Returns whether the consumer has ended because the group rejected it.
@@ -278,6 +295,7 @@ impl Consumer {
     }
 
     /// Returns topic, partition and lag of each partition: the records up to the end that the last fetch reported.
+    /// Partitions whose lag is not known yet are left out.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -287,12 +305,12 @@ impl Consumer {
     /// ```
     pub fn lag(&self) -> Vec<(String, i32, i64)> {
         let partitions = self.shared.partitions.lock();
-        let lag = |one: &PartitionState| one.end.map_or(0, |end| end.saturating_sub(one.delivered).max(0));
-        let owned = partitions.iter().filter(|one| one.is_owned);
-        owned.map(|one| (one.topic.to_string(), one.partition, lag(one))).collect()
+        let lag = |one: &PartitionState| one.end.map(|end| end.saturating_sub(one.delivered).max(0));
+        let known = partitions.iter().filter(|one| one.is_owned && one.delivered >= 0);
+        known.filter_map(|one| Some((one.topic.to_string(), one.partition, lag(one)?))).collect()
     }
 
-    /// Continues at another offset.
+    /// Continues at another offset. A negative offset is an error.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -302,10 +320,13 @@ impl Consumer {
     /// # Ok(()) }
     /// ```
     pub fn seek(&mut self, topic: &str, partition: i32, offset: i64) -> Result<()> {
-        self.shared.update(topic, partition, |one| one.seek(offset))
+        self.shared.seek(topic, partition, offset)
     }
 
     /// Pauses a partition. Records that were fetched but not returned are fetched again after [`Consumer::resume`].
+    ///
+    /// As in the Java client, the pause ends when the partition is revoked. An eager rebalance revokes all partitions,
+    /// including those that this consumer gets again.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -341,13 +362,27 @@ impl Consumer {
     fn poll_with<T>(
         &mut self,
         context: &mut Context<'_>,
+        may_yield: bool,
         take: impl Fn(&Shared, &mut FetchedRecords) -> Option<T>,
     ) -> Poll<Option<Result<T>>> {
-        let found = self.poll_events(context, take);
-        if self.group.is_some() {
-            self.shared.note_poll(found.is_pending());
+        if self.group.is_none() {
+            return self.poll_events(context, take);
         }
+        let now = Instant::now();
+        // Unlike waking this task directly, `yield_now` lets the runtime look at its timers and sockets first.
+        if may_yield && self.take_turn_to_yield(now) && pin!(tokio::task::yield_now()).poll(context).is_pending() {
+            self.shared.note_poll(now, false);
+            return Poll::Pending;
+        }
+        let found = self.poll_events(context, take);
+        self.busy_since = found.is_ready().then(|| self.busy_since.unwrap_or(now));
+        self.shared.note_poll(now, found.is_pending());
         found
+    }
+
+    /// Returns whether the caller must let other tasks run now.
+    fn take_turn_to_yield(&mut self, now: Instant) -> bool {
+        self.busy_since.take_if(|since| now >= *since + YIELD_INTERVAL).is_some()
     }
 
     fn poll_events<T>(
@@ -392,6 +427,6 @@ impl Stream for Consumer {
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let this = &mut *self;
         this.shared.mark_processed(&mut this.unprocessed);
-        this.poll_with(context, Shared::next_record)
+        this.poll_with(context, true, Shared::next_record)
     }
 }

@@ -227,6 +227,15 @@ impl Shared {
         Ok(())
     }
 
+    /// Moves a partition of this consumer to an offset that the application chose.
+    pub(crate) fn seek(&self, topic: &str, partition: i32, offset: i64) -> Result<()> {
+        if offset < 0 {
+            let message = format!("cannot seek to offset {offset} of {topic}-{partition}: offsets begin at 0");
+            return Err(Error::new(Kind::Config, message));
+        }
+        self.update(topic, partition, |one| one.seek(offset))
+    }
+
     /// Frees the buffer space of these records.
     pub(crate) fn free_buffer(&self, fetched: &FetchedRecords) {
         self.buffered.fetch_sub(fetched.bytes, Ordering::AcqRel);
@@ -234,9 +243,9 @@ impl Shared {
     }
 
     /// Notes that the application requested a record, and whether it is waiting for one.
-    pub(crate) fn note_poll(&self, is_waiting: bool) {
+    pub(crate) fn note_poll(&self, now: Instant, is_waiting: bool) {
         let mut activity = self.poll_activity.lock();
-        (activity.last_poll, activity.is_waiting) = (Instant::now(), is_waiting);
+        (activity.last_poll, activity.is_waiting) = (now, is_waiting);
         if std::mem::take(&mut activity.is_overdue) {
             self.user_returned.notify_one();
         }

@@ -156,3 +156,39 @@ async fn after_a_truncation_reading_continues_where_the_log_was_truncated() {
     assert!(error.to_string().contains("truncated below offset 20 and written again; continuing at 15"), "{error}");
     assert_eq!(within("a record", consumer.next()).await.expect("an item").expect("a record").offset, 15);
 }
+
+/// A response was decompressed at once, which took 519 MB with a buffer of 4 MiB.
+#[tokio::test]
+async fn a_response_is_decompressed_as_the_buffer_has_room() {
+    const BATCH_BYTES: usize = 100_000;
+    let batch = |number: i64| ten_of(&"v".repeat(BATCH_BYTES / 10), number * 10).records.expect("records");
+    let set: Vec<u8> = (0..10).flat_map(|number| batch(number).bytes().expect("bytes").to_vec()).collect();
+    let client = start_and_connect(&[1], move |asked| {
+        asked.respond_to_fetch(|one| match one.fetch_offset {
+            0 => PartitionData { records: Some(Payload::Bytes(set.clone().into())), ..PartitionData::default() },
+            100 => ten(100),
+            _ => rejected(ErrorCode::InvalidRequest),
+        })
+    })
+    .await;
+    let fetch = Fetch { max_buffered_bytes: 2 * BATCH_BYTES, ..Fetch::default() };
+    let builder = client.consumer().topic(TOPIC).start_from(StartFrom::Offset(0)).fetch(fetch);
+    let mut consumer = builder.build().await.expect("builds");
+    for offset in 0..110 {
+        assert_eq!(within("a record", consumer.next()).await.expect("an item").expect("a record").offset, offset);
+        let buffered = consumer.shared.buffered.load(std::sync::atomic::Ordering::Acquire);
+        assert!(buffered < 4 * BATCH_BYTES, "{buffered} bytes");
+    }
+}
+
+/// A seek to a negative offset went to `start_from` without a word, and a lag that was not known showed as 0.
+#[tokio::test]
+async fn a_negative_offset_is_rejected_and_an_unknown_lag_is_left_out() {
+    let client = start_and_connect(&[1], |asked| asked.respond_to_fetch(|one| ten(one.fetch_offset))).await;
+    let builder = client.consumer().topic(TOPIC).start_from(StartFrom::Offset(10));
+    let mut consumer = builder.build().await.expect("builds");
+    assert_eq!(consumer.lag(), []);
+    assert_eq!(consumer.seek(TOPIC, 0, -1).expect_err("is negative").kind(), Kind::Config);
+    assert_eq!(within("a record", consumer.next()).await.expect("an item").expect("a record").offset, 10);
+    assert_eq!(consumer.lag(), [(TOPIC.to_owned(), 0, 89)]);
+}

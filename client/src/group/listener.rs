@@ -117,7 +117,7 @@ impl Rebalance {
         self.group.commit(offsets, false).await
     }
 
-    /// Sets the start offset of an assigned partition.
+    /// Sets the start offset of an assigned partition. A negative offset is an error.
     ///
     /// ```no_run
     /// # use highwater_client::{group::*, *};
@@ -130,7 +130,7 @@ impl Rebalance {
     /// # Ok(()) }
     /// ```
     pub fn seek(&self, topic: &str, partition: i32, offset: i64) -> Result<()> {
-        self.group.shared.update(topic, partition, |one| one.seek(offset))
+        self.group.shared.seek(topic, partition, offset)
     }
 
     /// Returns the offset after the last returned record of a partition; `None` if it is not assigned or its start is

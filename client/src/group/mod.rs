@@ -10,6 +10,7 @@ mod assignor;
 mod classic;
 mod consumer_protocol;
 mod listener;
+mod losses;
 mod member;
 pub(crate) mod offsets;
 mod settings;
@@ -30,6 +31,7 @@ pub use assignor::Assignor;
 #[allow(deprecated, reason = "programs written for earlier versions use this name")]
 pub use listener::Heard;
 pub use listener::{ListenerFuture, Rebalance, RebalanceListener};
+use losses::Loss;
 pub(crate) use member::{Member, watch_member};
 pub use offsets::OffsetAndMetadata;
 pub(crate) use settings::GroupSettings;
@@ -111,6 +113,8 @@ pub(crate) struct Group {
     /// Partitions that were taken away with records that were returned but not committed, and the offsets after them.
     /// Locked after the partitions.
     interrupted: Mutex<BTreeMap<TopicPartition, i64>>,
+    /// The same for `commit` and `close`, which report each loss once. Locked after the partitions.
+    losses: Mutex<BTreeMap<TopicPartition, Loss>>,
     /// Locked during a commit: in parallel, an older commit could overwrite a newer one.
     commit_lock: Arc<tokio::sync::Mutex<()>>,
     events: mpsc::UnboundedSender<ConsumerEvent>,
@@ -135,6 +139,7 @@ impl Group {
             membership,
             offsets,
             interrupted: Mutex::default(),
+            losses: Mutex::default(),
             commit_lock: Arc::default(),
             events: found,
         }
@@ -276,6 +281,9 @@ impl Group {
     fn release(&self, released: &PartitionSet) {
         self.update_each(released, |one| {
             one.is_owned = false;
+            if let Some(loss) = Loss::of(one) {
+                self.losses.lock().insert(TopicPartition::new(&*one.topic, one.partition), loss);
+            }
             if one.first_uncommitted.take().is_some() {
                 self.interrupted.lock().insert(TopicPartition::new(&*one.topic, one.partition), one.delivered);
             }

@@ -184,7 +184,7 @@ impl Group {
             // A deleted topic does not come back with these records.
             let may_pass = error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition);
             if !(is_behind || may_pass) || Instant::now() >= deadline {
-                return Err(error);
+                return Err(lost_if_removed(error));
             }
             tokio::time::sleep(backoff.next()).await;
         }
@@ -237,11 +237,18 @@ impl Group {
 
     /// Notes that offsets were committed, alone or with a transaction.
     pub(crate) fn mark_committed(&self, offsets: &Offsets) {
-        for one in self.shared.partitions.lock().iter_mut().filter(|one| one.is_owned) {
-            if let Some(offset) = offsets.get(&TopicPartition::new(&*one.topic, one.partition)) {
+        for one in self.shared.partitions.lock().iter_mut() {
+            let partition = TopicPartition::new(&*one.topic, one.partition);
+            let Some(offset) = offsets.get(&partition) else { continue };
+            if one.is_owned {
                 one.committed = offset.offset;
                 one.first_uncommitted =
                     one.first_uncommitted.and(Some(offset.offset)).filter(|first| *first < one.delivered);
+            }
+            // If the partition is back at an earlier position, its records come again in spite of the commit.
+            let mut losses = self.losses.lock();
+            if losses.get(&partition).is_some_and(|loss| loss.end <= offset.offset.min(one.delivered)) {
+                losses.remove(&partition);
             }
         }
         self.interrupted.lock().retain(|one, end| offsets.get(one).is_none_or(|committed| committed.offset < *end));
@@ -298,6 +305,19 @@ impl Group {
             }
         }
         Ok(found)
+    }
+}
+
+/// Gives [`Kind::Lost`] to the error of a commit if the group continues without this member.
+fn lost_if_removed(error: Error) -> Error {
+    match error.code() {
+        Some(
+            ErrorCode::IllegalGeneration
+            | ErrorCode::UnknownMemberId
+            | ErrorCode::FencedMemberEpoch
+            | ErrorCode::FencedInstanceId,
+        ) => Error::with_cause(Kind::Lost, "the group has removed this consumer", Some(&error)),
+        _ => error,
     }
 }
 

@@ -27,8 +27,7 @@ impl Group {
         let partitions = self.shared.partitions.lock();
         let group = &self.settings.group;
         if let Some(partition) = self.interrupted.lock().keys().next() {
-            let message = format!("group {group} revoked {partition} before its records were committed");
-            return Err(Error::new(Kind::Lost, message));
+            return Err(self.revoked(partition));
         }
         let mut offsets = Offsets::new();
         for one in partitions.iter().filter(|one| one.is_owned && one.delivered >= 0) {
@@ -52,6 +51,7 @@ impl Group {
             }
         }
         self.interrupted.lock().clear();
+        self.losses.lock().clear();
         self.shared.wake.notify_one();
     }
 }

@@ -70,16 +70,25 @@ pub(super) async fn run(
     let backlog = arguments.exit.then(|| Backlog { admin, ends: BTreeMap::new(), unassigned_since: Instant::now() });
     let mut reader = Reader { printer: Printer::new(arguments), limits, signals, backlog };
     match reader.read(&mut consumer).await {
-        Ok(()) => consumer.close().await?,
+        Ok(()) => warn_if_lost(consumer.close().await)?,
         Err(failure) => {
             // Records that could not be printed are not committed, so that the group reads them again.
-            consumer.leave().await?;
+            warn_if_lost(consumer.leave().await)?;
             return Err(failure);
         }
     }
     if arguments.num.is_some() && arguments.idle.is_none() && reader.limits.records > 0 && reader.limits.is_time_over()
     {
         return Err(reader.limits.missing_records(&reader.printer));
+    }
+    Ok(())
+}
+
+/// A rebalance just before the end is no failure: the group delivers the last records again.
+fn warn_if_lost(left: highwater_client::Result<()>) -> Result<(), Failure> {
+    match left {
+        Err(error) if error.kind() == highwater_client::Kind::Lost => eprintln!("highwater: {error}"),
+        left => left?,
     }
     Ok(())
 }

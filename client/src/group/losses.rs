@@ -1,0 +1,61 @@
+//! Records that the application got and can no longer commit, because the group took their partition away.
+//!
+//! The group rebalances in the background, so `commit` and `close` look here to report what they have left out.
+
+use tokio::time::Instant;
+
+use super::{Commit, Group, TopicPartition};
+use crate::consumer::partitions::PartitionState;
+use crate::error::{Error, Kind, Result};
+
+/// The uncommitted records of a partition that was revoked or lost.
+#[derive(Debug)]
+pub(super) struct Loss {
+    /// The offset after them.
+    pub(super) end: i64,
+    /// The application had finished some of them.
+    has_processed: bool,
+    at: Instant,
+}
+
+impl Loss {
+    /// Returns what the application loses with a partition, if anything.
+    pub(super) fn of(one: &PartitionState) -> Option<Self> {
+        let first = one.first_uncommitted.filter(|_| one.delivered > one.committed)?;
+        Some(Self { end: one.delivered, has_processed: one.processed.0 > first, at: Instant::now() })
+    }
+}
+
+impl Group {
+    /// Commits all returned records of the partitions that the consumer has. Reports other returned records, once.
+    pub(crate) async fn commit_delivered(&self) -> Result<()> {
+        let committed = self.commit(self.delivered(), false).await;
+        if committed.as_ref().is_err_and(|error| error.kind() != Kind::Lost) {
+            return committed;
+        }
+        // With automatic commits, the application expects no report of rebalances before its last request.
+        let since = (self.settings.commit != Commit::Manual).then(|| self.shared.poll_activity.lock().last_poll);
+        committed.and(self.report_losses(|loss| since.is_none_or(|since| loss.at >= since)))
+    }
+
+    /// Fails if the last automatic commit lacks records whose partition was taken away after the last request for a
+    /// record. The records of that request count only if `is_finished`.
+    pub(crate) fn check_last_commit(&self, is_finished: bool) -> Result<()> {
+        if self.settings.commit == Commit::Manual {
+            return Ok(());
+        }
+        let since = self.shared.poll_activity.lock().last_poll;
+        self.report_losses(|loss| loss.at >= since && (is_finished || loss.has_processed))
+    }
+
+    /// Forgets all losses. Fails if one of them counts.
+    fn report_losses(&self, counts: impl Fn(&Loss) -> bool) -> Result<()> {
+        let losses = std::mem::take(&mut *self.losses.lock());
+        losses.iter().find(|(_, loss)| counts(loss)).map_or(Ok(()), |(partition, _)| Err(self.revoked(partition)))
+    }
+
+    pub(super) fn revoked(&self, partition: &TopicPartition) -> Error {
+        let group = &self.settings.group;
+        Error::new(Kind::Lost, format!("group {group} revoked {partition} before its records were committed"))
+    }
+}
