@@ -27,7 +27,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::Instant;
 
 use super::MAX_IN_FLIGHT;
-use super::batch::{Batch, FinishedBatch, Ledger, State};
+use super::batch::{Batch, Failures, FinishedBatch, Ledger, State};
 use super::delivery::Delivery;
 use super::encoder::Contents;
 use super::partitioner::{Sticky, partition_for_key};
@@ -157,7 +157,7 @@ impl Accumulator {
         Self {
             settings,
             queues: Queues::default(),
-            ledger: Ledger { room, finished: has_hooks.then(Vec::new) },
+            ledger: Ledger { room, finished: has_hooks.then(Vec::new), failures: None },
             buffers: Buffers::default(),
             next_batch: 0,
             identity: None,
@@ -255,6 +255,11 @@ impl Accumulator {
     /// Returns the batches that have finished since the last call, if there are hooks.
     pub(super) fn take_finished(&mut self) -> Vec<FinishedBatch> {
         self.ledger.finished.as_mut().map(std::mem::take).unwrap_or_default()
+    }
+
+    /// Returns the records that have failed since the first call.
+    pub(super) fn failures(&mut self) -> &Failures {
+        self.ledger.failures.get_or_insert_default()
     }
 
     /// Stops accepting records if the queues are empty. Returns whether it has stopped.

@@ -58,6 +58,17 @@ pub(super) struct Ledger {
     pub(super) room: Arc<Semaphore>,
     /// Batches that the hooks have not seen yet; `None` without hooks.
     pub(super) finished: Option<Vec<FinishedBatch>>,
+    /// `None` until `close_within` asks for them.
+    pub(super) failures: Option<Failures>,
+}
+
+/// The records that have failed while the producer closes.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Failures {
+    pub(super) records: usize,
+    pub(super) first: Option<Error>,
+    /// At least one of them may be in the log.
+    pub(super) possibly_written: bool,
 }
 
 /// What the hooks learn about a batch.
@@ -161,6 +172,11 @@ impl Batch {
                 (BatchResult::Written { partition: target.clone(), base_offset, log_append_time }, None)
             }
         };
+        if let (Some(error), Some(failures)) = (&error, &mut ledger.failures) {
+            failures.records += self.records as usize;
+            failures.first.get_or_insert_with(|| error.clone());
+            failures.possibly_written |= error.possibly_written();
+        }
         if let Some(finished) = &mut ledger.finished {
             finished.push(FinishedBatch {
                 partition: target.clone(),

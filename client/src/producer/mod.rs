@@ -51,6 +51,8 @@ const KEYS: &[&str] = &[
 ];
 /// How long `close` waits before it logs the reason.
 const CLOSE_WARNING_DELAY: Duration = Duration::from_secs(2);
+/// How long `close_within` waits after its limit, so that the hooks see the failed batches.
+const HOOKS_TIMEOUT: Duration = Duration::from_millis(200);
 /// Brokers remember the last five batches of a producer. With more in flight, they could not recognise a retry.
 const MAX_IN_FLIGHT: usize = 5;
 
@@ -469,7 +471,7 @@ impl Producer {
     /// Adds a record to the buffer, and waits only for buffer space.
     ///
     /// Records of a partition are written in the order of these calls. The record is sent even if the returned
-    /// [`Delivery`] is dropped.
+    /// [`Delivery`] is dropped; pass it to `drop` to avoid the compiler's warning.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -509,7 +511,8 @@ impl Producer {
         }
     }
 
-    /// Adds a record to the buffer without waiting.
+    /// Adds a record to the buffer without waiting. Until the client has looked up the topic, as [`Producer::enqueue`]
+    /// does, it returns [`TryEnqueue::Unknown`].
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -599,8 +602,11 @@ impl Producer {
         }
     }
 
-    /// Like [`Producer::close`], but with a time limit. Records that are not acknowledged by then fail, and the error
-    /// has their number and the reason.
+    /// Like [`Producer::close`], but with a time limit. Records that are not acknowledged by then fail.
+    ///
+    /// The error has the number of all records that failed during this call, and a reason. It is
+    /// [`possibly_written`](Error::possibly_written) if one of them is. After the limit, the call waits up to 200 ms more
+    /// for the hooks. A hook that blocks a thread of the runtime can delay it further.
     ///
     /// ```no_run
     /// # use highwater_client::*;
@@ -610,21 +616,36 @@ impl Producer {
     /// # Ok(()) }
     /// ```
     pub async fn close_within(self, time: Duration) -> Result<()> {
-        if tokio::time::timeout(time.min(property::MAX_DURATION), self.wait_until_ended()).await.is_ok() {
-            return Ok(());
+        self.handle.shared.accumulator.lock().failures();
+        let _elapsed = tokio::time::timeout(time.min(property::MAX_DURATION), self.wait_until_ended()).await;
+        let timed_out = self.abandon(time);
+        if timed_out.is_some() {
+            // The sender calls the hooks before it ends.
+            let _elapsed = tokio::time::timeout(HOOKS_TIMEOUT, self.wait_until_ended()).await;
         }
+        let failures = self.handle.shared.accumulator.lock().failures().clone();
+        let Some(first) = &failures.first else { return Ok(()) };
+        let error = timed_out.unwrap_or_else(|| {
+            let records = count(failures.records, "record");
+            let message = format!("the producer was closed without an acknowledgement for {records}");
+            Error::with_cause(first.kind(), &message, Some(first))
+        });
+        Err(error.with_possibly_written(failures.possibly_written))
+    }
+
+    /// Fails the records that are unacknowledged after closing for `time`. Returns their error, if there are any.
+    fn abandon(&self, time: Duration) -> Option<Error> {
         let mut accumulator = self.handle.shared.accumulator.lock();
         let (records, cause) = accumulator.unacknowledged();
         if records == 0 {
-            return Ok(());
+            return None;
         }
-        let records = count(records, "record");
+        let failures = accumulator.failures();
+        let records = count(records + failures.records, "record");
         let message = format!("the producer was closed after {time:?} without an acknowledgement for {records}");
-        let error = Error::with_cause(Kind::TimedOut, &message, cause.as_ref());
+        let error = Error::with_cause(Kind::TimedOut, &message, cause.as_ref().or(failures.first.as_ref()));
         accumulator.abandon(&error);
-        drop(accumulator);
-        self.handle.shared.wake.notify_one();
-        Err(error)
+        Some(error)
     }
 
     /// Stops accepting records and waits until the sender has stopped.
@@ -647,7 +668,8 @@ impl Producer {
     fn checked_size(&self, record: &RecordRef<'_>) -> Result<u32> {
         let (size, limit) = (record.size(), self.handle.max_record_bytes.min(self.handle.room_bytes));
         u32::try_from(size).ok().filter(|_| size <= limit).ok_or_else(|| {
-            Error::new(Kind::Config, format!("the record has {size} bytes, but max.request.size allows {limit}"))
+            let setting = if limit < self.handle.max_record_bytes { "buffer.memory" } else { "max.request.size" };
+            Error::new(Kind::Config, format!("the record has {size} bytes, but {setting} allows {limit}"))
         })
     }
 

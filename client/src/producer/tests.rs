@@ -112,3 +112,42 @@ async fn a_full_buffer_returns_the_record_and_has_room_after_the_acknowledgement
         }
     }
 }
+
+/// `close_within` returned `Ok` if the records failed before its limit.
+#[tokio::test]
+async fn closing_reports_records_that_fail_meanwhile() {
+    let client = start_and_connect(&[1], |asked| answered(asked, ErrorCode::InvalidTimestamp, None)).await;
+    let producer = client.producer().linger(Duration::MAX).build();
+    for _ in 0..2 {
+        drop(producer.enqueue(Record::new(TOPIC)).await.expect("the buffer has space"));
+    }
+    let error = producer.close_within(Duration::MAX).await.expect_err("the records are rejected");
+    assert_eq!((error.kind(), error.possibly_written()), (Kind::Broker(ErrorCode::InvalidTimestamp), false));
+    assert!(error.to_string().contains("without an acknowledgement for 2 records:"), "{error}");
+}
+
+/// `close_within` said that a record in flight was not written, and returned before the hooks had seen its failure.
+#[tokio::test]
+async fn closing_too_early_reports_records_in_flight_and_calls_the_hooks() {
+    let (statistics, received) = (crate::Statistics::new(), Arc::new(Notify::new()));
+    let tell = Arc::clone(&received);
+    let address = start_broker(&[1], &[], move |_| {
+        tell.notify_one();
+        None
+    });
+    let builder = Client::builder(address.await.to_string()).hooks(statistics.clone());
+    let producer = builder.connect().await.expect("connects").producer().idempotent(false).build();
+    drop(producer.enqueue(Record::new(TOPIC)).await.expect("the buffer has space"));
+    received.notified().await;
+    let error = producer.close_within(Duration::ZERO).await.expect_err("there is no response");
+    assert_eq!((error.kind(), error.possibly_written()), (Kind::TimedOut, true));
+    assert_eq!(statistics.snapshot().records_failed, 1);
+}
+
+/// The error for a record larger than the buffer named `max.request.size`.
+#[tokio::test]
+async fn the_error_for_a_large_record_names_the_setting_that_limits_it() {
+    let producer = start_and_connect(&[1], |_| None).await.producer().max_buffered_bytes(10_000).build();
+    let error = producer.send(Record::new(TOPIC).value(vec![7; 20_000])).await.expect_err("is too large");
+    assert!(error.to_string().ends_with("buffer.memory allows 10000"), "{error}");
+}
