@@ -72,7 +72,7 @@ pub struct ConfigEntry {
     pub name: String,
     /// The value; `None` if it is secret.
     pub value: Option<String>,
-    /// Where the value was set: `topic`, `broker`, `cluster`, `file`, `default`, …
+    /// Where the value was set: `topic`, `broker`, `cluster`, `startup`, `default`, …
     pub source: &'static str,
     /// Whether this is the default value.
     pub is_default: bool,

@@ -91,3 +91,14 @@ async fn requests_to_older_brokers_omit_newer_fields() {
         admin.delete_topic(TOPIC).await.expect("deletes");
     }
 }
+
+/// `replace_password` accepted an empty password, and both methods returned `Ok` without a mechanism to set it for.
+#[tokio::test]
+async fn a_password_needs_text_and_a_mechanism() {
+    let admin = crate::fake_broker::start_and_connect(&[1], answer).await.admin();
+    for (password, mechanisms) in [("", &crate::sasl::ScramMechanism::ALL[..]), ("secret", &[])] {
+        let set = admin.set_password("ann", password, mechanisms).await;
+        let replaced = admin.replace_password("ann", password, mechanisms).await;
+        assert_eq!([set, replaced].map(|result| result.map_err(|error| error.kind())), [Err(crate::Kind::Config); 2]);
+    }
+}

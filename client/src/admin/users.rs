@@ -100,9 +100,7 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn set_password(&self, user: &str, password: &str, mechanisms: &[ScramMechanism]) -> Result<()> {
-        if password.is_empty() {
-            return Err(Error::new(Kind::Config, "the password is empty"));
-        }
+        check_password(password, mechanisms)?;
         // A request may name a user only once.
         for mechanism in mechanisms {
             let credential = derive(user, password.to_owned(), *mechanism).await;
@@ -125,6 +123,7 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn replace_password(&self, user: &str, password: &str, mechanisms: &[ScramMechanism]) -> Result<()> {
+        check_password(password, mechanisms)?;
         for mechanism in mechanisms {
             let credential = derive(user, password.to_owned(), *mechanism).await;
             let request = AlterUserScramCredentialsRequest {
@@ -178,6 +177,16 @@ impl Admin {
         let result = response.results.into_iter().next().ok_or_else(missing_result)?;
         check_code(result.error_code, what, result.error_message.as_deref()).needs(&self.client, Operation::Alter, "")
     }
+}
+
+fn check_password(password: &str, mechanisms: &[ScramMechanism]) -> Result<()> {
+    if password.is_empty() {
+        return Err(Error::new(Kind::Config, "the password is empty"));
+    }
+    if mechanisms.is_empty() {
+        return Err(Error::new(Kind::Config, "the list of mechanisms is empty: name one, or use ScramMechanism::ALL"));
+    }
+    Ok(())
 }
 
 fn deletion(user: &str, mechanism: ScramMechanism) -> ScramCredentialDeletion {
