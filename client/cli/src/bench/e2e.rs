@@ -34,7 +34,7 @@ const MAX_PENDING: usize = 1_000_000;
 pub struct E2eArguments {
     #[command(flatten)]
     connect: Connect,
-    /// Use this topic; create it if it does not exist, and delete it afterwards.
+    /// Use this topic; if it does not exist, create it and delete it afterwards.
     #[arg(long, default_value = "bench-e2e")]
     topic: String,
     /// Create a missing topic with this many partitions.

@@ -149,16 +149,19 @@ fn settings(
     }
 }
 
-/// Builds a batch of about the requested size, and returns it with its number of records, at least one.
+/// Builds a batch of about the requested size, and returns it with its number of records: at least one, and no more
+/// than `--rate` allows in the whole run.
 fn batch(arguments: &ProduceArguments) -> Result<(Bytes, u64), Failure> {
     let mut builder = BatchBuilder::new(arguments.codec);
     let timestamp = crate::now_ms();
     let mut noise = Noise(0x9e37_79b9_7f4a_7c15);
-    loop {
+    let records_of_run = arguments.rate.map_or(f64::INFINITY, |rate| rate * arguments.duration.as_secs_f64());
+    for records in 1u32.. {
         let value = Bytes::from_iter(std::iter::repeat_with(|| noise.letter()).take(arguments.record_size));
         builder.push(&Record { timestamp, value: Some(value), ..Record::default() });
         // Stops before a record would exceed the size. The overhead of a record is below 32 bytes.
-        if builder.bytes().saturating_add(arguments.record_size).saturating_add(32) > arguments.batch_size {
+        let is_full = builder.bytes().saturating_add(arguments.record_size).saturating_add(32) > arguments.batch_size;
+        if is_full || f64::from(records) >= records_of_run {
             break;
         }
     }
@@ -196,6 +199,8 @@ struct Load<'a> {
     begin: Instant,
     /// The time between two requests of this connection, with `--rate`.
     interval: Option<Duration>,
+    /// The time between two requests of all connections; zero without `--rate`.
+    spacing: Duration,
     first_due: Instant,
     /// The scheduled times of the requests in flight.
     in_flight: VecDeque<Instant>,
@@ -230,6 +235,7 @@ impl<'a> Load<'a> {
             records,
             begin,
             interval,
+            spacing: interval.unwrap_or_default().mul_f64(ratio(1, connections)),
             first_due: begin + phase,
             in_flight: VecDeque::new(),
             tally: Tally::new()?,
@@ -303,8 +309,7 @@ impl<'a> Load<'a> {
         self.tally.requests = self.tally.requests.saturating_add(1);
         self.tally.records = self.tally.records.saturating_add(self.records);
         self.tally.bytes = self.tally.bytes.saturating_add(u64::try_from(self.batch.len()).unwrap_or(0));
-        self.tally.begun.get_or_insert(due);
-        self.tally.ended = Some(Instant::now());
+        self.tally.cover(due, Instant::now(), self.spacing);
         if let Some(latency) = latency {
             record_latency(&mut self.tally.latency, latency);
         }
@@ -314,7 +319,7 @@ impl<'a> Load<'a> {
     fn wait_for_broker(&mut self) -> Result<(), Failure> {
         if self.arguments.acks == 0 && self.tally.requests > 0 {
             self.wire.call(&MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() })?;
-            self.tally.ended = Some(Instant::now());
+            self.tally.ended = self.tally.ended.max(Some(Instant::now()));
         }
         Ok(())
     }

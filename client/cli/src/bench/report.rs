@@ -53,6 +53,12 @@ impl Tally {
         self.latency.add(&other.latency).map_err(|error| Failure::error(error.to_string()))
     }
 
+    /// Extends the measured time to a request. With a rate, the request stands for the `spacing` until the next one is due.
+    pub(super) fn cover(&mut self, due: Instant, answered: Instant, spacing: Duration) {
+        self.begun.get_or_insert(due);
+        self.ended = Some(answered.max(due + spacing));
+    }
+
     fn seconds(&self) -> f64 {
         match (self.begun, self.ended) {
             (Some(begun), Some(ended)) => ended.saturating_duration_since(begun).as_secs_f64(),
@@ -148,5 +154,16 @@ mod tests {
         record_latency(&mut histogram, Duration::from_secs(100_000));
         record_latency(&mut histogram, Duration::ZERO);
         assert_eq!(histogram.len(), 2);
+    }
+
+    /// `--rate 100/s --for 1s` reported 196/s: the time ended with the answer to the second of two batches.
+    #[test]
+    fn the_last_request_of_a_rate_counts_with_its_share_of_the_time() {
+        let (begin, spacing) = (Instant::now(), Duration::from_millis(630));
+        let mut tally = Tally { records: 126, ..Tally::new().expect("valid limits") };
+        for due in [begin, begin + spacing] {
+            tally.cover(due, due + Duration::from_millis(10), spacing);
+        }
+        assert_eq!(numbers(&tally)["records_per_second"], json!(100.0));
     }
 }

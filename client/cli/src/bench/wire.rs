@@ -100,10 +100,10 @@ impl Wire {
                 Ok(0) => return Err(Failure::error("the broker closed the connection")),
                 Ok(written) => IoSlice::advance_slices(&mut left, written),
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(Failure::error(format!("writing to the broker: {error}"))),
+                Err(error) => return Err(io_failure("writing to", &error)),
             }
         }
-        Ok(self.reader.get_mut().flush()?)
+        self.reader.get_mut().flush().map_err(|error| io_failure("writing to", &error))
     }
 
     /// Reads the length of the next frame.
@@ -124,7 +124,7 @@ impl Wire {
 
     /// Reads until `bytes` is full.
     pub(super) fn fill(&mut self, bytes: &mut [u8]) -> Result<(), Failure> {
-        self.reader.read_exact(bytes).map_err(|error| Failure::error(format!("reading from the broker: {error}")))
+        self.reader.read_exact(bytes).map_err(|error| io_failure("reading from", &error))
     }
 
     /// Waits for input until the given time, and returns whether there is some.
@@ -144,6 +144,16 @@ impl Wire {
             Err(error) => Err(Failure::error(format!("waiting for the broker: {error}"))),
         }
     }
+}
+
+/// Explains why reading from or writing to the broker failed.
+fn io_failure(doing: &str, error: &std::io::Error) -> Failure {
+    use std::io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof, WouldBlock};
+    Failure::error(match error.kind() {
+        UnexpectedEof | ConnectionReset | BrokenPipe => "the broker closed the connection".to_owned(),
+        WouldBlock => format!("{doing} the broker: no progress within {IO_TIMEOUT:?}"),
+        _ => format!("{doing} the broker: {error}"),
+    })
 }
 
 /// Decodes a response.
@@ -280,5 +290,12 @@ mod tests {
         check("a", 2, &[("a", &[0]), ("a", &[0])]);
         check("abca", 1, &[("a", &[0, 3]), ("b", &[1]), ("c", &[2])]);
         check("aab", 2, &[("a", &[0]), ("a", &[1]), ("b", &[2]), ("b", &[2])]);
+    }
+
+    /// A broker that was killed gave "failed to fill whole buffer".
+    #[test]
+    fn the_end_of_the_connection_is_named() {
+        let error = std::io::empty().read_exact(&mut [0]).expect_err("has no bytes");
+        assert_eq!(io_failure("reading from", &error).to_string(), "the broker closed the connection");
     }
 }
