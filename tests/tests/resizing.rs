@@ -14,6 +14,8 @@ const WITHIN: Duration = Duration::from_secs(60);
 const LOAD: usize = 200;
 /// Expected warnings about a node that is killed.
 const KILLED: &[&str] = &["connection closed", "node is silent", "fencing a silent broker", "quorum is not active"];
+/// Expected warnings of a node that a new one reaches before the list with it does.
+const NOT_LISTED_YET: &[&str] = &["names no host in cluster.nodes", "is not listed as a peer"];
 const SETTINGS: &[(&str, &str)] = &[("group.initial.rebalance.delay.ms", "0"), ("offsets.topic.num.partitions", "6")];
 
 /// Prepares four hosts, of which the first ones will form a cluster and know only each other.
@@ -105,7 +107,7 @@ fn one_node_grows_to_four_and_shrinks_to_three_without_a_client_error() {
     cluster.wait_until_healthy(WITHIN);
     let (status, log) = cluster.start_and_fail(0);
     assert!(!status.success() && log.iter().any(|line| line.contains("node 1 was removed")), "{log:#?}");
-    cluster.finish(&[KILLED, &["node 1 was removed"]].concat());
+    cluster.finish(&[KILLED, NOT_LISTED_YET, &["node 1 was removed"]].concat());
 }
 
 #[test]
@@ -119,7 +121,7 @@ fn moves_continue_when_a_node_is_killed_in_the_middle() {
         assert!(moves.contains(&format!("node {} is silent", node + 1)), "the kill came after the moves: {moves}");
         cluster.start_missing();
     });
-    cluster.finish(KILLED);
+    cluster.finish(&[KILLED, NOT_LISTED_YET].concat());
 }
 
 #[test]
@@ -139,7 +141,7 @@ fn a_node_that_is_lost_for_good_is_replaced_by_one_with_another_id() {
     cluster.wait_until_healthy(WITHIN);
     let (status, log) = cluster.start_and_fail(2);
     assert!(!status.success() && log.iter().any(|line| line.contains("node 3 was removed")), "{log:#?}");
-    cluster.finish(&[KILLED, &["node 3 was removed"]].concat());
+    cluster.finish(&[KILLED, NOT_LISTED_YET, &["node 3 was removed"]].concat());
 }
 
 #[test]
@@ -160,5 +162,5 @@ fn a_node_joins_with_tls_and_gets_its_share_automatically() {
     let done = cluster.process(3).wait_for_log("no planned moves are left", WITHIN);
     assert!(done.is_some(), "the cluster balances itself");
     assert_eq!(column(&cluster, "replicas"), [6, 6, 6, 6]);
-    cluster.finish(KILLED);
+    cluster.finish(&[KILLED, NOT_LISTED_YET].concat());
 }

@@ -271,6 +271,7 @@ impl Hosting {
         if !is_of_this_start || is_applied && !reconciled.missing.is_retry_due(clock.now) {
             return Ok(());
         }
+        node.update_peers(clock.now, outbox);
         node.deleted_topics.update(&image);
         let Reconciliation { image: before, found, missing } = &mut *reconciled;
         // Missing replicas belong to topics that may not have changed.
