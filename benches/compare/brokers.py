@@ -1,4 +1,4 @@
-"""Starts and stops the two brokers, each with one or three nodes on this host."""
+"""Starts and stops the two brokers and the bare server, each with one or three nodes on this host."""
 
 import os
 import pathlib
@@ -31,6 +31,7 @@ class Broker:
 
     name: str
     port: int
+    directory: pathlib.Path
     pids: list[int]
 
     def __init__(self, nodes, seconds, has_tls=False):
@@ -50,7 +51,43 @@ class Broker:
         return [resident_mib(pid) for pid in self.pids]
 
 
-class Highwater(Broker):
+class Process(Broker):
+    """A program of this project, which prints a line when it is ready."""
+
+    def launch(self, commands):
+        log = open(DATA / f"{self.name}.log", "ab")
+        self.processes = [subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log) for command in commands]
+        for process in self.processes:
+            assert process.stdout
+            process.stdout.readline()
+        self.pids = [process.pid for process in self.processes]
+
+    def stop(self):
+        for process in self.processes:
+            process.terminate()
+        for process in self.processes:
+            process.wait(60)
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+
+class Ceiling(Process):
+    """The first node replicates to the others."""
+
+    name = "ceiling"
+    port = FIRST_PORT + 700
+    directory = DATA / "ceiling"
+
+    def start(self, flush):
+        shutil.rmtree(self.directory, ignore_errors=True)
+        self.directory.mkdir()
+        flags = ["--flush"] if flush == "fsync" else []
+        commands = [[Build.program("ceiling"), "serve", address, self.directory / address, *flags] for address in self.addresses]
+        if self.nodes > 1:
+            commands[0] += ["--followers", *self.addresses[1:]]
+        self.launch(commands)
+
+
+class Highwater(Process):
     name = "highwater"
     port = FIRST_PORT + 500
     directory = DATA / "highwater"
@@ -74,20 +111,7 @@ class Highwater(Broker):
         self.run(flush)
 
     def run(self, flush):
-        log = open(DATA / "highwater.log", "ab")
-        commands = [[*self.command(self.directory, node + 1), "-D", f"log.flush.mode={flush}"] for node in range(self.nodes)]
-        self.processes = [subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log) for command in commands]
-        for process in self.processes:
-            assert process.stdout
-            process.stdout.readline()
-        self.pids = [process.pid for process in self.processes]
-
-    def stop(self):
-        for process in self.processes:
-            process.terminate()
-        for process in self.processes:
-            process.wait(60)
-        shutil.rmtree(self.directory, ignore_errors=True)
+        self.launch([*self.command(self.directory, node + 1), "-D", f"log.flush.mode={flush}"] for node in range(self.nodes))
 
     def kill(self):
         for process in self.processes:
@@ -103,6 +127,7 @@ class Highwater(Broker):
 class Kafka(Broker):
     name = "kafka"
     port = FIRST_PORT
+    directory = TARGET / "kafka" / "data"
 
     def tool(self, *arguments):
         environment = {**os.environ, "KAFKA_DIR": str(TARGET / "kafka")}
@@ -136,7 +161,7 @@ class Kafka(Broker):
         command = pathlib.Path(f"/proc/{self.pids[0]}/cmdline").read_bytes().split(b"\0")[:-1]
         self.tool("kill", "1")
         directory = TARGET / "kafka"
-        shutil.rmtree(directory / "data")
+        shutil.rmtree(self.directory)
         format_ = ["run", "kafka.tools.StorageTool", "format", "-t", "Hh1ghwaterRef-AAAAAAAAA", "-c"]
         self.tool(*format_, str(directory / "1.properties"))
         took = first_ack(self.address, [part.decode() for part in command])

@@ -6,7 +6,13 @@ import sys
 import time
 import typing
 
-from brokers import Build
+from brokers import Build, Ceiling
+
+BATCH_HEADER_BYTES = 61
+# With a value of 1 KiB.
+RECORD_BYTES = 1033
+# A JVM needs longer, to compile its hot code.
+WARM_UP_S = {"highwater": 2, "ceiling": 2, "kafka": 8}
 
 
 class Case(typing.NamedTuple):
@@ -19,6 +25,7 @@ class Case(typing.NamedTuple):
     nodes: int = 1
     # Some cases run only on Highwater.
     has_rival: bool = True
+    has_ceiling: bool = False
     starts_itself: bool = False
     has_tls: bool = False
 
@@ -52,24 +59,39 @@ def read(broker, *arguments):
 
 def create(broker, topic, partitions):
     """Creates a topic with a replica on each node. This may take a while for many partitions, and is not measured."""
-    size = ["-p", str(partitions), "-r", str(broker.nodes)]
-    run("highwater", "topic", "create", topic, *size, *broker.client, "-X", "request.timeout.ms=300000")
+    patient = [*broker.client, "-X", "request.timeout.ms=300000"]
+    # Kafka rejects 10,000 at once.
+    run("highwater", "topic", "create", topic, "-p", str(min(partitions, 5000)), "-r", str(broker.nodes), *patient)
+    if partitions > 5000:
+        run("highwater", "topic", "add-partitions", topic, "--to", str(partitions), *patient)
 
 
-def measured(broker, load, *arguments):
+def stream(broker, seconds, batch, depth, acks="all", partitions=1):
+    """Writes batches of this many bytes as fast as possible."""
+    if isinstance(broker, Ceiling):
+        return bare("produce", broker, seconds, batch, depth)
+    return write(broker, "--batch-size", batch, "--acks", acks, "--depth", str(depth), "--partitions", str(partitions),
+                 "--for", f"{seconds * 1000:.0f}ms")  # fmt: skip
+
+
+def bare(verb, broker, seconds, size, depth):
+    # As long as a batch of whole records. Writes that begin at multiples of 64 KiB would get larger pages, which no log does.
+    size = str(BATCH_HEADER_BYTES + (int(size) - BATCH_HEADER_BYTES) // RECORD_BYTES * RECORD_BYTES)
+    return json.loads(run("ceiling", verb, broker.addresses[0], "--bytes", size, "--depth", str(depth), "--seconds", str(seconds)))
+
+
+def measured(broker, load):
     """Runs a load and adds the processor time that the broker used."""
     before = sum(broker.cpu_seconds())
-    result = load(broker, *arguments, "--for", f"{broker.seconds}s")
+    result = load()
     result["cpu_s_per_gb"] = (sum(broker.cpu_seconds()) - before) / (result["bytes"] / 1e9)
     return result
 
 
 def produce(batch, acks, depth=5, partitions=1):
     def load(broker):
-        shape = ["--batch-size", batch, "--acks", acks, "--depth", str(depth), "--partitions", str(partitions)]
-        # Gives a JVM the time to compile its hot code.
-        write(broker, *shape, "--for", "5s")
-        return measured(broker, write, *shape)
+        stream(broker, WARM_UP_S[broker.name], batch, depth, acks, partitions)
+        return measured(broker, lambda: stream(broker, broker.seconds, batch, depth, acks, partitions))
 
     return load
 

@@ -1,28 +1,64 @@
 """Cases of one node."""
 
-import json
+import os
 import pathlib
 import shutil
 import subprocess
 import time
 
-from brokers import DATA
-from load import CPU, MB_S, P50, P99, Case, create, idle_mib, idle_partitions, measured, produce, read, run, write
+import memory
+from brokers import DATA, Ceiling
+from load import CPU, MB_S, P50, P99, WARM_UP_S, Case, bare, create, idle_mib, idle_partitions, measured, produce, read, stream, write
 
 
 def fetch(size):
+    def once(broker, seconds):
+        if isinstance(broker, Ceiling):
+            return bare("fetch", broker, seconds, size, 4)
+        return read(broker, "--fetch-bytes", size, "--depth", "4", "--for", f"{seconds}s")
+
     def load(broker):
-        # All of it fits into the page cache, and is read repeatedly.
-        write(broker, "--topic", "fetched", "--batch-size", "65536", "--acks", "1", "--for", "4s")
-        return measured(broker, read, "--topic", "fetched", "--fetch-bytes", size)
+        # It is read repeatedly. There is little of it, because the first pass sends one fetch at a time.
+        fill(broker, 0.1, "65536", 1, seconds=0.05)
+        os.sync()
+        once(broker, WARM_UP_S[broker.name])
+        return measured(broker, lambda: once(broker, broker.seconds))
 
     return load
+
+
+def fill(broker, gib, batch, partitions, seconds=1.0):
+    """Writes this much, or what the disk holds, and returns the amount."""
+    wanted, written = min(gib, shutil.disk_usage(DATA).free / (1 << 30) - 8), 0
+    while written < wanted:
+        written += stream(broker, seconds, batch, 5, "1", partitions)["bytes"] / (1 << 30)
+    return written
+
+
+def cold_fetch(broker):
+    """Reads a log that is larger than the memory, one fetch of 1 MiB at a time. Before and after that, `dd` reads the same files."""
+    written = fill(broker, float(os.environ.get("COLD_GB", 40)) / 1.024**3, "65536", 1)
+    os.sync()
+    segments = sorted(path for path in broker.directory.rglob("*.log") if path.stat().st_size > 16 << 20)
+
+    def dd():
+        memory.fill_cache()
+        begun = time.monotonic()
+        for path in segments:
+            subprocess.run(["dd", f"if={path}", "of=/dev/null", "bs=1M", "status=none"], check=True)
+        return sum(path.stat().st_size for path in segments) / 1e6 / (time.monotonic() - begun)
+
+    before = dd()
+    memory.fill_cache()
+    found = measured(broker, lambda: read(broker, "--once"))
+    disk = (before + dd()) / 2
+    return found | {"dd": disk, "percent": found["mb_per_second"] / disk * 100, "gb": written * 1.024**3}
 
 
 def ack_latency(broker):
     shape = ["--batch-size", "1", "--acks", "all", "--rate", "500/s", "--depth", "64"]
     write(broker, *shape, "--for", "5s")
-    return measured(broker, write, *shape)
+    return write(broker, *shape, "--for", f"{broker.seconds}s")
 
 
 def fresh_partitions(broker):
@@ -31,20 +67,9 @@ def fresh_partitions(broker):
     return write(broker, "--batch-size", "1", "--acks", "all", "--depth", "1", "--for", "3s")
 
 
-def groups(broker):
-    """Runs 1,000 groups of ten members that send heartbeats and commit. The first run warms up a JVM."""
-    load = [broker.address, "--pid", str(broker.pids[0])]
-    run("groups", *load, "--seconds", "10")
-    return {**json.loads(run("groups", *load, "--seconds", str(broker.seconds))), "mib": broker.resident_mib()[0]}
-
-
 def restart(broker, gib=100):
     """Measures a start after SIGKILL, from exec to ready, with this much log and an empty page cache."""
-    free = shutil.disk_usage(DATA).free / (1 << 30)
-    wanted, written = min(gib, free - 4), 0
-    while written < wanted:
-        result = write(broker, "--batch-size", "900000", "--acks", "1", "--partitions", "16", "--for", "5s")
-        written += result["bytes"] / (1 << 30)
+    written = fill(broker, gib, "900000", 16)
     broker.kill()
     subprocess.run(["sync"], check=True)
     pathlib.Path("/proc/sys/vm/drop_caches").write_text("3")
@@ -53,11 +78,8 @@ def restart(broker, gib=100):
     return {"s": time.monotonic() - begun, "gib": written}
 
 
-GROUPS = [
-    ("cpu_percent", "% of a core", 1, False), ("mib", "MiB", 0, False), ("commit_ms_p50", "ms p50", 2, False),
-    ("commit_ms_p99", "ms p99", 2, False), ("commit_ms_max", "ms max", 2, False),
-]  # fmt: skip
-PLAIN = [
+COLD = [MB_S, CPU, ("dd", "MB/s of dd", 0, True), ("percent", "% of dd", 0, True), ("gb", "GB read", 0, True)]
+THROUGHPUT = [
     Case("produce 16 KiB, acks=1, depth 5", "os", produce("16384", "1"), [MB_S, CPU]),
     Case("produce 64 KiB, acks=1, depth 5", "os", produce("65536", "1"), [MB_S, CPU]),
     Case("produce 900 KB, acks=1, depth 5", "os", produce("900000", "1"), [MB_S, CPU]),
@@ -67,13 +89,15 @@ PLAIN = [
     Case("produce 64 KiB, acks=all, depth 64", "fsync", produce("65536", "all", 64), [MB_S, CPU]),
     Case("produce 64 KiB, acks=all, depth 64, 16 partitions", "fsync", produce("65536", "all", 64, 16), [MB_S, CPU]),
     Case("produce 64 KiB, acks=all, depth 64, 1,000 partitions", "fsync", produce("65536", "all", 64, 1000), [MB_S, CPU]),
-    Case("first write to each of 1,000 partitions", "fsync", fresh_partitions, [P50, ("latency_ms_max", "ms max", 2, False)]),
     Case("fetch 64 KiB", "os", fetch("65536"), [MB_S, CPU]),
     Case("fetch 1 MiB", "os", fetch("1048576"), [MB_S, CPU]),
+]
+PLAIN = [
+    *(case._replace(has_ceiling=True) for case in THROUGHPUT),
+    Case("fetch from the disk", "os", cold_fetch, COLD),
+    Case("first write to each of 1,000 partitions", "fsync", fresh_partitions, [P50, ("latency_ms_max", "ms max", 2, False)]),
     Case("ack at 500/s, acks=all", "fsync", ack_latency, [P50, P99]),
     Case("ack at 500/s, acks=all, unsynced", "os", ack_latency, [P50, P99]),
-    # Highwater flushes commits in either mode.
-    Case("1,000 groups of 10 members, 10,000 commits/s", "os", groups, GROUPS),
     Case("resident memory, idle", "fsync", lambda broker: {"mib": idle_mib(broker)}, [("mib", "MiB", 0, False)]),
     Case("exec to first ack, empty directory, acks=all", "fsync", lambda broker: broker.first_ack(), [("ms", "ms", 0, False)],
          starts_itself=True),
@@ -84,4 +108,4 @@ PLAIN = [
 ]  # fmt: skip
 # The same load through TLS.
 ENCRYPTED = ["produce 16 KiB, acks=1, depth 5", "produce 64 KiB, acks=1, depth 5", "fetch 64 KiB", "fetch 1 MiB"]
-CASES = PLAIN + [case._replace(name=f"{case.name}, TLS", has_tls=True) for case in PLAIN if case.name in ENCRYPTED]
+CASES = PLAIN + [case._replace(name=f"{case.name}, TLS", has_tls=True) for case in THROUGHPUT if case.name in ENCRYPTED]

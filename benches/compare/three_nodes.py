@@ -1,5 +1,6 @@
 """Cases of three nodes on this host, each partition with three replicas, written with `acks=all`."""
 
+import functools
 import json
 import math
 import os
@@ -7,8 +8,8 @@ import signal
 import subprocess
 import time
 
-from brokers import Build
-from load import Case, bench, create, idle_mib, idle_partitions, measured, run, write
+from brokers import Build, Ceiling
+from load import Case, bench, create, idle_mib, idle_partitions, measured, run, stream, write
 
 # Three JVMs on a small host need this long to compile their hot code.
 WARM_UP = {"highwater": "3s", "kafka": "30s"}
@@ -22,6 +23,8 @@ QUANTILES = ("p50", "p99", "p99.9")
 
 def cluster(broker):
     """Measures one cluster: idle, at low rates, at its limit, and when a leader is killed."""
+    if isinstance(broker, Ceiling):
+        return throughput(broker)
     found = {"mib": idle_mib(broker)}
     write(broker, "--for", WARM_UP[broker.name])
     time.sleep(SETTLE_S)
@@ -47,7 +50,7 @@ def throughput(broker):
     found: dict[str, float] = {}
     for size, batch in BATCHES.items():
         for depth in DEPTHS:
-            result = measured(broker, write, "--batch-size", batch, "--depth", str(depth))
+            result = measured(broker, functools.partial(stream, broker, broker.seconds, batch, depth))
             found |= {f"{size} {depth} {key}": result[key] for key in ("mb_per_second", "cpu_s_per_gb")}
     return found
 
@@ -82,7 +85,7 @@ def round_robin(broker):
             create(broker, name, partitions)
             shape = ["--batch-size", "65536", "--topic", name, "--depth", str(depth)]
             write(broker, *shape, "--for", "3s")
-            found[name] = measured(broker, write, *shape)["mb_per_second"]
+            found[name] = write(broker, *shape, "--for", f"{broker.seconds}s")["mb_per_second"]
         finally:
             broker.stop()
     return found | {"percent": found["many"] / found["one"] * 100}
@@ -98,8 +101,8 @@ CLUSTER = [
     MIB, NEXT_ACK,
 ]  # fmt: skip
 CASES = [
-    Case("three nodes", "fsync", cluster, CLUSTER, nodes=3),
-    Case("three nodes", "os", cluster, CLUSTER, nodes=3),
+    Case("three nodes", "fsync", cluster, CLUSTER, nodes=3, has_ceiling=True),
+    Case("three nodes", "os", cluster, CLUSTER, nodes=3, has_ceiling=True),
     Case("three nodes, 10,000 idle partitions", "fsync", many_partitions,
          [("created_s", "s to create them", 0, False), ("cpu_percent", "% of a core, busiest node", 1, False), MIB, NEXT_ACK,
           ("all_led_ms", "ms until all have leaders", 0, False)], nodes=3, has_rival=False),

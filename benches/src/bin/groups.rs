@@ -11,21 +11,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use hdrhistogram::Histogram;
+use highwater_benches::{Connection, Failure, block_on, processor_time, report};
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::frame::{self, concatenated};
 use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use highwater_protocol::message::sync_group_request::SyncGroupRequestAssignment;
 use highwater_protocol::message::{
-    FindCoordinatorRequest, HeartbeatRequest, JoinGroupRequest, Message, OffsetCommitRequest, Request, SyncGroupRequest,
+    FindCoordinatorRequest, HeartbeatRequest, JoinGroupRequest, OffsetCommitRequest, SyncGroupRequest,
 };
-use highwater_protocol::wire::Reader;
 use highwater_tests::calls;
 use highwater_tests::wire::Wire;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -41,19 +38,8 @@ const RETRY: Duration = Duration::from_millis(200);
 /// What a subscription of one topic and an assignment of one partition come to.
 const METADATA: &[u8] = b"\0\x03\0\0\0\x01\0\x07grouped\xff\xff\xff\xff\0\0\0\0\xff\xff\xff\xff\xff\xff";
 
-type Failure = Box<dyn std::error::Error + Send + Sync>;
-
 fn main() -> ExitCode {
-    match Load::from_arguments().and_then(run) {
-        Ok(line) => {
-            println!("{line}");
-            ExitCode::SUCCESS
-        }
-        Err(error) => {
-            eprintln!("groups: {error}");
-            ExitCode::FAILURE
-        }
-    }
+    report(Load::from_arguments().and_then(run))
 }
 
 #[derive(Clone, Copy)]
@@ -100,7 +86,6 @@ struct Tally {
 }
 
 fn run(load: Load) -> Result<String, Failure> {
-    raise_open_files()?;
     let mut wire = Wire::connect(load.address)?;
     let partitions = i32::try_from(load.members)?;
     match calls::create_topic(&mut wire, TOPIC, partitions, &[])? {
@@ -117,8 +102,7 @@ fn run(load: Load) -> Result<String, Failure> {
         rejoined: AtomicU64::new(0),
         failures: Mutex::default(),
     });
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let Worked { stable_after, processor } = runtime.block_on(all(load, &tally))?;
+    let Worked { stable_after, processor } = block_on(all(load, &tally))?;
     let commits = tally.commits.lock().map_err(|_| "a member panicked")?;
     let ms = |quantile| commits.value_at_quantile(quantile) as f64 / 1000.0;
     let failures = tally.failures.lock().map_err(|_| "a member panicked")?;
@@ -139,13 +123,6 @@ fn run(load: Load) -> Result<String, Failure> {
         tally.rejoined.load(Ordering::Relaxed),
         failures.join(","),
     ))
-}
-
-/// A connection is a file.
-fn raise_open_files() -> Result<(), Failure> {
-    let mut limit = rustix::process::getrlimit(rustix::process::Resource::Nofile);
-    limit.current = limit.maximum;
-    Ok(rustix::process::setrlimit(rustix::process::Resource::Nofile, limit)?)
 }
 
 /// Runs all members to the end.
@@ -181,18 +158,8 @@ struct Worked {
     processor: Duration,
 }
 
-/// User and system time of a process; nothing where none is named.
-fn processor_time(pid: Option<u32>) -> Result<Duration, Failure> {
-    let Some(pid) = pid else { return Ok(Duration::ZERO) };
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
-    let (_, fields) = stat.rsplit_once(')').ok_or("no process status")?;
-    let ticks: Vec<u64> = fields.split_whitespace().skip(11).take(2).map(str::parse).collect::<Result<_, _>>()?;
-    Ok(Duration::from_secs_f64(ticks.iter().sum::<u64>() as f64 / rustix::param::clock_ticks_per_second() as f64))
-}
-
 struct Member {
-    stream: TcpStream,
-    correlation_id: i32,
+    connection: Connection,
     group: String,
     id: String,
     generation: i32,
@@ -200,22 +167,9 @@ struct Member {
 
 impl Member {
     async fn connect(load: Load, number: usize) -> Result<Self, Failure> {
-        let stream = TcpStream::connect(load.address).await?;
-        stream.set_nodelay(true)?;
+        let connection = Connection::open(load.address, &[]).await?;
         let group = format!("bench-{}", number / load.members);
-        Ok(Self { stream, correlation_id: 0, group, id: String::new(), generation: -1 })
-    }
-
-    async fn call<R: Request>(&mut self, body: &R, version: i16) -> Result<R::Response, Failure> {
-        self.correlation_id += 1;
-        let chunks = frame::request(self.correlation_id, "bench", body, version)?;
-        self.stream.write_all(&concatenated(&chunks)).await?;
-        let length = frame::checked_length(self.stream.read_i32().await?, i32::MAX as usize)?;
-        let mut bytes = BytesMut::zeroed(length);
-        self.stream.read_exact(&mut bytes).await?;
-        let mut reader = Reader::new(bytes);
-        frame::response_header(&mut reader, R::KEY, version)?;
-        Ok(R::Response::decode(&mut reader, version)?)
+        Ok(Self { connection, group, id: String::new(), generation: -1 })
     }
 
     /// Joins, and takes or gives out assignments, until the group is stable.
@@ -233,7 +187,7 @@ impl Member {
                 }],
                 ..JoinGroupRequest::default()
             };
-            let joined = self.call(&request, 3).await?;
+            let joined = self.connection.call(&request, 3).await?;
             match joined.error_code {
                 0 => {}
                 code if NOT_YET.contains(&code) => {
@@ -252,7 +206,7 @@ impl Member {
                 assignments: joined.members.into_iter().map(|member| assignment(member.member_id)).collect(),
                 ..SyncGroupRequest::default()
             };
-            match self.call(&request, 1).await?.error_code {
+            match self.connection.call(&request, 1).await?.error_code {
                 0 => return Ok(()),
                 REBALANCE_IN_PROGRESS => {}
                 code => return Err(format!("{} cannot be synced: error {code}", self.group).into()),
@@ -318,7 +272,7 @@ impl Member {
             member_id: self.id.clone(),
             ..HeartbeatRequest::default()
         };
-        Ok(self.call(&request, 3).await?.error_code)
+        Ok(self.connection.call(&request, 3).await?.error_code)
     }
 
     async fn commit(&mut self, partition: usize, offset: i64) -> Result<i16, Failure> {
@@ -339,7 +293,7 @@ impl Member {
             }],
             ..OffsetCommitRequest::default()
         };
-        let answer = self.call(&request, 7).await?;
+        let answer = self.connection.call(&request, 7).await?;
         Ok(answer
             .topics
             .first()

@@ -18,6 +18,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use hdrhistogram::Histogram;
+use highwater_benches::{Failure, report};
 use highwater_protocol::message::MetadataRequest;
 use highwater_tests::sasl::{self, Scram};
 use highwater_tests::wire::Wire;
@@ -31,19 +32,8 @@ const METADATA: i16 = 12;
 /// How long that client is measured alone.
 const ALONE: Duration = Duration::from_secs(3);
 
-type Failure = Box<dyn std::error::Error + Send + Sync>;
-
 fn main() -> ExitCode {
-    match Load::from_arguments().and_then(|load| load.run()) {
-        Ok(line) => {
-            println!("{line}");
-            ExitCode::SUCCESS
-        }
-        Err(error) => {
-            eprintln!("logins: {error}");
-            ExitCode::FAILURE
-        }
-    }
+    report(Load::from_arguments().and_then(|load| load.run()))
 }
 
 struct Load {
