@@ -15,6 +15,7 @@ pub(crate) struct Actions {
     flusher: Option<Urgency>,
     image: bool,
     upkeep: bool,
+    reads: bool,
     peers: BTreeSet<i32>,
     calls: bool,
 }
@@ -41,6 +42,9 @@ impl Actions {
         if std::mem::take(&mut self.upkeep) {
             notifiers.maintenance.notify();
         }
+        if std::mem::take(&mut self.reads) {
+            notifiers.reader.notify();
+        }
     }
 }
 
@@ -63,6 +67,10 @@ impl Outbox for Actions {
 
     fn notify_maintenance(&mut self) {
         self.upkeep = true;
+    }
+
+    fn notify_reader(&mut self) {
+        self.reads = true;
     }
 
     fn notify_peer(&mut self, node_id: i32) {

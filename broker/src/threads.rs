@@ -24,6 +24,8 @@ const EXIT_FATAL: i32 = 70;
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 /// How often to check for background work.
 const MAINTENANCE_INTERVAL: Duration = Duration::from_millis(50);
+/// How often the reader looks for work without being notified.
+const READER_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often to look for compressed batches whose timestamps are not known yet.
 const TIMESTAMP_INTERVAL: Duration = Duration::from_secs(1);
@@ -101,6 +103,7 @@ pub(crate) struct Notifiers {
     pub(crate) ticker: Notifier,
     pub(crate) reconciler: Notifier,
     pub(crate) maintenance: Notifier,
+    pub(crate) reader: Notifier,
     pub(crate) cleaner: Notifier,
     pub(crate) retention: Notifier,
     pub(crate) timestamps: Notifier,
@@ -145,6 +148,7 @@ impl NodeThreads {
             spawn("ticker", Self::ticker)?,
             spawn("reconciler", Self::reconciler)?,
             spawn("maintenance", Self::maintenance)?,
+            spawn("reader", Self::reader)?,
             spawn("cleaner", Self::cleaner)?,
             spawn("heartbeats", Self::heartbeats)?,
             spawn("retention", Self::retention)?,
@@ -160,6 +164,7 @@ impl NodeThreads {
         self.notifiers.ticker.notify();
         self.notifiers.reconciler.notify();
         self.notifiers.maintenance.notify();
+        self.notifiers.reader.notify();
         self.notifiers.cleaner.notify();
         self.notifiers.heartbeats.notify();
         self.notifiers.retention.notify();
@@ -204,6 +209,18 @@ impl NodeThreads {
             self.notifiers.reconciler.wait(TICK_INTERVAL);
             if let Err(error) = self.node.reconcile(self.clocks.read(), &mut actions) {
                 tracing::error!(%error, "failed to apply the partition assignment");
+            }
+            actions.run(&self.notifiers);
+        }
+    }
+
+    /// Reads entries from the disk for followers that lag.
+    fn reader(&self) {
+        let mut actions = Actions::default();
+        while !self.is_stopping() {
+            match self.node.read_cold_entries() {
+                Some(entries) => entries.deliver(&mut actions),
+                None => self.notifiers.reader.wait(READER_INTERVAL),
             }
             actions.run(&self.notifiers);
         }

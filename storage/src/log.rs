@@ -52,9 +52,6 @@ pub enum Batches {
     Whole,
 }
 
-/// Receives the segment, entry id, position, length and header of a frame. Returns whether to continue.
-type Visit<'a> = &'a mut dyn FnMut(&Arc<Segment>, EntryId, u64, usize, &Frame<'_>) -> Result<bool, StorageError>;
-
 /// What the owner, the readers and the flusher share.
 pub(crate) struct SharedLog {
     pub(crate) id: LogId,
@@ -222,31 +219,6 @@ impl Log {
         self.shared.segments()
     }
 
-    /// Reads entries and checks their CRC: always at least one, more only within `max_bytes`.
-    pub fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Vec<LogEntry>, StorageError> {
-        let mut found = Vec::new();
-        let mut bytes = 0;
-        self.walk(low, Index(high.0.saturating_sub(1)), &mut |segment, id, position, total, _| {
-            bytes += total as u64;
-            let has_room = found.is_empty() || bytes <= max_bytes;
-            if has_room {
-                found.push((Arc::clone(segment), id, position, total));
-            }
-            Ok(has_room)
-        })?;
-        let mut entries = Vec::with_capacity(found.len());
-        for run in found.chunk_by(|(one, ..), (next, ..)| Arc::ptr_eq(one, next)) {
-            let [(segment, _, start, _), ..] = run else { continue };
-            let mut left = segment.read(*start, run.iter().map(|(.., total)| total).sum())?;
-            for (_, id, position, total) in run {
-                let frame = left.split_to(left.len().min(*total));
-                parse(&frame).map_err(|error| StorageError::frame(&segment.path, *position, &error))?;
-                entries.push(LogEntry { id: *id, frame });
-            }
-        }
-        Ok(entries)
-    }
-
     /// Visits all frames from one index to another. Internal frames are complete and checked. Batches are so only with
     /// [`Batches::Whole`]; otherwise only the header is read.
     pub fn scan(
@@ -256,7 +228,7 @@ impl Log {
         wanted: Batches,
         visit: &mut dyn FnMut(EntryId, Frame<'_>),
     ) -> Result<(), StorageError> {
-        self.walk(from, to, &mut |segment, id, position, total, frame| {
+        self.reader().walk(from, to, &mut |segment, id, position, total, frame| {
             if wanted == Batches::Whole && matches!(frame, Frame::Batch(..)) {
                 let bytes = segment.read(position, total)?;
                 let whole = parse(&bytes).map_err(|error| StorageError::frame(&segment.path, position, &error))?;
@@ -399,33 +371,6 @@ impl Log {
         state.segments.push(Arc::clone(&segment));
         self.shared.has_new_names.store(true, Ordering::Release);
         Ok(Some(segment))
-    }
-
-    pub(crate) fn walk(&self, from: Index, to: Index, visit: Visit<'_>) -> Result<(), StorageError> {
-        let segments = self.shared.state.read().segments.clone();
-        let first = segments.partition_point(|segment| segment.first_index <= from).saturating_sub(1);
-        for segment in segments.iter().skip(first) {
-            if segment.first_index > to {
-                break;
-            }
-            let (start, end) = {
-                let content = segment.content.read();
-                let row = segment.row_before(&content, |row| row.index <= from);
-                (row.map_or(segment.start(), |row| row.cursor()), content.end)
-            };
-            let mut goes_on = true;
-            segment.walk(start, end, u64::MAX, &mut |found, _| {
-                if found.id.index >= from {
-                    goes_on =
-                        found.id.index <= to && visit(segment, found.id, found.position, found.total, &found.frame)?;
-                }
-                Ok(goes_on)
-            })?;
-            if !goes_on {
-                break;
-            }
-        }
-        Ok(())
     }
 }
 

@@ -1,5 +1,7 @@
 //! Reads a log without its owner, up to a limit that the caller gives.
 
+mod entries;
+
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -30,7 +32,7 @@ pub struct Slice {
     segment: Arc<Segment>,
     file: Arc<dyn DiskFile>,
     /// The offset of the first record.
-    first: Offset,
+    pub first: Offset,
     /// Where they begin in the file.
     pub position: u64,
     /// Their length in bytes.
@@ -244,6 +246,17 @@ impl Slice {
         let end = self.position + self.length as u64;
         self.segment.is_trusted(self.position, end)
             && self.segment.is_resident(self.file.as_ref(), self.position, self.length as u64)
+    }
+
+    /// Whether this process wrote or checked so many of the following bytes, or the rest of the segment. Asks no disk, so they may
+    /// have left the memory since.
+    pub fn is_followed_by_trusted(&self, bytes: usize) -> bool {
+        let start = self.position + self.length as u64;
+        let content = self.segment.content.read();
+        // Reads of records skip internal frames.
+        let last = content.next_internal(start).map_or(content.end, |internal| internal.position);
+        drop(content);
+        start >= last || self.segment.is_trusted(start, last.min(start + bytes as u64))
     }
 
     /// Reads and checks the bytes if they are in memory; `None` otherwise.

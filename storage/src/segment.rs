@@ -37,6 +37,8 @@ pub(crate) const ROW_EVERY: u64 = 4096;
 const INDEX_EVERY: u64 = SYNC_BYTES;
 /// After a frame of this size, the next read fetches only a header.
 const BIG_FRAME: usize = 16 * 1024;
+/// The size of that read, and of the first one of a walk.
+const HEADER_READ_BYTES: usize = 1024;
 
 pub(crate) struct Segment {
     pub(crate) base_offset: Offset,
@@ -332,7 +334,7 @@ impl Segment {
         let mut window = Vec::new();
         let mut window_at = from.position;
         let mut next = from;
-        let mut step = 4096;
+        let mut step = HEADER_READ_BYTES;
         while next.position < end {
             let at = next.position;
             let needed = INTERNAL_HEADER.max(61);
@@ -346,6 +348,8 @@ impl Segment {
                 let read = self.fill(file.as_ref(), &mut window, at)?;
                 window.truncate(read);
                 window_at = at;
+                // Most walks end near the row at which they began, so only long ones read much at a time.
+                step = (step * 2).min(WALK_BYTES);
             }
             let inside = usize::try_from(at - window_at).unwrap_or(usize::MAX);
             let here = window.get(inside..).unwrap_or_default();
@@ -353,7 +357,9 @@ impl Segment {
             if at + common.total as u64 > end {
                 return Err(corrupt(at, "a frame extends past the end of the segment".to_owned()));
             }
-            step = if common.total >= BIG_FRAME { 4096 } else { WALK_BYTES };
+            if common.total >= BIG_FRAME {
+                step = HEADER_READ_BYTES;
+            }
             let is_checked = common.magic == INTERNAL_MAGIC || at >= checked_from || batch::is_control(here);
             let whole;
             let shown = if is_checked && here.len() < common.total {

@@ -35,7 +35,7 @@ impl Log {
     /// Plans the removal of every entry from `from` on.
     pub fn plan_truncation(&self, from: Index) -> Result<Truncation, StorageError> {
         let mut first = None;
-        self.walk(from, from, &mut |segment, id, position, _, frame| {
+        self.reader().walk(from, from, &mut |segment, id, position, _, frame| {
             let offset = match frame {
                 Frame::Batch(batch, _) => Offset(batch.base_offset),
                 Frame::Internal { next_offset, .. } => *next_offset,

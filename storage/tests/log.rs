@@ -165,7 +165,7 @@ impl Subject {
         assert_same(&entries(&self.log), &all, "all");
         for (place, known) in self.known.iter().enumerate() {
             let from = known.entry.id.index;
-            let two = self.log.entries(from, Index(from.0 + 2), u64::MAX).unwrap();
+            let two = self.log.reader().entries(from, Index(from.0 + 2), u64::MAX).unwrap();
             assert_same(&two, &all[place..all.len().min(place + 2)], "by index");
             let mut seen = Vec::new();
             self.log.scan(from, from, Batches::Headers, &mut |id, _| seen.push(id)).unwrap();
@@ -382,7 +382,7 @@ fn damaged_bytes_are_never_returned() {
             let (served, errors) = served(&found.log);
             let is_part = records_of(&served).iter().all(|frame| records.iter().any(|entry| entry.frame == *frame));
             assert!(is_part, "{case}: a read returned bytes that were never written");
-            let by_index = found.log.entries(written[0].id.index, found.log.last().index.next(), u64::MAX);
+            let by_index = found.log.reader().entries(written[0].id.index, found.log.last().index.next(), u64::MAX);
             let errors: Vec<StorageError> = errors.into_iter().chain(by_index.err()).collect();
             assert!(!errors.is_empty() && served.len() < whole.len(), "{case}: the damage was not noticed");
             for error in errors {

@@ -70,7 +70,7 @@ fn arrives_and_goes_on(disk: &Arc<dyn Disk>, dir: &Path) {
     assert_same(&entries(&taken.log), &sent, "received");
     assert_eq!(taken.log.load_snapshot(Index(u64::MAX)).unwrap(), log.load_snapshot(Index(u64::MAX)).unwrap());
     assert_eq!(taken.log.first(), log.first());
-    let next = log.entries(taken.log.last().index.next(), log.last().index.next(), u64::MAX).unwrap();
+    let next = log.reader().entries(taken.log.last().index.next(), log.last().index.next(), u64::MAX).unwrap();
     taken.log.append(&next).unwrap();
     flush(&receiver, &mut taken.log);
     assert_same(&entries(&taken.log), &entries(&log), "after the received entries");

@@ -11,6 +11,7 @@ use highwater_storage::log::Snapshot;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
+use crate::base::cold_reads::ColdReads;
 use crate::base::deadlines::Deadlines;
 use crate::base::flush::{FlushQueue, FlushTarget};
 use crate::base::options::NodeOptions;
@@ -43,6 +44,7 @@ pub(crate) struct NodeContext {
     pub(crate) boot: Option<Boot>,
     pub(crate) flush: FlushQueue,
     pub(crate) deadlines: Deadlines,
+    pub(crate) cold_reads: ColdReads,
     /// Snapshots of applied rolls that are not yet saved to disk.
     pub(crate) snapshots: Mutex<std::collections::VecDeque<(LogId, Snapshot)>>,
     /// Seed of the random election timeouts.
@@ -76,6 +78,7 @@ impl NodeContext {
             boot: options.boot,
             flush: FlushQueue::default(),
             deadlines: Deadlines::default(),
+            cold_reads: ColdReads::default(),
             snapshots: Mutex::default(),
             election_seed: random(),
             peers: PeerQueues::default(),

@@ -44,8 +44,9 @@ pub mod peer;
 pub mod planted;
 mod replica;
 
+pub use crate::base::cold_reads::ColdEntries;
+pub use crate::base::fetch_waiters::{FetchWaiter, FetchWaiters};
 pub use base::clock::Clock;
-pub use base::fetch_waiters::{FetchWaiter, FetchWaiters};
 pub use base::flush::FlushReport;
 pub use base::ids::{CONTROLLER, ReplicaKey, is_log_name};
 pub use base::options::NodeOptions;

@@ -43,6 +43,7 @@ highwater_protocol::plantable! {
     CommitForgotten: "a start forgets how far the log was committed, and with it who votes",
     OlderTermCommits: "an entry of an older term counts as committed once a majority has it",
     FormedTooEarly: "a cluster is formed before all its nodes have said that they are empty",
+    OldReadSent: "entries that a leader read in an earlier term are sent to a follower",
     CutTailShown: "what is about to be cut from a log counts as committed once what replaces it does",
     LossNotNoticed: "a replica goes on voting after the power took what it acknowledged from its page cache",
     MembersNotFlushed: "nobody makes durable that a change of the members is committed",

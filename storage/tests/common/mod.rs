@@ -137,7 +137,7 @@ pub(crate) fn only(opened: OpenedStore) -> (Arc<Store>, Log, HardState) {
 /// Returns all entries of a log.
 pub(crate) fn entries(log: &Log) -> Vec<LogEntry> {
     let Some(first) = log.segments().first().map(|segment| segment.first_index) else { return Vec::new() };
-    log.entries(first, log.last().index.next(), u64::MAX).unwrap()
+    log.reader().entries(first, log.last().index.next(), u64::MAX).unwrap()
 }
 
 pub(crate) fn indices(log: &Log) -> Vec<(u64, i32)> {

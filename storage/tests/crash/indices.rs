@@ -109,7 +109,7 @@ fn check_log(log: &Log, raw: &[Raw]) -> Result<(), String> {
     for frame in raw {
         let index = frame.index;
         ensure!(log.term_at(index) == Some(frame.term), "{index:?} has term {:?}", log.term_at(index));
-        let by_index = log.entries(index, index.next(), u64::MAX).map_err(|error| error.to_string())?;
+        let by_index = log.reader().entries(index, index.next(), u64::MAX).map_err(|error| error.to_string())?;
         ensure!(
             by_index.len() == 1 && by_index[0].frame == frame.bytes,
             "a lookup by index {index:?} returns another entry"

@@ -65,7 +65,7 @@ pub(crate) fn open(disk: &SimDisk, start: u64) -> Result<Vec<Found>, StorageErro
 
 fn entries(log: &Log) -> Vec<LogEntry> {
     let Some(first) = log.segments().first().map(|segment| segment.first_index) else { return Vec::new() };
-    match log.entries(first, log.last().index.next(), u64::MAX) {
+    match log.reader().entries(first, log.last().index.next(), u64::MAX) {
         Ok(entries) => entries,
         Err(StorageError::Corrupt { .. } | StorageError::NewerFrame { .. }) => Vec::new(),
         Err(error) => panic!("what recovery kept is not read: {error}"),

@@ -45,6 +45,8 @@ pub struct Effects {
     pub image: bool,
     /// Background work waits.
     pub upkeep: bool,
+    /// Reads of entries wait.
+    pub reads: bool,
     /// Frames wait for these nodes.
     pub peers: BTreeSet<i32>,
     /// Requests to other nodes wait.
@@ -70,6 +72,10 @@ impl Outbox for Effects {
 
     fn notify_maintenance(&mut self) {
         self.upkeep = true;
+    }
+
+    fn notify_reader(&mut self) {
+        self.reads = true;
     }
 
     fn notify_peer(&mut self, node_id: i32) {
@@ -123,6 +129,8 @@ pub struct Host {
     pub paused_until_us: u64,
     /// Longest duration of a flush.
     pub flush_us: u64,
+    /// How much longer than usual a read for a follower takes.
+    pub read_delay_us: u64,
     /// A flush is running.
     pub is_flushing: bool,
     /// What the clock showed at a given time. Since then it has been fast by `drift` thousandths.
@@ -156,6 +164,7 @@ impl Host {
             answers: Vec::new(),
             paused_until_us: 0,
             flush_us: 1000,
+            read_delay_us: 0,
             is_flushing: false,
             shown: (Monotonic(0), 0),
             drift: 0,

@@ -125,6 +125,7 @@ mod tests {
         }
         fn image_changed(&mut self) {}
         fn notify_maintenance(&mut self) {}
+        fn notify_reader(&mut self) {}
         fn notify_peer(&mut self, _: i32) {}
         fn notify_requests(&mut self) {}
     }

@@ -1,6 +1,7 @@
 //! Types and queues that everything else in this crate uses.
 
 pub(crate) mod clock;
+pub(crate) mod cold_reads;
 pub(crate) mod deadlines;
 pub(crate) mod fetch_waiters;
 pub(crate) mod flush;

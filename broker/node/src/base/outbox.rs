@@ -29,6 +29,8 @@ pub trait Outbox {
     fn image_changed(&mut self);
     /// Background work waits for [`Node::maintain`](crate::Node::maintain).
     fn notify_maintenance(&mut self);
+    /// Reads wait for [`Node::read_cold_entries`](crate::Node::read_cold_entries).
+    fn notify_reader(&mut self);
     /// Frames wait in [`Node::peer_queue`](crate::Node::peer_queue) of this node.
     fn notify_peer(&mut self, node_id: i32);
     /// Requests to other nodes wait in [`Node::take_requests`](crate::Node::take_requests).

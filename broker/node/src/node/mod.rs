@@ -38,6 +38,7 @@ use parking_lot::Mutex;
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
+use crate::base::cold_reads::ColdEntries;
 use crate::base::flush::FlushReport;
 use crate::base::ids::is_log_name;
 use crate::base::options::NodeOptions;
@@ -314,6 +315,11 @@ impl Node {
         self.context.deadlines.expire(clock, outbox);
         self.check_peers(clock, outbox);
         self.run_periodic_tasks(clock, outbox);
+    }
+
+    /// Reads entries for a follower that lags, if one waits. May wait for the disk.
+    pub fn read_cold_entries(&self) -> Option<ColdEntries> {
+        self.context.cold_reads.read_next()
     }
 
     /// Creates and removes replicas as the newest image says.

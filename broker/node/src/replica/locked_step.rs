@@ -9,7 +9,8 @@
 //! 4. run the caller's action, for example decide a request or step a peer's message
 //! 5. handle what Raft asks for again
 //! 6. publish the committed view and send the replies that waited for it
-//! 7. release the lock; if the flusher came meanwhile, start again for its results
+//! 7. queue reads of entries that followers lack and memory does not hold
+//! 8. release the lock; if the flusher came meanwhile, start again for its results
 //!
 //! An entry can be read through `raft::Storage` before Raft learns of it. It counts as durable only once it is flushed
 //! or, with `flush.mode=os`, written to the page cache. A follower's messages confirm durable entries and therefore
@@ -69,6 +70,7 @@ impl<M: Machine> Replica<M> {
             replica.publish(inner, outbox);
             done
         });
+        self.queue_cold_reads(&mut inner, outbox);
         self.update_deadline(&mut inner);
         drop(inner);
         self.handle_mailbox(outbox);
@@ -96,6 +98,7 @@ impl<M: Machine> Replica<M> {
                 replica.handle_readys(inner, outbox);
                 replica.publish(inner, outbox);
             });
+            self.queue_cold_reads(&mut inner, outbox);
             self.update_deadline(&mut inner);
         }
     }

@@ -5,6 +5,7 @@
 //!
 //! Invariant: applied <= committed <= folded == the last entry of the log.
 
+pub(crate) mod catch_up;
 pub(crate) mod conf_change;
 pub(crate) mod flush_mailbox;
 pub(crate) mod hibernate;

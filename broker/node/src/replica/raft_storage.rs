@@ -16,6 +16,14 @@ use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 
 use crate::limits::HELD_SEGMENTS;
 
+/// The entries from `low` to before `high`: at least one, more only within `max_bytes`.
+#[derive(Clone, Copy)]
+pub(crate) struct EntryRange {
+    pub(crate) low: Index,
+    pub(crate) high: Index,
+    pub(crate) max_bytes: u64,
+}
+
 /// The log of one replica, and what Raft needs besides.
 pub(crate) struct RaftStorage {
     pub(crate) log: Log,
@@ -30,6 +38,12 @@ pub(crate) struct RaftStorage {
     lagging: RefCell<BTreeSet<u64>>,
     /// Why entries could not be read.
     failure: RefCell<Option<error::StorageError>>,
+    /// Entries that Raft wants and memory does not hold, until their read is queued.
+    cold_ranges: RefCell<Vec<EntryRange>>,
+    /// The first index of each such read, until it has ended.
+    cold_reads: RefCell<BTreeSet<Index>>,
+    /// The result of such a read, during the step that sends it.
+    cold_entries: Vec<LogEntry>,
 }
 
 impl RaftStorage {
@@ -50,6 +64,9 @@ impl RaftStorage {
             memberships,
             lagging: RefCell::default(),
             failure: RefCell::default(),
+            cold_ranges: RefCell::default(),
+            cold_reads: RefCell::default(),
+            cold_entries: Vec::new(),
         }
     }
 
@@ -61,6 +78,20 @@ impl RaftStorage {
     /// Returns why Raft could not read entries of the log, if that happened.
     pub(crate) fn take_failure(&mut self) -> Option<error::StorageError> {
         self.failure.get_mut().take()
+    }
+
+    /// Returns the ranges that have to be read from the disk. Each is returned once until [`Self::end_cold_read`].
+    pub(crate) fn take_cold_ranges(&mut self) -> Vec<EntryRange> {
+        std::mem::take(self.cold_ranges.get_mut())
+    }
+
+    pub(crate) fn end_cold_read(&mut self, low: Index) {
+        self.cold_reads.get_mut().remove(&low);
+    }
+
+    /// Sets the entries that Raft gets in place of those on the disk.
+    pub(crate) fn set_cold_entries(&mut self, entries: Vec<LogEntry>) {
+        self.cold_entries = entries;
     }
 
     /// The last entry of the log.
@@ -146,7 +177,20 @@ impl Storage for RaftStorage {
             let most = usize::try_from(max_bytes).unwrap_or(usize::MAX) / size_of::<Entry>();
             return (low..high).take(most).map(|index| Ok(self.bare_entry(index, self.term(index)?))).collect();
         }
-        match self.log.entries(Index(low), Index(high), max_bytes) {
+        let (low, high) = (Index(low), Index(high));
+        if self.cold_entries.first().is_some_and(|first| first.id.index == low) {
+            return Ok(self.cold_entries.iter().take_while(|entry| entry.id.index < high).map(raft_entry).collect());
+        }
+        if self.cold_reads.borrow().contains(&low) {
+            return Err(StorageError::LogTemporarilyUnavailable.into());
+        }
+        let reader = self.log.reader();
+        if !reader.has_entries_in_memory(low, max_bytes) {
+            self.cold_reads.borrow_mut().insert(low);
+            self.cold_ranges.borrow_mut().push(EntryRange { low, high, max_bytes });
+            return Err(StorageError::LogTemporarilyUnavailable.into());
+        }
+        match reader.entries(low, high, max_bytes) {
             Ok(entries) => Ok(entries.iter().map(raft_entry).collect()),
             Err(error) => {
                 // Any other error would make Raft panic. The replica goes offline at the end of this step.

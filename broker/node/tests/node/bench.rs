@@ -63,6 +63,10 @@ impl Outbox for Recorder {
         self.wants_upkeep = true;
     }
 
+    fn notify_reader(&mut self) {
+        panic!("a single node has no follower to read for");
+    }
+
     fn notify_peer(&mut self, node_id: i32) {
         panic!("a single node sends nothing, but has a frame for node {node_id}");
     }

@@ -105,6 +105,7 @@ fn the_flusher_waits_for_no_replica() {
         fn image_changed(&mut self) {}
 
         fn notify_maintenance(&mut self) {}
+        fn notify_reader(&mut self) {}
 
         fn notify_peer(&mut self, _: i32) {}
 

@@ -47,6 +47,8 @@ struct DiskState {
     fail_reads_of: Option<String>,
     before_segment_read: Option<Interlude>,
     capacity: Option<u64>,
+    /// No file counts as being in memory.
+    is_cold: bool,
 }
 
 /// What another thread does while this one waits for the disk.
@@ -140,6 +142,11 @@ impl SimDisk {
         if let Some(content) = id.and_then(|id| world.files.get_mut(&id)) {
             content.is_evicted = true;
         }
+    }
+
+    /// Whether the page cache keeps nothing, not even what was just read or written.
+    pub fn set_cold(&self, is_cold: bool) {
+        self.0.lock().is_cold = is_cold;
     }
 
     /// Simulates a failed write-back by the kernel, for files whose path contains `text`. Their unsynced bytes are
@@ -578,7 +585,8 @@ impl DiskFile for SimFile {
     }
 
     fn is_resident(&self, _: u64, _: u64) -> bool {
-        !self.with(|content| content.is_evicted)
+        let is_cold = self.world.lock().is_cold;
+        !is_cold && !self.with(|content| content.is_evicted)
     }
 
     fn drop_from_cache(&self, _: u64, _: u64) {}

@@ -133,7 +133,7 @@ pub(super) fn rule_compaction_log_knows_which_segments_were_rewritten() {
         drop((store, log));
         let (_, log, _) = only(open(&disk.after_kill(), 3).unwrap());
         let first = log.first().unwrap();
-        let whole = log.entries(first.index, log.last().index.next(), u64::MAX).unwrap();
+        let whole = log.reader().entries(first.index, log.last().index.next(), u64::MAX).unwrap();
         assert!(appended.ends_with(&whole), "operation {operation}: entries from {first:?} on were changed");
         if is_done {
             assert_eq!(first, log.last(), "everything except the active segment was compacted");

@@ -214,6 +214,8 @@ impl World {
         self.network.weather = Weather::default();
         for host in &mut self.hosts {
             host.flush_us = 1000;
+            host.read_delay_us = 0;
+            host.disk.set_cold(false);
             host.limit(u64::MAX);
         }
     }

@@ -92,6 +92,9 @@ enum ProcessEvent {
     Upkeep,
     Retain,
     Flush,
+    /// The disk is read for followers that lag.
+    Read,
+    Deliver(highwater_node::ColdEntries),
     /// A frame from another node.
     Frame {
         from: i32,
@@ -396,6 +399,10 @@ impl World {
                 if self.with(host, |node, _, effects| node.flush(effects).is_err()) == Some(true) {
                     self.crash(host, false);
                 }
+            }
+            ProcessEvent::Read => self.read_cold_entries(host),
+            ProcessEvent::Deliver(entries) => {
+                self.with(host, |_, _, effects| entries.deliver(effects));
             }
             ProcessEvent::Frame { from, frame, said } => {
                 // A node accepts no connection of a node that it does not list.

@@ -279,6 +279,12 @@ impl World {
         self.hosts[host].flush_us = ms * 1000;
     }
 
+    /// Makes a host read all older entries from its disk, and each read take this many ms.
+    pub fn slow_reads(&mut self, host: usize, ms: u64) {
+        self.hosts[host].disk.set_cold(true);
+        self.hosts[host].read_delay_us = ms * 1000;
+    }
+
     /// Pauses a host.
     pub fn stand_still(&mut self, host: usize, ms: u64) {
         self.hosts[host].paused_until_us = self.now_us + ms * 1000;

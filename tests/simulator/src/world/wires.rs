@@ -29,10 +29,27 @@ impl World {
             let takes = self.chance.between(100, self.hosts[host].flush_us.max(101));
             self.inside(takes, host, ProcessEvent::Flush);
         }
+        if std::mem::take(&mut self.hosts[host].effects.reads) {
+            let waits = self.read_us(host);
+            self.inside(waits, host, ProcessEvent::Read);
+        }
         let Some(node) = self.hosts[host].node().cloned() else { return };
         for peer in peers {
             self.send_to(host, &node, peer);
         }
+    }
+
+    /// Runs the reads that wait. Anything may happen before their results reach the replicas.
+    pub(super) fn read_cold_entries(&mut self, host: usize) {
+        while let Some(entries) = self.hosts[host].node().and_then(|node| node.read_cold_entries()) {
+            let takes = self.read_us(host) + self.hosts[host].read_delay_us;
+            self.inside(takes, host, ProcessEvent::Deliver(entries));
+        }
+    }
+
+    /// A disk that flushes slowly also reads slowly.
+    fn read_us(&mut self, host: usize) -> u64 {
+        self.chance.between(10, (self.hosts[host].flush_us / 2).max(11))
     }
 
     fn send_to(&mut self, host: usize, node: &Arc<Node>, peer: i32) {

@@ -20,6 +20,34 @@ fn what_only_a_deposed_leader_had_was_never_there() {
     check(story, 3, &[Bug::ViewBeforeCommit, Bug::ReplyByIndex]);
 }
 
+/// A leader reads its tail for a follower that lags. Before the read ends, that tail is replaced, and the replica leads again.
+#[test]
+fn entries_that_were_replaced_during_their_read_are_not_sent() {
+    let story = |world: &mut World| {
+        again(world, 1, |world, place, leader| {
+            let (lags, next) = ((leader + 1) % 3, (leader + 2) % 3);
+            world.cut_off(&[lags]);
+            world.live(400)?;
+            world.cut_off(&[leader]);
+            world.live(300)?;
+            world.mend();
+            world.cut_off(&[next]);
+            world.slow_reads(leader, 12_000);
+            world.live(500)?;
+            // The follower votes for the next leader, but gets no entries from it either.
+            world.mend();
+            world.cut_off(&[leader]);
+            world.slow_reads(next, 20_000);
+            world.live(4000)?;
+            world.mend();
+            world.live(3000)?;
+            world.hand_to(place, leader);
+            world.live(20_000)
+        })
+    };
+    check(story, 3, &[Bug::OldReadSent]);
+}
+
 /// A follower learned a new commit index and showed its old tail, which it was about to truncate, as committed.
 #[test]
 fn what_is_about_to_be_cut_is_not_shown() {

@@ -28,6 +28,31 @@ fn eight_power_cuts(world: &mut World, hosts: &[usize], flush_ms: u64) -> Result
     Ok(())
 }
 
+/// The leader read entries for a follower that lags under its lock, so its producers waited for the disk, too.
+#[test]
+fn records_are_acknowledged_while_the_leader_reads_for_a_follower() {
+    let story = |world: &mut World| {
+        again(world, 1, |world, place, leader| {
+            let lags = (leader + 1) % 3;
+            world.cut_off(&[lags]);
+            world.wait_for_a_record(place, 20_000)?;
+            world.live(3000)?;
+            world.wait_for_a_record(place, 20_000)?;
+            world.mend();
+            world.slow_reads(leader, 30_000);
+            world.live(2000)?;
+            // The read that has begun stays slow.
+            world.mend();
+            world.wait_for_a_record(place, 20_000)?;
+            if world.agree(place, leader, lags) {
+                return Err(Violation("the follower got its entries without a read from the disk".to_owned()));
+            }
+            world.wait_for_agreement(place, 40_000)
+        })
+    };
+    check::<Bug>(story, 3, &[]);
+}
+
 /// Redpanda sent two requests to a follower and took the response to the first for a response to both.
 #[test]
 fn an_answer_vouches_for_what_it_names() {

@@ -1,0 +1,39 @@
+//! Reads of entries that may have to wait for the disk. They run on a thread of their own, without a replica's lock.
+
+use std::collections::VecDeque;
+
+use parking_lot::Mutex;
+
+use crate::base::outbox::Outbox;
+
+/// Reads entries, and returns them on their way to the replica.
+pub(crate) type ColdRead = Box<dyn FnOnce() -> ColdEntries + Send>;
+
+type Delivery = Box<dyn FnOnce(&mut dyn Outbox) + Send>;
+
+/// Entries that were read for followers which lag.
+pub struct ColdEntries(pub(crate) Delivery);
+
+impl ColdEntries {
+    /// Passes them to their replica, which sends them if it still leads.
+    pub fn deliver(self, outbox: &mut dyn Outbox) {
+        (self.0)(outbox);
+    }
+}
+
+/// The reads that wait, oldest first.
+#[derive(Default)]
+pub(crate) struct ColdReads(Mutex<VecDeque<ColdRead>>);
+
+impl ColdReads {
+    pub(crate) fn push(&self, read: ColdRead, outbox: &mut dyn Outbox) {
+        self.0.lock().push_back(read);
+        outbox.notify_reader();
+    }
+
+    /// Runs the oldest read.
+    pub(crate) fn read_next(&self) -> Option<ColdEntries> {
+        let read = self.0.lock().pop_front()?;
+        Some(read())
+    }
+}
