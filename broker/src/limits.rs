@@ -24,6 +24,11 @@ pub(crate) const READ_STALL_BYTES: usize = 64 * 15;
 pub(crate) const SENDFILE_BYTES: usize = 16 * 1024;
 /// Memory for fetches of bytes that are not in the page cache, or not verified yet.
 pub(crate) const COLD_BYTES: usize = 64 << 20;
+/// How far the node reads ahead of a consumer of such bytes: at most so many fetches and bytes, but at least one fetch.
+pub(crate) const READ_AHEAD_FETCHES: usize = 16;
+pub(crate) const READ_AHEAD_BYTES: usize = 16 << 20;
+/// Logs that are read ahead at the same time.
+pub(crate) const READ_AHEADS: usize = 8;
 /// Memory for decompressing and compressing batches.
 pub(crate) const HEAVY_BYTES: usize = 256 << 20;
 /// How long a request waits for memory. Bounded, because requests that hold memory may be waiting, too.

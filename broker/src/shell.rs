@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 
 use crate::actions::Actions;
 use crate::api::Resets;
+use crate::api::fetch::read_ahead::ReadAheads;
 use crate::api::fetch::session::Sessions;
 use crate::broad_requests::BroadRequests;
 use crate::config::Config;
@@ -40,6 +41,7 @@ pub(crate) struct Shell {
     pub(crate) memory: Arc<MemoryBudget>,
     /// Memory for reads that have to wait for the disk.
     pub(crate) cold_memory: Arc<MemoryBudget>,
+    pub(crate) read_aheads: ReadAheads,
     pub(crate) heavy: HeavyTasks,
     pub(crate) sessions: Mutex<Sessions>,
     pub(crate) per_address: Mutex<BTreeMap<std::net::IpAddr, usize>>,

@@ -36,7 +36,7 @@ use crate::security::{Audit, Authorizer, PasswordChecker, TokenCheckers, announc
 use crate::server::certificate::Certificates;
 use crate::server::delegated::Delegate;
 use crate::server::handshake::Entrance;
-use crate::server::listener::accept;
+use crate::server::listener::{self, accept};
 use crate::server::memory::MemoryBudget;
 use crate::shell::Shell;
 use crate::threads::{Clocks, NodeThreads, Notifiers};
@@ -207,6 +207,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         metrics: Arc::clone(&metrics),
         memory: MemoryBudget::new(config.request_memory_bytes),
         cold_memory: MemoryBudget::new(limits::COLD_BYTES),
+        read_aheads: Default::default(),
         heavy: HeavyTasks::new(),
         sessions: Mutex::new(Sessions::new(config.fetch_sessions, first_session)),
         per_address: Mutex::new(BTreeMap::new()),
@@ -237,7 +238,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     }
     for (index, socket) in kafka.into_iter().enumerate() {
         let unheard = |source| StartError::Listen { address: shell.config.listeners[index].bind.clone(), source };
-        let socket = socket.listen(limits::LISTEN_BACKLOG).map_err(unheard)?;
+        let socket = listener::listen(socket).map_err(unheard)?;
         let KafkaListener { tls, login, .. } = &shell.config.listeners[index];
         let certificate = tls.as_ref().and_then(|settings| certificates.get(settings));
         let entrance = Arc::new(Entrance::new(certificate, login.clone()));

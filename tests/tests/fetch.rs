@@ -12,9 +12,9 @@ use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
-use highwater_tests::calls;
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
+use highwater_tests::{calls, http};
 use tempfile::TempDir;
 use uuid::Uuid;
 
@@ -316,4 +316,44 @@ fn records_are_the_same_after_a_restart() {
     assert_eq!(before.len(), 40);
     assert!(before.iter().zip(&after).all(|(one, other)| one.bytes == other.bytes), "byte for byte");
     assert_eq!(after.len(), before.len());
+}
+
+/// A consumer of old records waited for the disk and for the check of the CRCs in each fetch.
+#[test]
+fn what_follows_old_records_is_read_before_it_is_fetched() {
+    const BATCHES: i64 = 6;
+    let Node { dir, process, mut wire } = node(1);
+    calls::set_config(&mut wire, TOPIC, "segment.bytes", "1048576").expect("answers").expect("sets");
+    let value = |number: i64| number.to_string().repeat(200_000);
+    // The last one is in a new segment, which a start may check.
+    for number in 0..=BATCHES {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(&Record::new(Some("key"), Some(&value(number)), number));
+        let answer = calls::produce(&mut wire, TOPIC, 0, -1, builder.build().expect("a batch")).expect("answers");
+        assert_eq!(answer.error_code, 0);
+    }
+    assert!(process.stop().success());
+    let settings = &[("log.scrub.bytes.per.second", "0")];
+    let process = Process::start(&Start { dir: dir.path(), settings, kafka: any_port() });
+    let mut node = Node { wire: Wire::connect(process.kafka()).expect("connects"), dir, process };
+    let address = node.process.http();
+    let cold_reads = || {
+        let (_, page) = http::get(address, "/metrics").expect("answers");
+        page.lines().find_map(|line| line.strip_prefix("highwater_cold_reads_total ")?.parse::<i64>().ok())
+    };
+    let deadline = Instant::now() + LONG;
+    for number in 0..BATCHES {
+        let partitions = vec![FetchPartition { partition_max_bytes: 210_000, ..from(0, number) }];
+        let topics = vec![FetchTopic { topic: TOPIC.to_owned(), partitions, ..FetchTopic::default() }];
+        let response = node.fetch(&FetchRequest { topics, ..FetchRequest::default() });
+        let records = response.responses[0].partitions[0].records.as_ref().and_then(|records| records.bytes());
+        let batches = Batch::all(records.expect("records").clone()).expect("whole batches");
+        assert!(batches.len() == 1 && batches[0].bytes.ends_with(format!("{}\0", value(number)).as_bytes()));
+        // The first fetch is enough for all batches to be read, and none is read again.
+        while cold_reads() < Some(BATCHES) {
+            assert!(Instant::now() < deadline, "only {:?} batches were read", cold_reads());
+            highwater_tests::process::pause();
+        }
+        assert!(cold_reads() <= Some(BATCHES + 1), "{:?} batches were read", cold_reads());
+    }
 }

@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::txn::Connection;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
 
 use super::handshake::{self, Entrance};
 use super::{connection, neighbour};
+use crate::limits::LISTEN_BACKLOG;
 use crate::meters::BURST;
 use crate::shell::{Client, Shell};
 
@@ -162,13 +163,26 @@ pub(super) fn counted_as(address: IpAddr) -> IpAddr {
     }
 }
 
+/// Starts to listen. A loopback socket gets its congestion control first: a connection that began with BBR keeps pacing its packets,
+/// which costs a timer for each.
+pub(crate) fn listen(socket: TcpSocket) -> std::io::Result<TcpListener> {
+    avoid_pacing(&socket, socket.local_addr()?.ip());
+    socket.listen(LISTEN_BACKLOG)
+}
+
 /// Disables delays for small responses, and chooses the cheapest congestion control on loopback. Failures do no harm.
 fn set_socket_options(stream: &TcpStream, address: IpAddr) {
     if let Err(error) = stream.set_nodelay(true) {
         tracing::debug!(%error, "failed to set TCP_NODELAY");
     }
+    avoid_pacing(stream, address);
+}
+
+fn avoid_pacing(socket: impl std::os::fd::AsFd, address: IpAddr) {
+    // Without privileges, only Reno may be allowed.
+    let choose = |name| rustix::net::sockopt::set_tcp_congestion(&socket, name);
     if address.is_loopback()
-        && let Err(error) = rustix::net::sockopt::set_tcp_congestion(stream, "cubic")
+        && let Err(error) = choose("cubic").or_else(|_| choose("reno"))
     {
         tracing::debug!(%error, "failed to set the congestion control of a loopback connection");
     }

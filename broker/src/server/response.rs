@@ -6,6 +6,7 @@ use std::os::fd::AsFd;
 use bytes::Bytes;
 use highwater_protocol::wire::Chunk;
 use highwater_storage::reader::Slice;
+use rustix::net::sockopt::set_tcp_cork;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
@@ -30,6 +31,11 @@ impl Response {
 
 /// Writes responses with as few system calls as possible. Fails if the client reads nothing for too long.
 pub(crate) async fn write_all(stream: &TcpStream, responses: Vec<Response>) -> io::Result<usize> {
+    // Otherwise the few bytes before and after each range would be packets of their own, and wake the client.
+    let has_ranges = responses.iter().any(|response| !response.slices.is_empty());
+    if has_ranges {
+        set_tcp_cork(stream, true)?;
+    }
     let mut written = 0;
     let mut run: Vec<Bytes> = Vec::new();
     for response in responses {
@@ -48,6 +54,9 @@ pub(crate) async fn write_all(stream: &TcpStream, responses: Vec<Response>) -> i
         }
     }
     write_bytes(stream, run).await?;
+    if has_ranges {
+        set_tcp_cork(stream, false)?;
+    }
     Ok(written)
 }
 

@@ -4,6 +4,7 @@
 //! first batch is always returned whole, however large, so that a consumer never gets stuck.
 
 mod follower;
+pub(crate) mod read_ahead;
 pub(crate) mod session;
 
 use std::sync::Arc;
@@ -152,8 +153,15 @@ impl FetchOptions {
 struct PartitionSlice {
     partition: Arc<dyn Partition>,
     slice: Slice,
+    /// The offset up to which the consumer may read.
+    below: Offset,
+}
+
+impl PartitionSlice {
     /// Whether there are more records that did not fit.
-    has_more: bool,
+    fn has_more(&self) -> bool {
+        self.slice.next < self.below
+    }
 }
 
 /// Result of reading all requested partitions once.
@@ -171,7 +179,7 @@ impl FetchResult {
             let left = limits.max_bytes.saturating_sub(found.bytes);
             let (data, range) = read_partition(rights, wanted, limits, left, found.bytes == 0);
             found.bytes += range.as_ref().map_or(0, |range| range.slice.length);
-            found.is_urgent |= is_urgent(&data) || range.as_ref().is_some_and(|range| range.has_more);
+            found.is_urgent |= is_urgent(&data) || range.as_ref().is_some_and(PartitionSlice::has_more);
             found.partitions.push((wanted.clone(), data, range));
         }
         found
@@ -217,7 +225,10 @@ impl FetchResult {
         let mut partitions = Vec::new();
         let mut slices = Vec::new();
         for (wanted, mut data, range) in self.partitions {
-            if let Some(PartitionSlice { partition, slice, .. }) = range {
+            if let Some(PartitionSlice { partition, slice, below }) = range {
+                if slice.length >= SENDFILE_BYTES && slice.next < below {
+                    read_ahead::start(shell, partition.as_ref(), &slice, below, self.bytes);
+                }
                 match payload(shell, &partition, slice, &mut slices).await {
                     Ok(records) => data.records = Some(records),
                     Err(code) => data.error_code = code.number(),
@@ -247,7 +258,11 @@ async fn payload(
     {
         return read.map(Payload::Bytes).map_err(failed);
     }
-    let (slice, bytes) = if can_be_sent(&slice) {
+    let is_ready = can_be_sent(&slice) || {
+        shell.read_aheads.wait_for(partition.log_id(), &slice).await;
+        can_be_sent(&slice)
+    };
+    let (slice, bytes) = if is_ready {
         (slice, None)
     } else {
         read_cold(shell, slice).await.ok_or(ErrorCode::KafkaStorageError)?.map_err(failed)?
@@ -362,10 +377,10 @@ fn read_partition(
             partition.reader().read(from, below, most, is_first)
         };
         let read = read.map_err(|error| shell.handle_read_error(&partition, error))?;
-        Ok(read.map(|slice| (slice.next < below, slice)))
+        Ok(read.map(|slice| (below, slice)))
     })();
     match read {
-        Ok(read) => (data, read.map(|(is_cut, slice)| PartitionSlice { partition, slice, has_more: is_cut })),
+        Ok(read) => (data, read.map(|(below, slice)| PartitionSlice { partition, slice, below })),
         // An error response contains no offsets, so that no consumer uses them.
         Err(code) => (PartitionData { error_code: code.number(), ..empty }, None),
     }
