@@ -10,10 +10,17 @@ pub(crate) type ByTopic<T> = Vec<(String, Uuid, Vec<(i32, T)>)>;
 
 /// Groups partitions by topic. Topics and partitions keep the order in which they first appear.
 pub(crate) fn by_topic<T>(named: impl IntoIterator<Item = (String, Uuid, i32, T)>) -> ByTopic<T> {
+    let mut named = named.into_iter().peekable();
+    let Some(first) = named.next() else { return Vec::new() };
+    if named.peek().is_none() {
+        // Most small requests.
+        let (name, id, partition, value) = first;
+        return vec![(name, id, vec![(partition, value)])];
+    }
     let mut merged: ByTopic<T> = Vec::new();
     let mut topics: BTreeMap<(String, Uuid), usize> = BTreeMap::new();
     let mut partitions: BTreeMap<(usize, i32), usize> = BTreeMap::new();
-    for (name, id, partition, value) in named {
+    for (name, id, partition, value) in std::iter::once(first).chain(named) {
         let topic = *topics.entry((name, id)).or_insert_with_key(|(name, id)| {
             merged.push((name.clone(), *id, Vec::new()));
             merged.len() - 1

@@ -100,6 +100,8 @@ pub(crate) struct RequestParts {
     key: ApiKey,
     /// Whether ACLs limit what the client may do.
     is_limited: bool,
+    /// Whether the cluster has any quota. Without one, nothing is measured.
+    has_quotas: bool,
     asked: Asked,
 }
 
@@ -121,6 +123,9 @@ pub(crate) fn handle(
     let (low, high) = key.versions();
     if !(low..=high).contains(&context.version) {
         return reject_version(&context, key, context.version);
+    }
+    if !context.has_quotas {
+        return handler(&context, reader, actions);
     }
     let started = Instant::now();
     let answer = handler(&context, reader, actions)?;
@@ -171,7 +176,8 @@ impl RequestContext {
         key: ApiKey,
         RequestHeader { version, correlation_id, client_id, .. }: RequestHeader,
     ) -> Self {
-        let is_limited = shell.authorizer.has_acls() && !shell.authorizer.allows_everything(&shell.image(), session);
+        let image = shell.image();
+        let is_limited = shell.authorizer.has_acls() && !shell.authorizer.allows_everything(&image, session);
         let (shell, session, asked) = (Arc::clone(shell), Arc::clone(session), Asked::not_yet());
         let mute = Arc::clone(mute);
         Self(Arc::new(RequestParts {
@@ -184,6 +190,7 @@ impl RequestContext {
             mute,
             key,
             is_limited,
+            has_quotas: !image.security.quotas.is_empty(),
             asked,
         }))
     }

@@ -10,7 +10,7 @@ use bytes::BytesMut;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::data::{Acks, BatchTransaction, DataMachine, Reply, Request};
-use highwater_node::{Leader, Rejection, Replica, Reply as Pending};
+use highwater_node::{Clock, Leader, Rejection, Replica, Reply as Pending};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
@@ -97,12 +97,13 @@ pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions:
 async fn submit_heavy(
     context: RequestContext,
     parts: ByTopic<Result<PartitionAppend, ProduceError>>,
-    submission: Submission,
+    mut submission: Submission,
     bytes: usize,
 ) -> Answer {
     let wall = context.shell.clock().wall;
     let done =
         context.shell.heavy.run(bytes, move || map_partitions(parts, |_, _, _, part| part?.finish_heavy(wall))).await;
+    submission.options.clock = context.shell.clock();
     let mut actions = Actions::default();
     // A panic there closes the connection, as it does on this thread.
     let answer = submit(&context, done.expect("preparing the records must not panic"), &submission, &mut actions);
@@ -133,7 +134,7 @@ fn submit(
         if let Request::Produce { header, .. } = &request {
             context.shell.metrics.records_in.fetch_add(header.count.unsigned_abs().into(), Ordering::Relaxed);
         }
-        Ok(replica.submit(request, context.shell.clock(), actions))
+        Ok(replica.submit(request, submission.options.clock, actions))
     });
     if submission.is_unanswered {
         return Answer::ErrorOnly(Box::pin(first_error(topics)));
@@ -162,6 +163,7 @@ struct ProduceOptions {
     /// Whether transactional batches of several producers are in the request.
     has_many_producers: bool,
     timeout_ms: u64,
+    clock: Clock,
 }
 
 impl ProduceOptions {
@@ -184,6 +186,7 @@ impl ProduceOptions {
             has_transactional: first.is_some(),
             has_many_producers: producers.any(|other| Some(other) != first),
             timeout_ms: u64::try_from(request.timeout_ms).unwrap_or(0),
+            clock: rights.context.shell.clock(),
         }
     }
 }
@@ -304,7 +307,7 @@ fn prepare_partition(
     if let Some(message) = config.too_large(header.total_bytes()) {
         return Err(ProduceError::plain(ErrorCode::MessageTooLarge, message));
     }
-    let prepared = prepare(batch, header, &config, shell.clock().wall, WorkLimit::Small);
+    let prepared = prepare(batch, header, &config, options.clock.wall, WorkLimit::Small);
     let batch = prepared.map_err(|problem| problem.into_produce_error(log_start))?;
     Ok(PartitionAppend { replica, transaction, log_start, records: Records::Batch(batch) })
 }

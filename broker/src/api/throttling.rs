@@ -79,11 +79,11 @@ impl RequestContext {
 
     /// Returns for how long the client has to wait, and its rate.
     fn measure(&self, key: QuotaKey, used: f64) -> Option<(Duration, f64)> {
-        let image = self.shell.image();
-        let quotas = &image.security.quotas;
-        if quotas.is_empty() {
+        if !self.has_quotas {
             return None;
         }
+        let image = self.shell.image();
+        let quotas = &image.security.quotas;
         let user = self.session.user();
         let (sharing, rate) = quotas.of_client(user, self.client_id.as_deref().unwrap_or_default(), key)?;
         Some((self.shell.meters.charge((sharing, key), rate, used, self.shell.clocks.uptime()), rate))

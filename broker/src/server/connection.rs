@@ -494,7 +494,7 @@ impl Connection {
             Some(Ok(_)) => {
                 self.last_input = Instant::now();
                 if self.progress.is_none_or(|progress| self.read.len() >= progress.bytes + READ_STALL_BYTES) {
-                    self.restart_progress();
+                    self.progress = Some(Progress { since: self.last_input, bytes: self.read.len() });
                 }
                 Ok(())
             }

@@ -68,7 +68,19 @@ fn uncompressed(header: &BatchHeader, mut left: &[u8]) -> Result<TimestampRange,
     }
 }
 
+#[inline]
 fn varint(bytes: &mut &[u8]) -> Option<i64> {
+    let (value, behind) = match **bytes {
+        [low @ ..0x80, ref behind @ ..] => (u64::from(low), behind),
+        [low, high @ ..0x80, ref behind @ ..] => (u64::from(low & 0x7f) | u64::from(high) << 7, behind),
+        _ => return long_varint(bytes),
+    };
+    *bytes = behind;
+    Some(unzigzag(value))
+}
+
+#[inline(never)]
+fn long_varint(bytes: &mut &[u8]) -> Option<i64> {
     let mut value: u64 = 0;
     for place in 0..10u32 {
         let (byte, behind) = bytes.split_first()?;
