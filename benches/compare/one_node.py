@@ -37,7 +37,7 @@ def fill(broker, gib, batch, partitions, seconds=1.0):
 
 def cold_fetch(broker):
     """Reads a log that is larger than the memory, one fetch of 1 MiB at a time. Before and after that, `dd` reads the same files."""
-    written = fill(broker, float(os.environ.get("COLD_GB", 40)) / 1.024**3, "65536", 1)
+    written = fill(broker, 40 / 1.024**3, "65536", 1)
     os.sync()
     segments = sorted(path for path in broker.directory.rglob("*.log") if path.stat().st_size > 16 << 20)
 

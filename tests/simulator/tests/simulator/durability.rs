@@ -41,7 +41,7 @@ fn records_are_acknowledged_while_the_leader_reads_for_a_follower() {
             world.mend();
             world.slow_reads(leader, 30_000);
             world.live(2000)?;
-            // The read that has begun stays slow.
+            // This does not speed up the read that is already running.
             world.mend();
             world.wait_for_a_record(place, 20_000)?;
             if world.agree(place, leader, lags) {
