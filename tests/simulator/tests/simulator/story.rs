@@ -13,9 +13,15 @@ const GOOD: u64 = 3;
 /// Seeds after which a mistake counts as unnoticed.
 const PATIENCE: u64 = 100;
 
-/// Runs a story with a few seeds, then with each mistake.
+/// Whether this is a plain `cargo test`, and neither `tests/run` nor `tests/long`.
+pub(crate) fn is_small_run() -> bool {
+    std::env::var_os("TEST_SIZE").is_none()
+}
+
+/// Runs a story with a few seeds, then with each mistake. A small run has one seed and no mistakes.
 pub(crate) fn check<M: Copy + Into<Bug>>(story: Story, nodes: i32, mistakes: &[M]) {
-    for seed in 0..GOOD {
+    let (good, mistakes) = if is_small_run() { (1, &[][..]) } else { (GOOD, mistakes) };
+    for seed in 0..good {
         if let Err(violation) = told(story, nodes, seed) {
             panic!("seed {seed}: {}", violation.0);
         }
