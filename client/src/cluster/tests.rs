@@ -30,6 +30,13 @@ fn a_recreated_topic_starts_with_new_epochs() {
     }
 }
 
+/// Closes a connection without a response, and the next one, on which the client checks whether the port wants TLS.
+async fn close_one_attempt(listener: &tokio::net::TcpListener) {
+    for _ in 0..2 {
+        drop(listener.accept().await);
+    }
+}
+
 /// Services that start together with their broker had to retry by themselves.
 #[tokio::test]
 async fn connect_waits_for_a_broker_that_starts_later() {
@@ -37,8 +44,7 @@ async fn connect_waits_for_a_broker_that_starts_later() {
     let address = listener.local_addr().expect("an address").to_string();
     let connecting = |wait| Client::builder(address.clone()).wait_for_broker(wait).connect();
     let later = async {
-        // Close the first connection without a response.
-        drop(listener.accept().await);
+        close_one_attempt(&listener).await;
         start_broker_on(listener, &[1], &[], |_| None)
     };
     let (connected, _) = tokio::join!(connecting(Duration::from_secs(20)), later);
@@ -75,7 +81,7 @@ async fn losing_a_broker_is_logged_once_and_so_is_its_return() {
     let listener = tokio::net::TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
     for _ in 0..2 {
-        let (dialled, _) = tokio::join!(client.open_connection_to(&address), async { drop(listener.accept().await) });
+        let (dialled, _) = tokio::join!(client.open_connection_to(&address), close_one_attempt(&listener));
         dialled.expect_err("the broker closes the connection");
     }
     start_broker_on(listener, &[1], &[], |_| None);
