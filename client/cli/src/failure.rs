@@ -20,6 +20,9 @@ pub(crate) enum Failure {
     /// The time is over.
     #[error("{0}")]
     TimedOut(String),
+    /// The signal with this number has arrived. The exit status is the one that a shell reports for it.
+    #[error("interrupted by signal {0}")]
+    Interrupted(u8),
     /// The reader of the output has closed it, as `head` does. That is a success.
     #[error("the output was closed")]
     OutputClosed,
@@ -40,6 +43,7 @@ impl Failure {
             Self::Unhealthy(_) => ExitCode::from(4),
             Self::NotFound(_) => ExitCode::from(3),
             Self::TimedOut(_) => ExitCode::from(124),
+            Self::Interrupted(signal) => ExitCode::from(128 + signal),
         }
     }
 }

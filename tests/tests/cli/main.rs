@@ -14,8 +14,10 @@ mod topics;
 mod transactions;
 
 use std::io::{BufRead, BufReader};
+use std::time::{Duration, Instant};
 
 use highwater_tests::process::any_port;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use test_broker::{ERROR, KillOnDrop, NOT_FOUND, OK, TIMED_OUT, TestBroker, UNHEALTHY, USAGE, finish, spawn};
 
@@ -128,6 +130,23 @@ fn benchmarks_report_and_clean_up() {
     let produce = ["bench", "produce", "--for", "500ms", "--json"];
     assert!(broker.ok(&produce, "").objects()[0]["records"].as_u64().is_some_and(|count| count > 0));
     assert!(broker.ok(&["bench", "consume", "--once", "--json"], "").objects()[0]["bytes"].as_u64() > Some(0));
+}
+
+/// Ctrl-C left the topic of a benchmark behind, with all that it had written.
+#[test]
+fn an_interrupted_benchmark_deletes_its_topic() {
+    let broker = TestBroker::new();
+    for (verb, signal, status) in [(&["e2e"][..], Signal::INT, 130), (&["produce", "--delete"], Signal::TERM, 143)] {
+        let bench = broker.spawn(&[&["bench"], verb, &["--topic", "t", "--rate", "200/s", "--for", "5m"]].concat());
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while broker.run(&["consume", "t", "--exit"], "").stdout.is_empty() {
+            assert!(Instant::now() < deadline, "bench {verb:?} writes nothing");
+        }
+        kill_process(Pid::from_child(&bench), signal).expect("it runs");
+        let done = finish(bench, b"");
+        assert_eq!(done.code, status, "{}", done.stderr);
+        assert_eq!(broker.ok(&["topics", "--json"], "").text(), "");
+    }
 }
 
 #[test]

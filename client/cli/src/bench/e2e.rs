@@ -78,11 +78,7 @@ pub(super) fn run(arguments: &E2eArguments) -> Result<(), Failure> {
 async fn run_in_topic(arguments: &E2eArguments) -> Result<(), Failure> {
     let (connect, name) = (&arguments.connect, &arguments.topic);
     let is_new = topic::create(connect, name, arguments.partitions, arguments.replication).await?;
-    let measured = measure(arguments).await;
-    if is_new {
-        topic::delete(connect, name).await?;
-    }
-    measured
+    if is_new { topic::delete_after(connect, name, measure(arguments)).await } else { measure(arguments).await }
 }
 
 async fn measure(arguments: &E2eArguments) -> Result<(), Failure> {

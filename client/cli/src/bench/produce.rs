@@ -84,10 +84,16 @@ pub struct ProduceArguments {
 pub(super) fn run(arguments: &ProduceArguments) -> Result<(), Failure> {
     let (connect, name) = (&arguments.connect, &arguments.topic);
     let is_new = crate::block_on(topic::create(connect, name, arguments.partitions, arguments.replication))?;
-    let measured = measure(arguments, is_new);
     if is_new && arguments.delete {
-        crate::block_on(topic::delete(connect, name))?;
-    } else if is_new {
+        let arguments = arguments.clone();
+        let on_a_thread = async {
+            let measured = tokio::task::spawn_blocking(move || measure(&arguments, true)).await;
+            measured.map_err(|error| Failure::error(error.to_string()))?
+        };
+        return crate::block_on(topic::delete_after(connect, name, on_a_thread));
+    }
+    let measured = measure(arguments, is_new);
+    if is_new {
         eprintln!(
             "kept topic {name} for `highwater bench consume`; its records expire after a day. Use --delete to delete it"
         );

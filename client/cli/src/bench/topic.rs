@@ -2,6 +2,7 @@
 
 use highwater_client::ErrorCode;
 use highwater_client::admin::NewTopic;
+use tokio::signal::unix::{SignalKind, signal};
 
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -19,7 +20,26 @@ pub(super) async fn create(connect: &Connect, name: &str, partitions: i32, repli
     }
 }
 
-/// Deletes a topic.
-pub(super) async fn delete(connect: &Connect, name: &str) -> Result<(), Failure> {
-    Ok(connect.client().await?.admin().delete_topic(name).await?)
+/// Runs a benchmark until it ends or a signal interrupts it, and deletes its topic. Another signal stops waiting for that.
+pub(super) async fn delete_after(
+    connect: &Connect,
+    name: &str,
+    benchmark: impl Future<Output = Result<(), Failure>>,
+) -> Result<(), Failure> {
+    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    let mut interrupted = async || {
+        tokio::select! {
+            _ = interrupt.recv() => Failure::Interrupted(2),
+            _ = terminate.recv() => Failure::Interrupted(15),
+        }
+    };
+    let measured = tokio::select! {
+        measured = benchmark => measured,
+        failure = interrupted() => Err(failure),
+    };
+    let delete = async { connect.client().await?.admin().delete_topic(name).await.map_err(Failure::from) };
+    tokio::select! {
+        deleted = delete => deleted.and(measured),
+        failure = interrupted() => Err(failure),
+    }
 }
