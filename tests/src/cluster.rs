@@ -310,9 +310,15 @@ impl Cluster {
 
     /// Kills all nodes and returns their log. Only expected warnings and errors are allowed.
     pub fn finish(mut self, expected: &[&str]) -> Vec<String> {
+        for node in self.running() {
+            let lines = self.process(node).log();
+            self.log.extend(lines.iter().map(|line| format!("node {node}: {line}")));
+        }
+        // The nodes that are killed last may warn about the first.
+        let before_kills = self.log.len();
         self.kill(&self.running());
-        let is_expected = |line: &&String| expected.iter().any(|text| line.contains(text));
-        let warnings: Vec<&String> = self.log.iter().filter(|line| is_warning(line) && !is_expected(line)).collect();
+        let is_unexpected = |line: &&String| is_warning(line) && !expected.iter().any(|text| line.contains(text));
+        let warnings: Vec<&String> = self.log[..before_kills].iter().filter(is_unexpected).collect();
         assert!(warnings.is_empty(), "unexpected warnings: {warnings:#?}");
         std::mem::take(&mut self.log)
     }
