@@ -181,7 +181,9 @@ impl Transactor {
                 Answer::Rejected(
                     ErrorCode::InvalidProducerEpoch | ErrorCode::InvalidTxnState | ErrorCode::TransactionAbortable,
                 ),
-            ) => {
+            )
+            // The leader's clock was set back while the batch waited for the coordinator.
+            | (Call::Write(..), Answer::Rejected(ErrorCode::InvalidTimestamp)) => {
                 self.steps = [Step::Call(Call::End(Marker::Abort))].into();
                 self.steps.extend((self.session.protocol == Protocol::Older).then_some(Step::Call(Call::Init)));
             }
