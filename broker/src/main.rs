@@ -63,8 +63,8 @@ enum Verb {
     },
     /// Show and check the contents of a data directory. Report the first damaged byte, and change nothing.
     Inspect(InspectArguments),
-    /// Let one surviving node decide alone for its cluster, after most nodes were permanently lost. Without --yes, only
-    /// explain what that means.
+    /// Make one surviving node the only voter of the controller, after most nodes were permanently lost. Without --yes,
+    /// only explain what that means.
     RecoverCluster(RecoverArguments),
     /// Create a CA, and certificates for nodes and clients. Existing ones are kept.
     Certificates(CertificatesArguments),
@@ -73,7 +73,7 @@ enum Verb {
 }
 
 fn node_id(text: &str) -> Result<i32, String> {
-    text.parse().ok().filter(|id| *id >= 0).ok_or_else(|| "write a whole number from 0 on".to_owned())
+    text.parse().ok().filter(|id| *id >= 0).ok_or_else(|| "must be an integer of at least 0".to_owned())
 }
 
 fn node_count(text: &str) -> Result<u16, String> {
@@ -85,13 +85,14 @@ struct ServeArguments {
     /// Read this configuration file: TOML, or Kafka's server.properties. Later files override earlier ones.
     #[arg(long, value_name = "FILE", env = "HIGHWATER_CONFIG", value_delimiter = ',')]
     config: Vec<PathBuf>,
-    /// Store all data in this directory.
+    /// Store all data in this directory (default: ./highwater-data).
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
-    /// Listen for Kafka clients on this address. Port 0 picks a free port.
+    /// Listen for Kafka clients on this address (default: 127.0.0.1:9092). Port 0 picks a free port.
     #[arg(long, value_name = "HOST:PORT")]
     kafka: Option<String>,
-    /// Serve metrics and health checks over HTTP on this address. Port 0 picks a free port.
+    /// Serve the console, the HTTP API, metrics and health checks on this address (default: 127.0.0.1:8080).
+    /// Port 0 picks a free port.
     #[arg(long, value_name = "HOST:PORT")]
     http: Option<String>,
     /// Tell clients to connect to this address, if it differs from the one listened on.

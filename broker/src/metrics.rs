@@ -199,12 +199,12 @@ impl Metrics {
         let store = shell.node.store();
         page.counter(
             "highwater_would_deny_total",
-            "Uses without a right, which were allowed because of security.enforce=false. The log has them.",
+            "Operations that ACLs would have denied, but security.enforce=false allowed. The log has them.",
             shell.authorizer.would_deny(),
         );
         page.gauge(
             "highwater_security_enforced",
-            "0 if this node serves clients and nodes without TLS, a login or a right because of security.enforce=false.",
+            "0 if security.enforce=false lets clients and nodes in without TLS, a login or permission; otherwise 1.",
             usize::from(!shell.config.security.reports_only),
         );
         page.gauge("highwater_connections", "Open client connections.", self.connections.load(Ordering::Relaxed));
@@ -400,7 +400,7 @@ fn write_leadership(page: &mut Page, shell: &Shell, image: &Image, replicas: &[(
     );
     page.each(
         "highwater_partition_serving",
-        "1 if the partition has a leader and its replica here is usable. 0 if not, or if no node leads it.",
+        "1 if the partition has a leader and its replica here is usable.",
         &serving,
         |value| Some(*value),
     );

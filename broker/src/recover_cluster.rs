@@ -50,12 +50,14 @@ fn describe_decide_alone(node: &StoppedNode) -> Result<String, NodeError> {
     let (image, last) = node.image()?;
     let id = node.identity().node_id;
     let others: Vec<String> = image.brokers.keys().filter(|other| **other != id).map(ToString::to_string).collect();
-    let (others, topics) = (others.join(", "), image.topics().count());
+    let others =
+        if others.is_empty() { "no other nodes".to_owned() } else { format!("the other nodes {}", others.join(", ")) };
+    let topics = image.topics().count();
     let (term, index) = (last.term.0, last.index.0);
     Ok(format!(
-        "Node {id} of cluster {} will decide alone for the cluster from its next start on.
+        "Node {id} of cluster {} will be the only voter of the controller from its next start on.
 
-Its copy of the controller's log ends at term {term}, index {index}. It knows {topics} topics and the other nodes {others}.
+Its copy of the controller's log ends at term {term}, index {index}. It knows {topics} topics and {others}.
 Changes to topics, settings and replicas that the other nodes made without it are lost, and so are the records of topics
 that it does not know. If several nodes are left, run this command without --yes on each, and choose the node with the
 highest term, and among those the one with the highest index.

@@ -49,7 +49,7 @@ pub enum StartError {
     #[error("{0}")]
     Directory(std::io::Error),
     /// An address cannot be listened on.
-    #[error("cannot listen on {address}: {source}")]
+    #[error("cannot listen on {address}: {source}; choose another address with --kafka, --http or --peer")]
     Listen {
         /// The address.
         address: String,

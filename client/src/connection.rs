@@ -288,10 +288,9 @@ impl Connection {
                 Err(_) => {
                     // Later responses are delayed too, and can no longer be matched to their requests for certain.
                     close.send_replace(true);
-                    Err(Error::new(
-                        Kind::TimedOut,
-                        format!("{} did not respond to {} in time", sent.address, key.name()),
-                    ))
+                    let advice = "it may be down, or waiting for other nodes: check the health of the cluster";
+                    let message = format!("{} did not respond to {} in time; {advice}", sent.address, key.name());
+                    Err(Error::new(Kind::TimedOut, message))
                 }
             };
             sent.report(response.as_ref().map(|frame| frame::LENGTH_BYTES + frame.len()));

@@ -96,6 +96,7 @@ impl Error {
     pub(crate) fn broker(code: ErrorCode, what: &str, detail: Option<&str>) -> Self {
         let message = match detail {
             Some(detail) if !detail.is_empty() => format!("{what}: {code}: {detail}"),
+            _ if code == ErrorCode::UnknownTopicOrPartition => format!("{what}: {code}: it does not exist"),
             _ => format!("{what}: {code}"),
         };
         if denied_type(code).is_some() {

@@ -45,7 +45,7 @@ const EXPECTED: &[&str] = &[
     "the disk is nearly full",
     "failed to connect to another node",
     "fencing a broker that is silent",
-    "stepped down to follower since quorum is not active",
+    "a majority of the replicas does not answer",
     "os error 5",
 ];
 

@@ -122,7 +122,7 @@ fn events_are_the_lines_of_the_log_and_survive_a_kill_and_a_torn_line() {
     assert_eq!(events(&address, &["--since", restarted["time"].as_str().expect("a time")])[0], *restarted);
     assert_eq!(events(&address, &["--since", "1h"])[0], all[0]);
     for (flags, reason) in [
-        (["--node", "7"], "node 7 does not exist: the cluster has 1"),
+        (["--node", "7"], "node 7 does not exist: the ids in the cluster are 1"),
         (["--level", "debug"], "write info, warn or error"),
         (["--since", "yesterday"], "write how long ago"),
     ] {
@@ -293,7 +293,7 @@ fn events_tell_of_a_silent_node_and_its_successors() {
         event["nodes"] == json!(others) && event["fields"]["node_id"] == (lost + 1).to_string().as_str()
     };
     wait_until("both others miss it", || {
-        named(&address, "node is silent; its partitions get new leaders").iter().any(is_seen)
+        named(&address, "node is silent; its partitions elect new leaders if they have a majority").iter().any(is_seen)
     });
     assert!(events(&address, &["--level", "warn"]).iter().all(|event| event["level"] != "INFO"));
     let all = run(&address, &["cluster", "events"]);

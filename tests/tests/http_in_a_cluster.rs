@@ -7,7 +7,7 @@ use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use serde_json::json;
 
-const EXPECTED: &[&str] = &["node is silent", "fencing a silent broker", "quorum is not active"];
+const EXPECTED: &[&str] = &["node is silent", "fencing a silent broker", "a majority of the replicas does not answer"];
 
 /// Returns one record for each of three partitions.
 fn records(name: &str) -> String {

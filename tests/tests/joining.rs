@@ -122,7 +122,7 @@ fn a_node_reconnects_soon_after_the_network_is_back() {
     let took = healed.elapsed();
     println!("whole {took:?} after the network was");
     assert!(took < Duration::from_secs(8), "whole {took:?} after the network was");
-    cluster.finish(&[EXPECTED, &["quorum is not active"]].concat());
+    cluster.finish(&[EXPECTED, &["a majority of the replicas does not answer"]].concat());
 }
 
 /// The controller fences a silent broker. Where only the link between the two was cut, the third node returned the fenced broker as
@@ -184,7 +184,7 @@ fn a_change_does_not_wait_for_a_controller_that_was_cut_off() {
     assert!(took < CHANGED_WITHIN, "changed after {took:?}");
     cluster.network().heal();
     cluster.wait_until_healthy(WHOLE_WITHIN);
-    cluster.finish(&[EXPECTED, &["quorum is not active"]].concat());
+    cluster.finish(&[EXPECTED, &["a majority of the replicas does not answer"]].concat());
 }
 
 #[test]

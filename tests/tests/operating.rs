@@ -282,7 +282,7 @@ fn metrics_and_probes_describe_a_cluster() {
         assert!(Instant::now() < deadline, "{:?}", ready());
     }
     assert!(ready().1.contains("a majority"), "{:?}", ready());
-    let said = cluster.finish(&[EXPECTED, &["quorum is not active"]].concat());
+    let said = cluster.finish(&[EXPECTED, &["a majority of the replicas does not answer"]].concat());
     for line in &said {
         let (_node, line) = line.split_once(": ").expect("the node's name first");
         assert!(serde_json::from_str::<Value>(line).is_ok(), "not JSON: {line}");

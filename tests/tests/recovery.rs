@@ -23,7 +23,7 @@ const EXPECTED: &[&str] = &[
     "fencing a silent broker",
     "broker registration rejected",
     "rejected a connection of another node",
-    "quorum is not active",
+    "a majority of the replicas does not answer",
     "replica went offline",
     "continues alone",
 ];

@@ -1,4 +1,4 @@
-//! The API keys that are served, each with its handler. A new key is entered here, and nowhere else.
+//! The API keys that are served, each with its handler. CONTRIBUTING.md says what else a new key needs.
 
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;

@@ -67,8 +67,8 @@ pub(super) fn this_node<'a>(
     let here: Vec<&PeerAddress> = nodes.iter().filter(|node| is_name_of(&node.host, this_host)).collect();
     let reason = match (id, here.as_slice()) {
         (None, [node]) => return Ok(node),
-        (None, []) => format!("this host, {this_host}, is not in the list: set node.id"),
-        (None, _) => format!("several nodes are on this host, {this_host}: set node.id"),
+        (None, []) => format!("this host, {this_host}, is not in the list: set --id (node.id)"),
+        (None, _) => format!("several nodes are on this host, {this_host}: set --id (node.id)"),
         (Some(id), here) => match nodes.iter().find(|node| node.node_id == id) {
             None => format!("node.id {id} is not in the list"),
             Some(node) if here.is_empty() || here.contains(&node) => return Ok(node),
@@ -179,8 +179,8 @@ mod tests {
         assert_eq!(found("hw-1,hw-2", Some(1), "0e1f2a"), Ok(1));
         assert_eq!(found("localhost:1,localhost:2", Some(2), "localhost"), Ok(2));
         for (list, id, host, reason) in [
-            ("a,b", None, "c", "this host, c, is not in the list: set node.id"),
-            ("a:1,a:2", None, "a", "several nodes are on this host, a: set node.id"),
+            ("a,b", None, "c", "this host, c, is not in the list: set --id (node.id)"),
+            ("a:1,a:2", None, "a", "several nodes are on this host, a: set --id (node.id)"),
             ("a,b", Some(3), "a", "node.id 3 is not in the list"),
             ("a,b", Some(1), "b", "node.id is 1, which is a there, and this host, b, is node 2"),
         ] {

@@ -17,7 +17,7 @@ const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct Connect {
     /// Connect to these brokers first, separated by commas; the default port is 9092 [default: 127.0.0.1:9092].
-    #[arg(short, long, value_name = "HOST[:PORT]", env = "HIGHWATER_BOOTSTRAP")]
+    #[arg(short, long, alias = "bootstrap-server", value_name = "HOST[:PORT]", env = "HIGHWATER_BOOTSTRAP")]
     pub(crate) bootstrap: Option<String>,
     /// Connect with TLS, and use ca.crt, tls.crt and tls.key in this directory. `system` trusts the CAs of the operating system.
     #[arg(long, value_name = "DIR", env = "HIGHWATER_TLS", num_args = 0..=1, default_missing_value = SYSTEM)]

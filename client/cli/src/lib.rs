@@ -69,7 +69,7 @@ pub enum Verb {
     /// List, create and delete users, and change their passwords.
     #[command(subcommand)]
     User(user::User),
-    /// List ACLs, and let users do something.
+    /// List, add, remove and check ACLs.
     #[command(subcommand)]
     Acl(acl::AclVerb),
     /// Show the brokers, settings and health of a cluster.
@@ -81,7 +81,7 @@ pub enum Verb {
     /// List, set and remove quotas.
     #[command(subcommand)]
     Quota(quota::QuotaCommand),
-    /// Make topics, settings, users, ACLs and quotas as a TOML file says, and show the difference first.
+    /// Apply topics, settings, users, ACLs and quotas from a TOML file, and show the difference first.
     Apply(apply::ApplyArguments),
     /// Print the topics, settings, users, ACLs and quotas of a cluster, as a file for `apply`.
     Export(apply::ExportArguments),

@@ -112,7 +112,11 @@ pub(crate) fn entity(text: &str) -> Result<QuotaEntity, String> {
         }
     }
     let parts: Option<QuotaEntity> = parts.iter().map(|one| part(one)).collect();
-    parts.ok_or_else(|| format!("{text} names nobody: write user:NAME, client:ID, user:NAME,client:ID or address:IP"))
+    parts.ok_or_else(|| {
+        format!(
+            "{text} is not a user, client or address: write user:NAME, client:ID, user:NAME,client:ID or address:IP"
+        )
+    })
 }
 
 pub(crate) fn entity_text(entity: &QuotaEntity) -> String {

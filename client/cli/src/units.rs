@@ -6,7 +6,7 @@ use std::time::Duration;
 pub(crate) fn number<T: TryFrom<i128>>(min: i128) -> impl Fn(&str) -> Result<T, String> + Clone {
     move |text| {
         let number = text.parse::<i128>().ok().filter(|number| *number >= min);
-        let number = number.ok_or_else(|| format!("write a whole number from {min} on"))?;
+        let number = number.ok_or_else(|| format!("must be an integer of at least {min}"))?;
         T::try_from(number).map_err(|_| "the number is too large".to_owned())
     }
 }

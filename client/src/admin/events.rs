@@ -196,7 +196,7 @@ impl Admin {
         let cluster = self.find_nodes().await?;
         if let Some(unknown) = query.nodes.iter().find(|id| cluster.brokers.iter().all(|one| one.id != **id)) {
             let all: Vec<String> = cluster.brokers.iter().map(|one| one.id.to_string()).collect();
-            let message = format!("node {unknown} does not exist: the cluster has {}", all.join(","));
+            let message = format!("node {unknown} does not exist: the ids in the cluster are {}", all.join(","));
             return Err(Error::new(Kind::Config, message));
         }
         let mut answers = JoinSet::new();

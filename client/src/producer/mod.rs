@@ -669,7 +669,10 @@ impl Producer {
         let (size, limit) = (record.size(), self.handle.max_record_bytes.min(self.handle.room_bytes));
         u32::try_from(size).ok().filter(|_| size <= limit).ok_or_else(|| {
             let setting = if limit < self.handle.max_record_bytes { "buffer.memory" } else { "max.request.size" };
-            Error::new(Kind::Config, format!("the record has {size} bytes, but {setting} allows {limit}"))
+            Error::new(
+                Kind::Config,
+                format!("the record has {size} bytes, but {setting} allows {limit}: raise that setting"),
+            )
         })
     }
 

@@ -163,7 +163,7 @@ fn mistakes_have_a_line_and_change_nothing() {
         (USAGE, "[topic.a]", "line 2: unknown key topic in the file: did you mean topics?"),
         (USAGE, "[topics.a]\npartitons = 1", "line 3: unknown key partitons in a: did you mean partitions?"),
         (USAGE, "[topics.shop.orders]", "quotes for a name with a dot"),
-        (USAGE, "[topics.a]\npartitions = 0", "line 3: partitions: write a whole number from 1 on"),
+        (USAGE, "[topics.a]\npartitions = 0", "line 3: partitions: must be an integer of at least 1"),
         (USAGE, "[topics.a]\nsettings.retention.ms = '7x'", "line 3: retention.ms: 7x is not a duration"),
         (USAGE, "[users.a]\npassword = 'ann-secret'", "line 3: password: keep it out of this file"),
         (USAGE, "[users.a]\npassword = ann-secret", "line 3: this is not TOML"),

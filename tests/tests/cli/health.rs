@@ -25,7 +25,7 @@ fn a_silent_broker_is_one_problem_and_has_one_word() {
     assert!(paused.code == UNHEALTHY && paused.text().starts_with("broker 1 is silent ("), "{}", paused.text());
 
     cluster.kill(&[0]);
-    let effects = "8 partitions have fewer replicas (a 0-1, b 0-1, c 0-1, and 1 more). Start it";
+    let effects = "8 partitions have replicas missing (a 0-1, b 0-1, c 0-1, and 1 more). Start it";
     let troubles = loop {
         let troubles = run(&["cluster", "health", "--json"]).objects().remove(0)["troubles"].take();
         if troubles.to_string().contains(effects) && !troubles.to_string().contains("no controller") {

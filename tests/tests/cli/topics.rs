@@ -222,3 +222,21 @@ fn sizes_of_topics_and_settings_of_brokers_are_shown() {
     assert!(set.text().lines().count() < all[0]["configs"].as_array().expect("configs").len(), "{}", set.text());
     broker.fails(NOT_FOUND, &["cluster", "config", "7"]);
 }
+
+/// `topics list` took `list` for a filter, and showed an empty cluster without a word.
+#[test]
+fn a_filter_that_matches_nothing_says_so() {
+    let broker = TestBroker::new();
+    broker.ok(&["topic", "create", "t"], "");
+    assert!(broker.ok(&["topics", "list"], "").stderr.contains("no topic matches 'list'"));
+}
+
+#[test]
+fn flags_of_kafkas_tools_are_accepted() {
+    let broker = TestBroker::new();
+    broker.ok(&["topic", "create", "t", "--replication-factor", "1"], "");
+    broker.ok(&["produce", "t"], "a\n");
+    assert_eq!(broker.consumed(&["t", "--from-beginning", "-f", "%v"]), "a");
+    let error = broker.fails(USAGE, &["topics", "--bootstrap-server"]);
+    assert!(error.contains("a value is required for '--bootstrap"), "{error}");
+}

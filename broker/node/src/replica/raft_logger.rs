@@ -26,10 +26,18 @@ impl Drain for Bridge {
         let replica = &self.replica;
         match record.level() {
             Level::Critical | Level::Error => self.problems.error(replica, record.msg().to_string(), None),
-            Level::Warning => self.problems.warn(replica, record.msg().to_string()),
+            Level::Warning => self.problems.warn(replica, reworded(record.msg().to_string())),
             Level::Info | Level::Debug => tracing::debug!(target: "raft", replica, "{}", record.msg()),
             Level::Trace => tracing::trace!(target: "raft", replica, "{}", record.msg()),
         }
         Ok(())
     }
+}
+
+/// Rewords the one warning of Raft that operators see regularly.
+fn reworded(warning: String) -> String {
+    if warning.ends_with("since quorum is not active") {
+        return "stepped down as leader: a majority of the replicas does not answer; start the silent nodes".to_owned();
+    }
+    warning
 }

@@ -165,7 +165,7 @@ struct NewOffset {
 pub(super) async fn reset(caller: Caller, Json(Reset { group, offsets }): Json<Reset>) -> Changed {
     let parse = |NewOffset { topic, partition, offset }| match offset.parse() {
         Ok(offset @ 0..) => Ok(CommittedOffset { topic, partition, offset }),
-        _ => Err(HttpError::invalid(format!("{offset} is not an offset: write a whole number from 0 on"))),
+        _ => Err(HttpError::invalid(format!("{offset} is not an offset: must be an integer of at least 0"))),
     };
     let offsets: Vec<_> = offsets.into_iter().map(parse).collect::<Result<_, _>>()?;
     caller.client().await?.admin().alter_group_offsets(&group, &offsets).await?;

@@ -20,7 +20,7 @@ pub(super) struct AccessArguments {
     /// What the user wants to do: produce, consume, or Kafka's operations, separated by commas.
     #[arg(value_name = "OPERATION")]
     operations: String,
-    /// With what: topic:NAME, group:NAME, transactional-id:NAME or cluster. NAME may end in `*`.
+    /// Resources: topic:NAME, group:NAME, transactional-id:NAME or cluster. NAME may end in `*`.
     #[arg(required = true, value_name = "RESOURCE")]
     resources: Vec<Resource>,
 }

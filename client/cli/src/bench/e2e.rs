@@ -55,7 +55,7 @@ pub struct E2eArguments {
     /// Send for this time before measuring.
     #[arg(long, default_value = "1s", value_parser = units::duration)]
     warmup: Duration,
-    /// Wait for no replica (0), the leader (1) or all in-sync replicas.
+    /// Wait for no replica (0), the leader (1) or a majority of the replicas (all).
     #[arg(long, default_value = "all", value_parser = acks, allow_negative_numbers = true)]
     acks: i16,
     /// Let a batch wait this long for more records.

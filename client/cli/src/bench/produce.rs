@@ -51,7 +51,7 @@ pub struct ProduceArguments {
     /// Send batches of this size, one per request.
     #[arg(long, default_value = "65536", value_parser = units::size)]
     batch_size: usize,
-    /// Wait for no replica (0), the leader (1) or all in-sync replicas.
+    /// Wait for no replica (0), the leader (1) or a majority of the replicas (all).
     #[arg(long, default_value = "all", value_parser = acks)]
     acks: i16,
     /// Keep this many requests in flight on each connection.

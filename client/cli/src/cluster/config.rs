@@ -37,7 +37,7 @@ pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     let all: Vec<i32> = cluster.brokers.iter().map(|broker| broker.id).collect();
     if let Some(unknown) = arguments.brokers.iter().find(|id| !all.contains(id)) {
         let all = output::numbers(&all);
-        return Err(Failure::NotFound(format!("broker {unknown} does not exist: the cluster has {all}")));
+        return Err(Failure::NotFound(format!("broker {unknown} does not exist: the ids in the cluster are {all}")));
     }
     let are_named = !arguments.brokers.is_empty();
     let wanted = if !are_named {

@@ -30,7 +30,7 @@ pub struct EventsArguments {
     /// Show only events that are at least this serious: info, warn or error.
     #[arg(long, value_parser = level, default_value = "info")]
     level: EventLevel,
-    /// Show only the newest events, at most so many (default: 50, or all with --since).
+    /// Show at most this many of the newest events (default: 50, or all with --since).
     #[arg(short = 'n', long, value_name = "COUNT", value_parser = units::number::<usize>(0))]
     num: Option<usize>,
     /// Keep running, and print new events.

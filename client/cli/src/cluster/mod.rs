@@ -42,7 +42,7 @@ pub enum Cluster {
     Balance(operate::Options),
     /// Show the partitions that are moving, or cancel their moves.
     Moves(operate::MovesArguments),
-    /// Forget a stopped broker that has no replicas; `remove` does the whole job.
+    /// Forget a stopped broker that has no replicas; `remove` also moves the replicas away.
     Unregister(unregister::UnregisterArguments),
     /// Finish the upgrade to a new release.
     #[command(subcommand)]

@@ -46,6 +46,9 @@ pub struct ConsumeArguments {
     /// Offsets or times to read: start, end, 42, +5, -10, 10:20, @-1h, @2026-11-01:1h, …
     #[arg(short, long, value_name = "RANGE", default_value = "start", allow_hyphen_values = true, value_parser = range)]
     offset: OffsetRange,
+    /// Kafka's name for the default of --offset.
+    #[arg(long = "from-beginning", hide = true, conflicts_with = "offset")]
+    _from_beginning: bool,
     /// Read only these partitions, as in 0,2,4-6 (default: all, also those that are added later).
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse, conflicts_with = "group")]
     partitions: Option<Partitions>,

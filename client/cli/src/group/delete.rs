@@ -25,7 +25,8 @@ pub struct DeleteArguments {
 /// Runs `group delete`.
 pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     let list = arguments.groups.join(", ");
-    confirm::destruction(&format!("delete the groups {list} and their offsets"), arguments.yes)?;
+    let noun = if arguments.groups.len() == 1 { "group" } else { "groups" };
+    confirm::destruction(&format!("delete the {noun} {list} with all committed offsets"), arguments.yes)?;
     let client = arguments.connect.client().await?;
     for group in &arguments.groups {
         client.admin().delete_group(group).await?;

@@ -42,10 +42,10 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
             "coordinator": group.coordinator, "members": members,
         }));
     }
-    let protocol = if group.protocol.is_empty() { "-" } else { &group.protocol };
+    let protocol = if group.protocol.is_empty() { String::new() } else { format!(", {}", group.protocol) };
     let epochs = group.epochs.map(|(epoch, assigned)| format!(", epoch {epoch}, assigned {assigned}"));
     output::line(&format!(
-        "{}: {}, {}, {protocol}{}, coordinated by broker {}",
+        "{}: {}, {}{protocol}{}, coordinated by broker {}",
         group.group,
         group.state,
         group.kind,

@@ -48,7 +48,7 @@ impl Symptoms {
         let no_controller = self.lacks_controller().then(|| "the cluster has no controller".to_owned());
         let leaderless = self.count("no leader", |partition| self.is_affected(partition) && self.is_unled(partition));
         let weakened =
-            self.count("fewer replicas", |partition| self.is_affected(partition) && !self.is_unled(partition));
+            self.count("replicas missing", |partition| self.is_affected(partition) && !self.is_unled(partition));
         let mut advice = if brokers.iter().all(|id| self.is_heard(*id)) {
             format!("Start {it}; if other clients reach {it}, see `highwater doctor`")
         } else {
@@ -220,7 +220,7 @@ mod tests {
             &[(1, &[1, 2, 3], &[1, 3]), (1, &[1, 2, 3], &[1]), (-1, &[2], &[]), (-1, &[3], &[]), (1, &[1], &[1])],
             VOTERS,
             &[
-                "broker 2 is silent (why): 1 partition has no leader (t 2); 2 partitions have fewer replicas (t 0-1)",
+                "broker 2 is silent (why): 1 partition has no leader (t 2); 2 partitions have replicas missing (t 0-1)",
                 "1 partition has no leader (t 3), although the brokers answer",
                 "broker 3 is behind: 1 partition has replicas that are not in sync (t 1)",
             ],

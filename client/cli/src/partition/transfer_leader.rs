@@ -44,7 +44,9 @@ pub(super) async fn run(arguments: TransferLeaderArguments) -> Result<(), Failur
                 "broker {broker} has no replica of the partition: brokers {replicas} have one"
             )));
         }
-        None => next(partition).ok_or_else(|| Failure::error("no other replica is in sync"))?,
+        None => next(partition).ok_or_else(|| {
+            Failure::error(format!("cannot transfer the leadership of {partition_id}: no other replica is in sync"))
+        })?,
     };
     if partition.replicas.first() != Some(&next) {
         admin.reassign(&partition_id, Some(&with_first(next, partition))).await?;

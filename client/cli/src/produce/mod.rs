@@ -70,7 +70,7 @@ pub struct ProduceArguments {
     /// Write every record to this partition; -1 chooses by key, even if a record names a partition.
     #[arg(short, long, value_name = "N", allow_negative_numbers = true, value_parser = units::number::<i32>(-1))]
     partition: Option<i32>,
-    /// Wait until no replica (0), the leader (1) or all in-sync replicas have stored a record.
+    /// Wait until no replica (0), the leader (1) or a majority of the replicas (all) have stored a record.
     #[arg(long, value_parser = acks)]
     acks: Option<Acks>,
     /// Send empty values as null, which deletes the key in a compacted topic.

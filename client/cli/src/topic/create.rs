@@ -23,7 +23,7 @@ pub struct CreateArguments {
     #[arg(short, long, value_name = "N", value_parser = units::number::<i32>(1))]
     partitions: Option<i32>,
     /// Create this many replicas of each partition (default: the broker's default.replication.factor).
-    #[arg(short, long, value_name = "N", value_parser = units::number::<i16>(1))]
+    #[arg(short, long, alias = "replication-factor", value_name = "N", value_parser = units::number::<i16>(1))]
     replicas: Option<i16>,
     /// Set a setting of the topic, as in retention.ms=7d or segment.bytes=1GiB.
     #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = setting)]

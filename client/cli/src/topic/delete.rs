@@ -25,7 +25,8 @@ pub struct DeleteArguments {
 /// Runs `topic delete`.
 pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     let list = arguments.topics.join(", ");
-    confirm::destruction(&format!("delete the topics {list} and their records"), arguments.yes)?;
+    let noun = if arguments.topics.len() == 1 { "topic" } else { "topics" };
+    confirm::destruction(&format!("delete the {noun} {list} with all records"), arguments.yes)?;
     let client = arguments.connect.client().await?;
     for name in &arguments.topics {
         client.admin().delete_topic(name).await?;

@@ -68,6 +68,7 @@ fn a_lost_majority_is_one_line() {
         world.fail(&[1, 2], false, 20_000);
         world.live(10_000)
     });
-    let lines: Vec<&str> = log.lines().filter(|line| line.contains("quorum is not active")).collect();
+    let lines: Vec<&str> =
+        log.lines().filter(|line| line.contains("a majority of the replicas does not answer")).collect();
     assert!(matches!(lines[..], [line] if line.contains("count=")), "{log}");
 }

@@ -178,7 +178,7 @@ pub(super) fn find(image: &Image, node_id: i32) -> Result<NodeEntry, Rejection> 
     }
     if !is_member && !image.brokers.contains_key(&node_id) && !image.operations.nodes.contains_key(&node_id) {
         let all: Vec<String> = image.brokers.keys().map(ToString::to_string).collect();
-        let message = format!("node {node_id} does not exist: the cluster has {}", all.join(","));
+        let message = format!("node {node_id} does not exist: the ids in the cluster are {}", all.join(","));
         return Err((ErrorCode::ResourceNotFound, message));
     }
     Ok(entry)
