@@ -104,6 +104,7 @@ fn partitions_move_under_load_and_lose_nothing() {
 }
 
 /// After retention the Raft log no longer has the oldest entries, so a new replica gets segment files, at the configured rate.
+/// While a producer wrote, the transfer was started again and again.
 #[test]
 fn segment_transfer_keeps_to_its_rate_limit() {
     const RECORDS: usize = 160;
@@ -133,13 +134,17 @@ fn segment_transfer_keeps_to_its_rate_limit() {
         admin.alter_configs(&ConfigResource::Broker(2), &[rate], false).await.expect("is set");
         let begun = Instant::now();
         admin.reassign(&partition, Some(&[2])).await.expect("moves");
-        wait_for_moves(&admin).await;
-        begun.elapsed()
+        let write = async { while producer.send(Record::new("t").value("more")).await.is_ok() {} };
+        tokio::select! {
+            () = write => panic!("a record was not acknowledged during the move"),
+            () = wait_for_moves(&admin) => begun.elapsed(),
+        }
     });
     let least = Duration::from_secs_f64((RECORDS - 40) as f64 * 1e5 / BYTES_A_SECOND as f64);
     assert!(took >= least, "{took:?}, and {least:?} at the least");
     println!("a log of 14 MB moved in {took:?} at 4 MiB a second");
-    cluster.finish(EXPECTED);
+    let log = cluster.finish(EXPECTED);
+    assert_eq!(log.iter().filter(|line| line.contains("copying the segment files")).count(), 1, "{log:#?}");
 }
 
 #[test]

@@ -34,7 +34,8 @@ impl Node {
             Incoming { from, shipment: 0, delivery: None, received_bytes: 0, response: None, last_activity: clock.now };
         state.receiving.insert(partition_id, receiving);
         drop(state);
-        tracing::info!(topic_id = %partition_id.0, partition = partition_id.1, from, "replica is too far behind; copying the segment files from its leader");
+        let topic = self.image().topic_by_id(partition_id.0).map(|topic| topic.name.clone());
+        tracing::info!(topic, topic_id = %partition_id.0, partition = partition_id.1, from, "replica is too far behind; copying the segment files from its leader");
         self.request_piece(
             partition_id,
             from,
@@ -73,12 +74,11 @@ impl Node {
             let mut state = self.context.transfers.0.lock();
             state.receiving.retain(|_, receiving| receiving.response.is_some() || !is_late(receiving.last_activity, 0));
             let is_free = state.free_from <= clock.now;
-            let due = state.receiving.iter().filter(|(_, one)| is_free && one.response.is_some());
-            let partition_ids: Vec<PartitionId> = due.map(|(partition_id, _)| *partition_id).collect();
-            let arrived: Vec<_> = partition_ids
-                .into_iter()
-                .filter_map(|partition_id| Some((partition_id, state.receiving.remove(&partition_id)?)))
-                .collect();
+            // A transfer stays listed while its piece is handled. Otherwise the leader could start a second one meanwhile.
+            let due = state.receiving.iter_mut().filter(|(_, one)| is_free && one.response.is_some());
+            let take =
+                |one: &mut Incoming| Incoming { delivery: one.delivery.take(), response: one.response.take(), ..*one };
+            let arrived: Vec<_> = due.map(|(partition_id, one)| (*partition_id, take(one))).collect();
             let late: Vec<u64> = state
                 .sending
                 .iter()
@@ -95,19 +95,24 @@ impl Node {
             }
         }
         for (partition_id, receiving) in arrived {
-            if let Err(error) = self.take_piece(partition_id, receiving, clock, outbox) {
+            let continues = self.take_piece(partition_id, receiving, clock, outbox).unwrap_or_else(|error| {
                 tracing::warn!(topic_id = %partition_id.0, partition = partition_id.1, %error, "segment transfer failed; it will be started again");
+                false
+            });
+            if !continues {
+                self.context.transfers.0.lock().receiving.remove(&partition_id);
             }
         }
     }
 
+    /// Returns whether another piece was requested.
     fn take_piece(
         &self,
         partition_id: PartitionId,
         mut receiving: Incoming,
         clock: Clock,
         outbox: &mut dyn Outbox,
-    ) -> Result<(), NodeError> {
+    ) -> Result<bool, NodeError> {
         let name = crate::base::ids::log_name(partition_id);
         let delivery = match (receiving.delivery.take(), receiving.response.take()) {
             (None, Some(PeerResponse::Offer(offer))) => {
@@ -121,10 +126,10 @@ impl Node {
                 delivery
             }
             // The leader has dropped the transfer, or no longer leads.
-            _ => return Ok(()),
+            _ => return Ok(false),
         };
         let Some((file, position)) = delivery.next_missing() else {
-            return self.hosting.install_transfer(self, partition_id, delivery, clock, outbox);
+            return self.hosting.install_transfer(self, partition_id, delivery, clock, outbox).map(|()| false);
         };
         let wanted = PieceRequest {
             topic_id: partition_id.0.as_bytes().to_vec(),
@@ -138,7 +143,7 @@ impl Node {
         receiving.delivery = Some(delivery);
         self.context.transfers.0.lock().receiving.insert(partition_id, receiving);
         self.request_piece(partition_id, from, wanted, outbox);
-        Ok(())
+        Ok(true)
     }
 
     /// Delays the next piece, so that the configured rate is kept. The delay is limited, because the leader drops a
