@@ -129,7 +129,12 @@ fn benchmarks_report_and_clean_up() {
     assert_eq!(topics(), "");
     let produce = ["bench", "produce", "--for", "500ms", "--json"];
     assert!(broker.ok(&produce, "").objects()[0]["records"].as_u64().is_some_and(|count| count > 0));
-    assert!(broker.ok(&["bench", "consume", "--once", "--json"], "").objects()[0]["bytes"].as_u64() > Some(0));
+    let read = |connections| {
+        let consume = ["bench", "consume", "--once", "--json", "--connections", connections];
+        broker.ok(&consume, "").objects()[0]["bytes"].as_u64()
+    };
+    assert!(read("1") > Some(0));
+    assert_eq!(read("1"), read("3"), "--once reads nothing twice");
 }
 
 /// Ctrl-C left the topic of a benchmark behind, with all that it had written.

@@ -39,7 +39,7 @@ pub struct ConsumeArguments {
     #[command(flatten)]
     connect: Connect,
     /// Read this topic.
-    #[arg(long, default_value = "bench")]
+    #[arg(short, long, default_value = "bench")]
     topic: String,
     /// Fetch up to this many bytes at once.
     #[arg(long, default_value = "1m", value_parser = units::size)]
@@ -47,13 +47,13 @@ pub struct ConsumeArguments {
     /// Keep this many fetches in flight on each connection, from the second pass on.
     #[arg(long, default_value_t = 4, value_parser = units::number::<usize>(1))]
     depth: usize,
-    /// Open this many connections per broker; they share its partitions.
+    /// Open this many connections per broker; they share its partitions. If there are more, several read the same one.
     #[arg(long, default_value_t = 1, value_parser = units::number::<usize>(1))]
     connections: usize,
     /// Read for this time, and start again at the end of the log.
     #[arg(long = "for", default_value = "30s", value_parser = units::duration)]
     duration: Duration,
-    /// Stop at the end of the first pass.
+    /// Read each partition once, however long that takes.
     #[arg(long)]
     once: bool,
     /// Check the CRC of every batch.
@@ -68,7 +68,12 @@ pub struct ConsumeArguments {
 pub(super) fn run(arguments: &ConsumeArguments) -> Result<(), Failure> {
     let client = crate::block_on(arguments.connect.client())?;
     let topic = wire::topic(&client, &arguments.topic, false)?;
-    let shares = wire::connection_plans(&topic, arguments.connections);
+    let mut shares = wire::connection_plans(&topic, arguments.connections);
+    if arguments.once {
+        // Connections that share a partition would each read all of it.
+        let mut taken = std::collections::BTreeSet::new();
+        shares.retain(|share| taken.insert(share.partitions.clone()));
+    }
     let end = Instant::now() + arguments.duration;
     let mut tally = Tally::new()?;
     let mut version = 0;
@@ -95,6 +100,9 @@ pub(super) fn run(arguments: &ConsumeArguments) -> Result<(), Failure> {
     });
     line.end();
     read?;
+    if tally.requests == 0 {
+        return Err(Failure::NotFound(format!("topic {} has no records to read", topic.name)));
+    }
     report::print("consume", settings(arguments, &topic, version), &tally, arguments.json)
 }
 
@@ -139,10 +147,7 @@ impl<'a> Load<'a> {
 
     fn run(&mut self) -> Result<(), Failure> {
         let plan = self.walk()?;
-        if plan.is_empty() {
-            return Err(Failure::NotFound(format!("topic {} has no records to read", self.topic.name)));
-        }
-        if self.arguments.once {
+        if plan.is_empty() || self.arguments.once {
             return Ok(());
         }
         self.repeat(plan)

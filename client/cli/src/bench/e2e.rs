@@ -35,7 +35,7 @@ pub struct E2eArguments {
     #[command(flatten)]
     connect: Connect,
     /// Use this topic; if it does not exist, create it and delete it afterwards.
-    #[arg(long, default_value = "bench-e2e")]
+    #[arg(short, long, default_value = "bench-e2e")]
     topic: String,
     /// Create a missing topic with this many partitions.
     #[arg(long, default_value_t = 1, value_parser = units::number::<i32>(1))]
@@ -43,7 +43,7 @@ pub struct E2eArguments {
     /// Create a missing topic with this many replicas; -1 is the broker's default.
     #[arg(long, default_value_t = -1, allow_negative_numbers = true, value_parser = units::number::<i16>(-1))]
     replication: i16,
-    /// Send values of this size, at least 24 bytes.
+    /// Send values of this size; less than 24 bytes counts as 24.
     #[arg(long, default_value = "1024", value_parser = units::size)]
     record_size: usize,
     /// Send this many records per second.

@@ -37,7 +37,7 @@ pub struct ProduceArguments {
     #[command(flatten)]
     connect: Connect,
     /// Write to this topic; create it if it does not exist.
-    #[arg(long, default_value = "bench")]
+    #[arg(short, long, default_value = "bench")]
     topic: String,
     /// Create a missing topic with this many partitions.
     #[arg(long, default_value_t = 1, value_parser = units::number::<i32>(1))]
@@ -52,7 +52,7 @@ pub struct ProduceArguments {
     #[arg(long, default_value = "65536", value_parser = units::size)]
     batch_size: usize,
     /// Wait for no replica (0), the leader (1) or a majority of the replicas (all).
-    #[arg(long, default_value = "all", value_parser = acks)]
+    #[arg(long, default_value = "all", value_parser = acks, allow_negative_numbers = true)]
     acks: i16,
     /// Keep this many requests in flight on each connection.
     #[arg(long, default_value_t = 5, value_parser = units::number::<usize>(1))]

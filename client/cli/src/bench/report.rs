@@ -73,6 +73,12 @@ pub(super) fn print(bench: &str, settings: Map<String, Value>, tally: &Tally, as
     report.insert("bench".to_owned(), json!(bench));
     report.extend(settings);
     report.extend(numbers(tally));
+    let figure = |key: &str| report.get(key).and_then(Value::as_f64);
+    if let (Some(wanted), Some(reached)) = (figure("rate_per_second"), figure("records_per_second"))
+        && reached < wanted * 0.9
+    {
+        eprintln!("only {reached:.0} of {wanted} records per second were reached; the latencies include the backlog");
+    }
     crate::output::line(&if as_json { Value::Object(report).to_string() } else { text(bench, &report) })
 }
 
