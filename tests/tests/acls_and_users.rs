@@ -16,6 +16,7 @@ use highwater_protocol::message::delete_acls_request::DeleteAclsFilter;
 use highwater_protocol::message::describe_user_scram_credentials_request::UserName;
 use highwater_protocol::message::*;
 use highwater_tests::process::{Process, Start, any_port, binary, pause};
+use highwater_tests::size::{Size, skips};
 use highwater_tests::wire::Wire;
 
 use highwater_tests::login_node::LoginNode;
@@ -162,6 +163,9 @@ async fn write_until_an_error(client: Client, written: Arc<AtomicU64>) -> highwa
 fn a_new_password_cuts_off_a_hundred_writing_clients_only_with_disconnect() {
     const CLIENTS: usize = 100;
     const DEADLINE: Duration = Duration::from_secs(20);
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let node = LoginNode::start(&[]);
     let operate = |inside: SocketAddr, verb: &[&str]| {
         let done = Command::new(binary()).args(verb).args(["-b", &inside.to_string()]).output().expect("runs");

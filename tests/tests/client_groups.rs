@@ -14,6 +14,7 @@ use highwater_client::{
     TopicPartition,
 };
 use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::size::{Size, skips};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
@@ -582,6 +583,9 @@ async fn a_user_that_stays_away_is_told_and_comes_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pattern_finds_topics_that_come_later() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     for protocol in BOTH {
         let stand = Stand::new().await;
         let builder = stand.client.consumer().group(GROUP).protocol(protocol).pattern("orders-.*");

@@ -13,6 +13,7 @@ use highwater_client::{
 use highwater_protocol::api::ApiKey;
 use highwater_tests::lossy_proxy::LossyProxy;
 use highwater_tests::process::{Process, any_port};
+use highwater_tests::size::{Size, skips};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::Notify;
 
@@ -340,6 +341,9 @@ async fn a_commit_with_an_unknown_result_is_resolved_before_the_consumer_rewinds
 /// The slow member has a valid generation again when it commits, so only the client can tell that its records are stale.
 #[tokio::test]
 async fn results_for_a_partition_that_moved_meanwhile_are_not_committed() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     for (key, value) in [
         ("partition.assignment.strategy", "range"),
         ("partition.assignment.strategy", "cooperative-sticky"),

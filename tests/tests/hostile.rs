@@ -22,7 +22,7 @@ use highwater_tests::chance::Chance;
 use highwater_tests::login_node::LoginNode;
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::sasl::{self, Scram};
-use highwater_tests::size::scaled;
+use highwater_tests::size::{Size, scaled, skips};
 use highwater_tests::wire::Wire;
 use tempfile::TempDir;
 
@@ -129,6 +129,9 @@ fn announced_bytes_take_no_memory() {
 /// After 15 seconds the broker closes the connection of a very slow request.
 #[test]
 fn a_very_slow_request_is_not_awaited() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let (_dir, process) = node(&[]);
     let begun = Instant::now();
     let mut trickling: Vec<Wire> = (0..200).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
@@ -182,6 +185,9 @@ fn an_idle_connection_is_closed_without_a_warning() {
 /// The incomplete request begins in the TCP segment that ends the previous one.
 #[test]
 fn an_incomplete_request_after_a_complete_one_is_not_awaited() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let (_dir, process) = node(&[]);
     let mut wire = Wire::connect(process.kafka()).expect("connects");
     let request = frame::request(1, "hostile", &ApiVersionsRequest::default(), 0).expect("encodes");
@@ -260,6 +266,9 @@ fn every_truncation_of_a_request_is_survived() {
 
 #[test]
 fn ten_thousand_idle_connections_take_little_memory() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
     raise_open_files();
     let (_dir, process) = node(&[]);
@@ -401,6 +410,9 @@ fn half_open_connections_do_not_keep_others_from_logging_in() {
 fn wrong_passwords_do_not_slow_down_the_others() {
     const GUESSES_A_SECOND: u32 = 1000;
     const OPEN: usize = 2000;
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
     raise_open_files();
     let node = LoginNode::start(&[]);
@@ -442,6 +454,9 @@ fn wrong_passwords_do_not_slow_down_the_others() {
 
 #[test]
 fn a_client_that_never_reads_is_closed() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let (_dir, process) = node(&[]);
     let mut wire = Wire::connect(process.kafka()).expect("connects");
     calls::create_topic(&mut wire, "large", 1, &[]).expect("answers").expect("creates");

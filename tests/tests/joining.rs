@@ -63,6 +63,9 @@ fn cut_off(cluster: &Cluster, node: usize) {
 /// In the end all disks have been replaced.
 #[test]
 fn no_record_is_lost_when_every_disk_is_replaced_in_turn() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let mut cluster = start(3);
     let workload = Workload::start(&cluster.bootstrap());
     for node in 0..3 {
@@ -215,6 +218,9 @@ fn a_node_can_be_stopped_while_it_waits_for_the_others() {
 #[test]
 fn a_damaged_replica_goes_offline_and_is_replaced() {
     const RECORDS: usize = 200;
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let mut cluster = start(3);
     let runtime = Runtime::new().expect("a runtime");
     let client = runtime.block_on(Client::builder(cluster.bootstrap()).connect()).expect("connects");

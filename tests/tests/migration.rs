@@ -13,6 +13,7 @@ use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http;
 use highwater_tests::load::{Load, check_records};
 use highwater_tests::process::pause;
+use highwater_tests::size::{Size, skips};
 use tokio::runtime::Runtime;
 
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
@@ -49,6 +50,9 @@ fn restart_with_tls(cluster: &mut Cluster, certificates: &Certificates, more: &[
 
 #[test]
 fn a_live_cluster_changes_over_to_tls_without_an_error() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let (mut cluster, certificates) = start_without_tls();
     let runtime = Runtime::new().expect("a runtime");
     let bootstrap = cluster.bootstrap();

@@ -87,6 +87,9 @@ fn wait_for(cluster: &Cluster, node: usize, text: &str) {
 
 #[test]
 fn unusable_files_leave_the_old_certificate_in_use() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let (mut cluster, all) = start();
     let of_node = |node, name: &str| all.of_node(node).join(name);
     let certificate = fs::read_to_string(of_node(0, "tls.crt")).expect("reads");
@@ -114,6 +117,9 @@ fn unusable_files_leave_the_old_certificate_in_use() {
 /// Open connections outlast their certificates, so the next restart is the first to fail.
 #[test]
 fn a_cluster_goes_on_when_its_certificates_have_expired() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let (mut cluster, all) = start();
     let (runtime, bootstrap) = (Runtime::new().expect("a runtime"), cluster.bootstrap());
     let load = Load::start(&runtime, &bootstrap, "load", Some(Tls::directory(all.of_operator())));
@@ -179,6 +185,9 @@ fn a_clock_that_jumps_a_year_stops_no_running_node() {
 
 #[test]
 fn a_new_ca_replaces_the_old_one_in_three_steps() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let mut cluster = Cluster::prepare(SETUP);
     let certificates = Certificates::new(&hosts(&cluster));
     for (node, host) in hosts(&cluster).iter().enumerate() {

@@ -11,6 +11,7 @@ use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
 use highwater_tests::process::binary;
+use highwater_tests::size::{Size, skips};
 use highwater_tests::wire::Wire;
 use tokio::runtime::Runtime;
 
@@ -60,6 +61,9 @@ fn copy(from: &Path, to: &Path) {
 /// Such a node panicked inside Raft and did not exit.
 #[test]
 fn a_node_with_an_old_copy_of_its_data_exits_and_says_what_to_do() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let mut cluster = start(3);
     cluster.wait_until_healthy(WHOLE_WITHIN);
     let (dir, copies) = (cluster.directory(2), tempfile::tempdir().expect("a directory"));
@@ -93,6 +97,9 @@ fn a_node_with_an_old_copy_of_its_data_exits_and_says_what_to_do() {
 /// Such a node logged an error and did not exit.
 #[test]
 fn a_node_with_a_replaced_directory_exits_and_says_what_to_do() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let mut cluster = start(3);
     cluster.wait_until_healthy(WHOLE_WITHIN);
     let copies = tempfile::tempdir().expect("a directory");
@@ -118,6 +125,9 @@ fn a_node_with_a_replaced_directory_exits_and_says_what_to_do() {
 /// One of two nodes lost its disk. The other one had every record, but no client could read them.
 #[test]
 fn a_cluster_of_two_can_be_recovered_after_one_lost_its_disk() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let mut cluster = start(2);
     let runtime = Runtime::new().expect("a runtime");
     let connect =
@@ -184,6 +194,9 @@ fn a_cluster_of_two_can_be_recovered_after_one_lost_its_disk() {
 /// If the remaining replica had been the leader, all nodes still considered it the leader, and recovery did nothing.
 #[test]
 fn partitions_can_be_recovered_from_one_of_two_replicas() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let mut cluster = start(3);
     cluster.wait_until_healthy(WHOLE_WITHIN);
     cluster.operate(&["topic", "create", "t", "-p", "3", "-r", "2"]);

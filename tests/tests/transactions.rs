@@ -21,6 +21,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::{Process, Start, any_port, pause};
+use highwater_tests::size::{Size, skips};
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http};
 
@@ -277,6 +278,9 @@ fn a_delayed_commit_does_not_end_the_next_transaction() {
 /// The only replica of the coordinator is restored from a copy that is older than two open transactions.
 #[test]
 fn transactions_that_no_coordinator_knows_are_aborted() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
     let mut cluster =
         Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: ONE_COORDINATOR });
     let connect = |cluster: &Cluster| Wire::connect(cluster.process(0).kafka()).expect("connects");
