@@ -70,7 +70,8 @@ pub(super) fn rule_11_one_journal_record_installs_a_received_log() {
     flush(&store, &mut log);
     vote(&store, &log, 5, 3);
     let before = entries(&log);
-    for operation in 1.. {
+    // With some planted bugs, no attempt succeeds.
+    for operation in 1..500 {
         let disk = base.after_kill();
         let (store, log, _) = reopen(&disk);
         disk.stop_at(disk.operations() + operation);
@@ -91,6 +92,7 @@ pub(super) fn rule_11_one_journal_record_installs_a_received_log() {
             return;
         }
     }
+    panic!("the received log is not installed even without a crash");
 }
 
 fn taken_over(store: &Store, outgoing: &OutgoingTransfer) -> Result<OpenedLog, StorageError> {
