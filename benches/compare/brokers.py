@@ -33,6 +33,7 @@ class Broker:
     port: int
     directory: pathlib.Path
     pids: list[int]
+    is_profiled = False
 
     def __init__(self, nodes, seconds, has_tls=False):
         self.nodes = nodes

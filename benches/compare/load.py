@@ -1,11 +1,13 @@
 """Load for the cases, and the processor time that the broker uses for it."""
 
+import contextlib
 import json
 import subprocess
 import sys
 import time
 import typing
 
+import time_spent
 from brokers import Build, Ceiling
 
 BATCH_HEADER_BYTES = 61
@@ -83,8 +85,9 @@ def bare(verb, broker, seconds, size, depth):
 def measured(broker, load):
     """Runs a load and adds the processor time that the broker used."""
     before = sum(broker.cpu_seconds())
-    result = load()
-    result["cpu_s_per_gb"] = (sum(broker.cpu_seconds()) - before) / (result["bytes"] / 1e9)
+    with time_spent.printed(broker.name, broker.pids) if broker.is_profiled else contextlib.nullcontext():
+        result = load()
+        result["cpu_s_per_gb"] = (sum(broker.cpu_seconds()) - before) / (result["bytes"] / 1e9)
     return result
 
 
