@@ -17,7 +17,6 @@ use highwater_storage::journal::record::LogChanges;
 use highwater_storage::log::{Batches, Log, Snapshot};
 use highwater_storage::store::{Options, Store};
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 use common::{
     Random, append_batch, append_internal, assert_same, batch, content, entries, flush, flush_by_sync, fresh, id,
@@ -278,9 +277,9 @@ fn agree(mut subject: Subject, steps: &[Step]) {
     subject.check();
 }
 
-/// Always the same cases. `PROPTEST_CASES` has no effect; change the number or the seed here instead.
+/// Always the same cases, unless `PROPTEST_RNG_SEED` or `PROPTEST_CASES` is changed.
 fn config(cases: u32) -> ProptestConfig {
-    ProptestConfig { cases, rng_seed: RngSeed::Fixed(11), failure_persistence: None, ..ProptestConfig::default() }
+    ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() }
 }
 
 proptest! {

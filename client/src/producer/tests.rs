@@ -149,5 +149,5 @@ async fn closing_too_early_reports_records_in_flight_and_calls_the_hooks() {
 async fn the_error_for_a_large_record_names_the_setting_that_limits_it() {
     let producer = start_and_connect(&[1], |_| None).await.producer().max_buffered_bytes(10_000).build();
     let error = producer.send(Record::new(TOPIC).value(vec![7; 20_000])).await.expect_err("is too large");
-    assert!(error.to_string().ends_with("buffer.memory allows 10000"), "{error}");
+    assert!(error.to_string().contains("buffer.memory allows 10000:"), "{error}");
 }

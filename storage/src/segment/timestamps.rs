@@ -154,6 +154,8 @@ impl SegmentContent {
     pub(super) fn truncate_timestamps(&mut self, start: Cursor, position: u64) {
         self.timestamps.truncations += 1;
         if self.timestamps.read_to.position <= position {
+            // If only unread records were removed, what their headers claimed goes with them.
+            self.timestamps.reach(self.timestamps.read_to, position);
             return;
         }
         let row = self.rows_and_internal().0.last().copied();
