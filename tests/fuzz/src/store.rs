@@ -11,7 +11,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::disk::{Disk, OpenMode};
-use highwater_storage::entry::{FrameKind, LogEntry, internal_frame};
+use highwater_storage::entry::{Frame, FrameKind, LogEntry, internal_frame, parse_trusted};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{Change, HardState, LogChanges};
 use highwater_storage::log::{Log, Snapshot};
@@ -193,9 +193,12 @@ pub(crate) fn assert_not_invented(found: &[Found], sources: &[&[u8]]) {
             let is_there = sources.iter().any(|bytes| contains(bytes, &entry.frame));
             assert!(is_there, "entry {:?} was invented", entry.id);
         }
-        let follows =
-            |pair: &[LogEntry]| pair[0].id.index.next() == pair[1].id.index && pair[0].id.term <= pair[1].id.term;
-        assert!(log.entries.windows(2).all(follows), "indices ascend by one and terms never fall");
+        let follows = |pair: &[LogEntry]| {
+            let (next, id) = (pair[0].id.index.next(), pair[1].id);
+            let is_gap = matches!(parse_trusted(&pair[1].frame), Ok(Frame::Internal { kind: FrameKind::Gap, .. }));
+            (id.index == next || is_gap && id.index > next) && pair[0].id.term <= id.term
+        };
+        assert!(log.entries.windows(2).all(follows), "indices ascend by one, except at gaps, and terms never fall");
     }
 }
 
