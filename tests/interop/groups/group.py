@@ -164,11 +164,19 @@ class Group:
         first, members = self.writer.count, list(self.members)
         return self.until(f"{what}: records from {first} on", lambda: any(int(value) >= first for one in members for _, _, value in one.got[-50:]))
 
+    def describe_with_retries(self):
+        """The coordinator moves back to a node that was started again, and librdkafka does not retry this request."""
+        deadline = time.monotonic() + 30
+        while True:
+            request = self.admin.describe_consumer_groups([self.name])[self.name]
+            if request.exception() is None or time.monotonic() > deadline:
+                return request.result()
+
     def outlives_its_coordinator(self, when):
         """Kills the node that coordinates the group and, once the others go on without it, starts it again. Says how long that took."""
         took = 0
         if len(self.cluster.brokers) > 1:
-            described = self.admin.describe_consumer_groups([self.name])[self.name].result()
+            described = self.describe_with_retries()
             self.cluster.kill(described.coordinator.id)
             took = self.reads_on(f"{when}the coordinator was killed")
         else:
