@@ -21,6 +21,11 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
 pub(crate) fn span(text: &str) -> Result<Duration, String> {
     let wrong = || format!("{text} is not a duration: write a number and ms, s, m, h or d, as in 30s");
     let (number, unit) = parts(text).ok_or_else(wrong)?;
+    if text.ends_with('M') && unit == "m" {
+        return Err(format!(
+            "{text} may mean months, millions or minutes: write days, as in 30d, or {number}m for minutes"
+        ));
+    }
     let factor_ms: u64 = match unit.as_str() {
         "ms" => 1,
         "s" | "sec" => 1000,
@@ -135,5 +140,15 @@ mod tests {
             assert_eq!(human_size(bytes), expected);
         }
         assert_eq!(human_size(i64::MAX), "8191.9 PiB");
+    }
+
+    /// `retention.ms=6M` kept records for six minutes.
+    #[test]
+    fn a_capital_m_is_no_unit_of_time() {
+        for text in ["6M", "6 M"] {
+            assert!(duration(text).is_err() && setting("retention.ms", text).expect_err(text).contains("months"));
+        }
+        assert_eq!(setting("retention.ms", "6MIN"), setting("retention.ms", "6m"));
+        assert_eq!(setting("retention.bytes", "6M").as_deref(), Ok("6291456"));
     }
 }
