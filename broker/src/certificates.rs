@@ -310,7 +310,7 @@ fn pem(label: &str, der: &[u8]) -> String {
 }
 
 fn read(path: &Path) -> Result<String, CertificatesError> {
-    std::fs::read_to_string(path).map_err(|source| CertificatesError::File { path: path.to_owned(), source })
+    highwater_text::file::read(path).map_err(|source| CertificatesError::File { path: path.to_owned(), source })
 }
 
 fn write(path: &Path, text: &str, mode: u32) -> Result<(), CertificatesError> {

@@ -1,6 +1,7 @@
 //! The `highwater` binary: `serve`, `dev`, and the commands of the command line.
 
 use std::backtrace::Backtrace;
+use std::ffi::OsString;
 use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -134,7 +135,7 @@ enum CommandError {
     Stop(#[from] highwater_node::Fatal),
     #[error(transparent)]
     Unwell(#[from] HealthError),
-    #[error("-D {0} is not KEY=VALUE")]
+    #[error("-D {0}")]
     Define(String),
     #[error("{0}")]
     Io(#[from] std::io::Error),
@@ -251,7 +252,7 @@ fn raw_config(arguments: &ServeArguments) -> Result<RawConfig, CommandError> {
     for file in &arguments.config {
         given = given.overridden_by(RawConfig::from_file(file)?);
     }
-    let environment = RawConfig::from_environment(std::env::vars(), &flag_variables(&Arguments::command()))?;
+    let environment = RawConfig::from_environment(variables(), &flag_variables(&Arguments::command()))?;
     let mut flags = RawConfig::default();
     let own = [
         ("node.dir", arguments.dir.as_ref().map(|dir| dir.display().to_string())),
@@ -267,10 +268,19 @@ fn raw_config(arguments: &ServeArguments) -> Result<RawConfig, CommandError> {
     ];
     flags.own.extend(own.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))));
     for define in &arguments.define {
-        let (key, value) = define.split_once('=').ok_or_else(|| CommandError::Define(define.clone()))?;
-        flags.define(key.trim(), value);
+        let (key, value) = highwater_text::properties::split_argument(define).map_err(CommandError::Define)?;
+        flags.define(key, value);
     }
     Ok(given.overridden_by(environment).overridden_by(flags))
+}
+
+/// Returns the environment. `std::env::vars` would panic on a variable that is not UTF-8, and print its value.
+fn variables() -> impl Iterator<Item = (String, String)> {
+    let text = |text: OsString| {
+        text.into_string()
+            .unwrap_or_else(|text| highwater_text::file::decode(text.as_encoded_bytes()).unwrap_or_default())
+    };
+    std::env::vars_os().map(move |(name, value)| (text(name), text(value)))
 }
 
 /// Returns the environment variables that can replace flags of a command and of its subcommands.

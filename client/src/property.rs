@@ -31,7 +31,9 @@ pub(crate) fn number<T: std::str::FromStr>(key: &str, value: &str) -> Result<T> 
 }
 
 pub(crate) fn milliseconds(key: &str, value: &str) -> Result<Duration> {
-    number(key, value).map(Duration::from_millis)
+    // librdkafka allows a fraction, as in `linger.ms=0.5`.
+    let fraction = || Duration::try_from_secs_f64(value.parse::<f64>().ok()? / 1000.0).ok();
+    number(key, value).map(Duration::from_millis).or_else(|error| fraction().ok_or(error))
 }
 
 /// Limits durations to [`MAX_DURATION`], because adding [`Duration::MAX`] to an instant overflows.
@@ -42,7 +44,12 @@ pub(crate) fn limit_durations<const COUNT: usize>(durations: [&mut Duration; COU
 }
 
 pub(crate) fn boolean(key: &str, value: &str) -> Result<bool> {
-    value.parse().map_err(|_| invalid_value(key, value, "true or false"))
+    // Java ignores the case, and librdkafka has the short forms.
+    match value.to_ascii_lowercase().as_str() {
+        "true" | "t" | "1" => Ok(true),
+        "false" | "f" | "0" => Ok(false),
+        _ => Err(invalid_value(key, value, "true or false")),
+    }
 }
 
 #[cfg(test)]

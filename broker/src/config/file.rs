@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use highwater_text::properties::{self, Property};
+
 use super::{ConfigError, RawConfig};
 
 /// Prefix of Kafka's settings in our own files.
@@ -11,14 +13,13 @@ const KAFKA: &str = "kafka.";
 impl RawConfig {
     /// Reads a file: Java properties if its name ends in `.properties`, else TOML.
     pub fn from_file(path: &Path) -> Result<Self, ConfigError> {
-        let text = std::fs::read_to_string(path)
+        let text = highwater_text::file::read(path)
             .map_err(|source| ConfigError::Unreadable { path: path.to_owned(), source })?;
-        let text = text.trim_start_matches('\u{feff}');
         if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("properties")) {
-            return Ok(from_properties(text));
+            return from_properties(path, &text);
         }
-        let tables: toml::Table = toml::from_str(text)
-            .map_err(|error| ConfigError::NotToml { path: path.to_owned(), reason: error.to_string() })?;
+        let tables: toml::Table = toml::from_str(&text)
+            .map_err(|error| ConfigError::NotToml { path: path.to_owned(), reason: toml_reason(&text, &error) })?;
         let mut given = Self::default();
         given.take_table("", tables);
         Ok(given)
@@ -45,15 +46,27 @@ fn text(value: toml::Value) -> String {
     }
 }
 
-fn from_properties(text: &str) -> RawConfig {
+/// The error's own text would quote the line, which may have a password.
+fn toml_reason(text: &str, error: &toml::de::Error) -> String {
+    let before = text.bytes().take(error.span().map_or(0, |span| span.start));
+    let line = before.filter(|byte| *byte == b'\n').count() + 1;
+    format!(
+        "line {line} is not TOML: {}. A file in Kafka's format needs a name that ends in .properties",
+        error.message()
+    )
+}
+
+fn from_properties(path: &Path, text: &str) -> Result<RawConfig, ConfigError> {
+    let all =
+        properties::parse(text).map_err(|reason| ConfigError::BadValue(format!("{}: {reason}", path.display())))?;
+    let last: BTreeMap<&str, &Property> = all.iter().map(|property| (property.key.as_str(), property)).collect();
     let mut given = RawConfig::default();
-    for (key, value) in highwater_cli::properties(text).into_iter().collect::<BTreeMap<_, _>>() {
-        if !value.is_empty() {
-            given.take_foreign(&key, &value, &key);
-        }
+    for Property { line, key, value } in last.into_values().filter(|property| !property.value.is_empty()) {
+        let written = if properties::is_name(key) { key.clone() } else { format!("{}:{line}", path.display()) };
+        given.take_foreign(key, value, &written);
     }
     given.join_advertised();
-    given
+    Ok(given)
 }
 
 #[cfg(test)]

@@ -43,7 +43,9 @@ pub(super) fn property(value: &str) -> String {
     }
     // Other line breaks, as in a private key, stay.
     let lines = value.replace('\r', "").replace("\\\n", "\0").replace('\n', "\\n").replace('\0', "\\\n");
-    highwater_cli::properties(&format!("value={lines}")).pop().map_or_else(String::new, |(_, value)| value)
+    // With a broken escape, the backslashes can only be meant as they are.
+    let parsed = highwater_text::properties::parse(&format!("value={lines}")).unwrap_or_default().pop();
+    parsed.map_or_else(|| value.to_owned(), |property| property.value)
 }
 
 /// Returns the location of a key store that a variable names by its file alone.

@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use highwater_text::providers;
+
 use super::of_listener::find_setting;
 use super::{ConfigError, RawConfig, image_variables, listeners};
 
@@ -116,7 +118,9 @@ impl RawConfig {
         }
         let value = value.to_owned();
         match key {
-            _ if find_setting(key).is_some() => drop(self.kafka.entry(key.to_owned()).or_insert(value)),
+            _ if find_setting(key).is_some() || providers::is_setting(key) => {
+                self.kafka.entry(key.to_owned()).or_insert(value);
+            }
             _ if written == "KAFKA_OPTS" && value.contains(LOGIN_FILE) => self.foreign.login_file = login_file(&value),
             _ if let Some((location, path)) = image_variables::key_store(key, &value) => {
                 self.kafka.entry(location).or_insert(path);

@@ -13,12 +13,12 @@ mod first_topics;
 mod first_users;
 mod http;
 mod image_variables;
-mod jaas;
 mod kafka_only;
 pub(crate) mod listeners;
 mod logging;
 mod nodes;
 mod of_listener;
+mod placeholders;
 mod security;
 mod suggestion;
 mod tls;
@@ -179,6 +179,8 @@ pub struct RawConfig {
     pub secret_files: BTreeMap<String, PathBuf>,
     /// Settings that only Apache Kafka knows.
     pub foreign: KafkaOnlySettings,
+    /// The config providers, once all sources are read.
+    pub providers: highwater_text::providers::Providers,
 }
 
 /// The values may be passwords.
@@ -293,6 +295,7 @@ impl Config {
             }
         }
         let mut given = given;
+        given.replace_placeholders()?;
         // Clients can see Kafka's settings of a broker, and this one.
         given.kafka.extend(given.own.remove_entry(ENFORCE));
         for (key, value) in &mut given.kafka {

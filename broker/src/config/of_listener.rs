@@ -74,7 +74,13 @@ impl<'a> OfListener<'a> {
                 return Ok(Some(Password::new(value.trim())));
             }
             if let Some(file) = self.given.secret_files.get(&key) {
-                return read_secret(file).map(Some);
+                let secret = read_secret(file)?;
+                // A password in a file is taken as it is. A login configuration is written like the setting.
+                if !key.ends_with("sasl.jaas.config") {
+                    return Ok(Some(secret));
+                }
+                let text = self.given.providers.resolve(&key, secret.text()).map_err(ConfigError::BadValue)?;
+                return Ok(Some(Password::new(&text)));
             }
         }
         Ok(None)
@@ -83,9 +89,8 @@ impl<'a> OfListener<'a> {
 
 /// Reads a file that contains nothing but a secret. Editors may add a line break and a byte-order mark.
 pub(super) fn read_secret(file: &Path) -> Result<Password, ConfigError> {
-    let text = std::fs::read_to_string(file);
-    let text = text.map_err(|source| ConfigError::Unreadable { path: file.to_owned(), source })?;
-    Ok(Password::new(text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n'])))
+    let text = highwater_text::file::read_secret(file);
+    text.map(|text| Password::new(&text)).map_err(|source| ConfigError::Unreadable { path: file.to_owned(), source })
 }
 
 #[cfg(test)]

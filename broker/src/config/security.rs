@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use super::jaas::{LoginModule, parse_modules, parse_section};
+use highwater_text::jaas::{LoginModule, parse_modules, parse_section};
+use highwater_text::providers::has_placeholder;
+
 use super::of_listener::OfListener;
 use super::tokens::{TokenSettings, tokens};
 use super::{ConfigError, KafkaListener, RawConfig};
@@ -165,7 +167,7 @@ pub(super) fn login(given: &RawConfig, listener: &str, is_tls: bool) -> Result<L
     };
     check_classes(&settings, &mechanisms).map_err(wrong)?;
     let users = if mechanisms.contains(&SaslMechanism::Plain) {
-        plain_users(&login_modules(given, &settings, listener)?).map_err(wrong)?
+        plain_users(&login_modules(given, listener, SaslMechanism::Plain)?).map_err(wrong)?
     } else {
         BTreeMap::new()
     };
@@ -219,24 +221,36 @@ pub(super) fn is_kafkas(class: &str) -> bool {
     KAFKAS_CLASSES.iter().any(|start| class.starts_with(start))
 }
 
-/// Returns the login modules of a listener: of `sasl.jaas.config`, or of the file that `KAFKA_OPTS` names.
-fn login_modules(
+/// Returns the login modules of a listener for a mechanism: of `sasl.jaas.config`, or of the file that `KAFKA_OPTS` names.
+pub(super) fn login_modules(
     given: &RawConfig,
-    settings: &OfListener<'_>,
     listener: &str,
+    mechanism: SaslMechanism,
 ) -> Result<Vec<LoginModule>, ConfigError> {
     const KEY: &str = "sasl.jaas.config";
     let wrong = |what: &str, reason: String| ConfigError::BadValue(format!("listener {listener}: {what}: {reason}"));
-    let of_mechanism = settings.secret(&format!("plain.{KEY}"))?;
+    let settings = OfListener::new(given, listener);
+    let of_mechanism = settings.secret(&format!("{}.{KEY}", mechanism.name().to_lowercase()))?;
     if let Some(text) = of_mechanism.map_or_else(|| settings.secret(KEY), |text| Ok(Some(text)))? {
         return parse_modules(text.text()).map_err(|reason| wrong(KEY, reason));
     }
+
     let Some(path) = &given.foreign.login_file else { return Ok(Vec::new()) };
-    let text = std::fs::read_to_string(path);
+    let text = highwater_text::file::read(path);
     let text = text.map_err(|source| ConfigError::Unreadable { path: path.clone(), source })?;
-    let sections = [&format!("{}.KafkaServer", listener.to_lowercase()), "KafkaServer"];
-    let modules = parse_section(&text, &sections).map_err(|reason| wrong(&path.display().to_string(), reason))?;
-    Ok(modules.unwrap_or_default())
+    let (file, sections) =
+        (path.display().to_string(), [&format!("{}.KafkaServer", listener.to_lowercase()), "KafkaServer"]);
+    let modules = parse_section(&text, &sections).map_err(|reason| wrong(&file, reason))?.unwrap_or_default();
+
+    // In such a file, Java would put its system properties in their place.
+    let mut options = modules.iter().flat_map(|module| &module.options);
+    match options.find(|(key, value)| (key.starts_with(USER) || key.starts_with("ssl.")) && has_placeholder(value)) {
+        Some((key, _)) => Err(wrong(
+            &file,
+            format!("{key} has a placeholder, which is not replaced in this file: use {KEY} with config.providers"),
+        )),
+        None => Ok(modules),
+    }
 }
 
 fn plain_users(modules: &[LoginModule]) -> Result<BTreeMap<String, Password>, String> {

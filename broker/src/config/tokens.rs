@@ -8,7 +8,7 @@ use highwater_core::config::{find, table};
 use hyper::Uri;
 
 use super::of_listener::OfListener;
-use super::security::{SaslMechanism, is_kafkas};
+use super::security::{SaslMechanism, is_kafkas, login_modules};
 use super::tls::{self, PemSource, StorePasswords};
 use super::{ConfigError, RawConfig};
 
@@ -60,6 +60,10 @@ impl KeySource {
         if let Some(path) = without_scheme.map(|path| path.strip_prefix("//").unwrap_or(path)) {
             return Ok(Self::File(PathBuf::from(path)));
         }
+        // Messages and the log show the address.
+        if address.split('/').take(3).any(|part| part.contains('@')) {
+            return Err(format!("{KEYS} has a user or a password, which are not sent: remove them"));
+        }
         match address.parse::<Uri>() {
             Ok(url) if url.scheme_str() == Some("https") => Ok(Self::Https(url)),
             _ => Err(format!(
@@ -105,10 +109,11 @@ pub(super) fn tokens(given: &RawConfig, listener: &str) -> Result<TokenSettings,
         )));
     }
     let retry = "sasl.oauthbearer.jwks.endpoint.retry.backoff";
+    let (authorities, trust_passwords) = provider_trust(given, listener)?;
     Ok(TokenSettings {
         keys: KeySource::parse(keys).map_err(wrong)?,
-        authorities: tls::authorities(given, listener)?,
-        trust_passwords: StorePasswords { store: settings.secret("ssl.truststore.password")?, key: None },
+        authorities,
+        trust_passwords,
         issuer,
         audiences,
         clock_skew: Duration::from_secs(number("sasl.oauthbearer.clock.skew.seconds")?),
@@ -116,6 +121,17 @@ pub(super) fn tokens(given: &RawConfig, listener: &str) -> Result<TokenSettings,
         refresh: ms("sasl.oauthbearer.jwks.endpoint.refresh.ms")?,
         retry: (ms(&format!("{retry}.ms"))?, ms(&format!("{retry}.max.ms"))?),
     })
+}
+
+/// Returns the CAs for the identity provider: those of the listener's login module, as in Kafka (KIP-768), or else those
+/// of the listener.
+fn provider_trust(given: &RawConfig, listener: &str) -> Result<(Option<PemSource>, StorePasswords), ConfigError> {
+    let modules = login_modules(given, listener, SaslMechanism::OauthBearer)?;
+    let modules = modules.into_iter().filter(|module| module.name() == "OAuthBearerLoginModule");
+    let of_module = RawConfig { kafka: modules.flat_map(|module| module.options).collect(), ..RawConfig::default() };
+    let source = if tls::authorities(&of_module, listener)?.is_some() { &of_module } else { given };
+    let store = OfListener::new(source, listener).secret("ssl.truststore.password")?;
+    Ok((tls::authorities(source, listener)?, StorePasswords { store, key: None }))
 }
 
 #[cfg(test)]
@@ -167,6 +183,21 @@ mod tests {
         ] {
             let error = read(kafka).expect_err(reason);
             assert!(error.starts_with("listener OUTSIDE: ") && error.contains(reason), "{error}");
+        }
+    }
+
+    /// The trust store in the login module was ignored, so the node never got the keys.
+    #[test]
+    fn the_login_module_names_the_ca_of_the_provider() {
+        let module = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required \
+                      ssl.truststore.location=\"/provider.p12\" ssl.truststore.password=\"of module\";";
+        let listener =
+            [(KEYS, "https://id.example"), (ISSUER, "a"), (AUDIENCE, "b"), ("ssl.truststore.location", "/ca")];
+        assert_eq!(read(&listener).expect("good").authorities, Some(PemSource::File("/ca".into(), "ca.crt")));
+        for key in ["listener.name.outside.oauthbearer.sasl.jaas.config", "sasl.jaas.config"] {
+            let found = read(&[&listener[..], &[(key, module)]].concat()).expect("good");
+            assert_eq!(found.authorities, Some(PemSource::File("/provider.p12".into(), "ca.crt")));
+            assert_eq!(found.trust_passwords.text().store, Some("of module"));
         }
     }
 }

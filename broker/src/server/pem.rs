@@ -13,7 +13,9 @@ pub(super) fn read(source: &PemSource) -> Result<KeyStore, String> {
         let PemSource::Inline(text) = source else { return Err(format!("cannot read {source:?}")) };
         return Ok(KeyStore::new(text.as_str()));
     };
-    std::fs::read(&path).map(KeyStore::new).map_err(|error| format!("cannot read {}: {error}", path.display()))
+    highwater_text::file::read_bytes(&path)
+        .map(KeyStore::new)
+        .map_err(|error| format!("cannot read {}: {error}", path.display()))
 }
 
 /// Returns the lists of revoked certificates in a file.

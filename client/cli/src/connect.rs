@@ -1,12 +1,14 @@
 //! The arguments that say how to connect, and the clients made from them.
 
+use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use highwater_client::{Client, ClientBuilder, ConsumerBuilder, ProducerBuilder, Sasl, Tls};
 
+use crate::client_properties::ClientProperties;
 use crate::failure::Failure;
-use crate::{input, password, properties};
+use crate::password;
 
 const BOOTSTRAP: &str = "bootstrap.servers";
 /// Stands for the CAs of the operating system.
@@ -18,6 +20,8 @@ const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 pub(crate) struct Connect {
     /// Connect to these brokers first, separated by commas; the default port is 9092 [default: 127.0.0.1:9092].
     #[arg(short, long, alias = "bootstrap-server", value_name = "HOST[:PORT]", env = "HIGHWATER_BOOTSTRAP")]
+    // The value may be a URL with a password.
+    #[arg(hide_env_values = true)]
     pub(crate) bootstrap: Option<String>,
     /// Connect with TLS, and use ca.crt, tls.crt and tls.key in this directory. `system` trusts the CAs of the operating system.
     #[arg(long, value_name = "DIR", env = "HIGHWATER_TLS", num_args = 0..=1, default_missing_value = SYSTEM)]
@@ -44,6 +48,9 @@ pub(crate) struct Connect {
     /// The password that was asked for: once, although some commands connect again.
     #[arg(skip)]
     typed: Arc<OnceLock<String>>,
+    /// The properties, read once: the file may be a pipe.
+    #[arg(skip)]
+    read: Arc<OnceLock<ClientProperties>>,
 }
 
 impl Connect {
@@ -59,7 +66,8 @@ impl Connect {
 
     /// Flags win over variables, and these over the file.
     pub(crate) fn builder(&self) -> Result<ClientBuilder, Failure> {
-        let (from_file, set) = (self.file_properties()?, self.properties()?);
+        let ClientProperties { of_file: from_file, of_flags } = self.properties()?;
+        self.check_flags()?;
         let of_file = from_file.iter().rfind(|(key, _)| key == BOOTSTRAP).map(|(_, value)| value.clone());
         let bootstrap = self.bootstrap.clone().or_else(|| variable("HIGHWATER_URL")).or(of_file);
         let mut builder = Client::builder(bootstrap.as_deref().unwrap_or(DEFAULT_BOOTSTRAP)).client_id("highwater-cli");
@@ -78,14 +86,37 @@ impl Connect {
             // Of the user that a property names.
             builder = builder.set("sasl.password", &password).map_err(usage)?;
         }
-        for (key, value) in &set {
-            if is_in(Client::properties(), key) {
-                builder = builder.set(key, value).map_err(usage)?;
-            } else if !is_known(key) {
-                return Err(unknown(key));
-            }
+        for (key, value) in of_flags.iter().filter(|(key, _)| is_in(Client::properties(), key)) {
+            builder = builder.set(key, value).map_err(usage)?;
         }
         Ok(builder)
+    }
+
+    /// Rejects flags that would be ignored. Variables are set for many commands, so they may be unused.
+    fn check_flags(&self) -> Result<(), Failure> {
+        let wrong = |reason: &str| Err(Failure::Usage(reason.to_owned()));
+        let properties = self.properties()?;
+        let has_user = self.user.as_ref().is_some_and(|user| !user.is_empty())
+            || properties.get("sasl.username").or(properties.get("sasl.jaas.config")).is_some();
+        let has_password = is_flag(self.password_file.as_ref(), "HIGHWATER_PASSWORD_FILE");
+
+        if has_password && !has_user {
+            return wrong(
+                "--password-file is for the login of this command, and needs --user. For the password that `user create` \
+                 and `user password` set, use --new-password-file",
+            );
+        }
+        if is_flag(self.token_file.as_ref(), "HIGHWATER_TOKEN_FILE") && (has_password || self.is_user_a_flag()) {
+            return wrong("log in either with --token-file, or with --user and a password");
+        }
+        if is_flag(self.tls_server_name.as_ref(), "HIGHWATER_TLS_SERVER_NAME") && given(self.tls.as_ref()).is_none() {
+            return wrong("--tls-server-name needs --tls");
+        }
+        Ok(())
+    }
+
+    fn is_user_a_flag(&self) -> bool {
+        is_flag(self.user.as_ref(), "HIGHWATER_USER")
     }
 
     fn tls(&self) -> Option<Tls> {
@@ -110,7 +141,7 @@ impl Connect {
 
     /// Returns how to log in, if a flag or a variable says so.
     fn sasl(&self) -> Result<Option<Sasl>, Failure> {
-        if let Some(file) = given(self.token_file.as_ref()) {
+        if let Some(file) = given(self.token_file.as_ref()).filter(|_| !self.is_user_a_flag()) {
             return Ok(Some(Sasl::token_file(file)));
         }
         let Some(user) = self.user.as_ref().filter(|user| !user.is_empty()) else {
@@ -141,7 +172,7 @@ impl Connect {
 
     /// Applies the properties of producers.
     pub(crate) fn producer(&self, mut builder: ProducerBuilder) -> Result<ProducerBuilder, Failure> {
-        for (key, value) in self.file_properties()?.iter().chain(&self.properties()?) {
+        for (key, value) in self.properties()?.all() {
             if is_in(ProducerBuilder::properties(), key) {
                 builder = builder.set(key, value).map_err(usage)?;
             }
@@ -151,7 +182,7 @@ impl Connect {
 
     /// Applies the properties of consumers.
     pub(crate) fn consumer(&self, mut builder: ConsumerBuilder) -> Result<ConsumerBuilder, Failure> {
-        for (key, value) in self.file_properties()?.iter().chain(&self.properties()?) {
+        for (key, value) in self.properties()?.all() {
             if is_in(ConsumerBuilder::properties(), key) {
                 builder = builder.set(key, value).map_err(usage)?;
             }
@@ -161,31 +192,22 @@ impl Connect {
 
     /// Returns the value of a property, if it is set.
     pub(crate) fn value_of(&self, name: &str) -> Result<Option<String>, Failure> {
-        let mut all = self.file_properties()?.into_iter().chain(self.properties()?);
-        Ok(all.rfind(|(key, _)| key == name).map(|(_, value)| value))
+        Ok(self.properties()?.get(name).map(str::to_owned))
     }
 
-    fn properties(&self) -> Result<Vec<(String, String)>, Failure> {
-        let pair = |text: &String| {
-            let (key, value) =
-                text.split_once('=').ok_or_else(|| Failure::Usage(format!("-X {text} is not KEY=VALUE")))?;
-            Ok((key.trim().to_owned(), value.trim().to_owned()))
-        };
-        self.property.iter().map(pair).collect()
+    fn properties(&self) -> Result<&ClientProperties, Failure> {
+        if let Some(properties) = self.read.get() {
+            return Ok(properties);
+        }
+        let properties = ClientProperties::read(self.command_config.as_deref(), &self.property)?;
+        Ok(self.read.get_or_init(|| properties))
     }
+}
 
-    /// Reads the file with properties. Names that mean nothing here are skipped, because Kafka's clients have more; but not
-    /// those that differ from a known one in a single letter.
-    fn file_properties(&self) -> Result<Vec<(String, String)>, Failure> {
-        let Some(file) = &self.command_config else { return Ok(Vec::new()) };
-        let text = input::read_file(file)?;
-        let all = properties::properties(&text);
-        let slip = all.iter().filter(|(key, _)| !is_known(key)).find_map(|(key, _)| {
-            let meant = known().find(|name| strsim::osa_distance(&key.to_lowercase(), name) <= 1)?;
-            Some(format!("{}: unknown property {key}: did you mean {meant}?", file.display()))
-        });
-        slip.map_or(Ok(all), |slip| Err(Failure::Usage(slip)))
-    }
+/// Whether an argument has a value that does not come from its variable.
+fn is_flag(value: Option<&impl AsRef<OsStr>>, variable: &str) -> bool {
+    let value = value.map(AsRef::as_ref).filter(|value| !value.is_empty());
+    value.is_some() && value != std::env::var_os(variable).as_deref()
 }
 
 /// Returns a file that is named. Scripts set variables to nothing.
@@ -200,25 +222,6 @@ fn variable(name: &str) -> Option<String> {
 
 fn is_in(names: &[&str], key: &str) -> bool {
     names.contains(&key)
-}
-
-fn known() -> impl Iterator<Item = &'static str> {
-    [Client::properties(), ProducerBuilder::properties(), ConsumerBuilder::properties()].into_iter().flatten().copied()
-}
-
-fn is_known(key: &str) -> bool {
-    known().any(|name| name == key)
-}
-
-fn unknown(key: &str) -> Failure {
-    /// The least similarity of a name that is suggested.
-    const MIN_SIMILARITY: f64 = 0.75;
-    let nearest = known()
-        .map(|name| (strsim::jaro_winkler(key, name), name))
-        .filter(|(similarity, _)| *similarity >= MIN_SIMILARITY)
-        .max_by(|one, other| one.0.total_cmp(&other.0));
-    let hint = nearest.map(|(_, name)| format!(": did you mean {name}?")).unwrap_or_default();
-    Failure::Usage(format!("unknown property {key}{hint}"))
 }
 
 fn usage(error: highwater_client::Error) -> Failure {

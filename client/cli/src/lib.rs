@@ -5,6 +5,7 @@
 mod acl;
 mod apply;
 mod bench;
+mod client_properties;
 mod cluster;
 mod completion;
 mod confirm;
@@ -26,7 +27,6 @@ mod partitions;
 mod password;
 mod produce;
 mod progress;
-mod properties;
 mod quota;
 mod record;
 mod settings;
@@ -42,7 +42,6 @@ use std::future::Future;
 use std::process::ExitCode;
 
 use failure::Failure;
-pub use properties::properties;
 pub use suggestion::nearest;
 
 /// Threads for the client's tasks. The main thread reads and writes files.

@@ -1,9 +1,10 @@
 //! Passwords: typed at the terminal, read from files, or made.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 
+use highwater_text::file::{read_secret, secret_of};
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
 use crate::failure::Failure;
@@ -36,12 +37,8 @@ pub(crate) fn ask(user: &str) -> Result<String, Failure> {
 
 /// Reads a password from a file, or from standard input if the name is `-`.
 pub(crate) fn read(file: &Path) -> Result<String, Failure> {
-    if file.as_os_str() != "-" {
-        return input::read_file(file).map(|text| line(&text));
-    }
-    let mut text = String::new();
-    std::io::stdin().read_to_string(&mut text)?;
-    Ok(line(&text))
+    let read = if file.as_os_str() == "-" { secret_of(std::io::stdin()) } else { read_secret(file) };
+    read.map_err(|error| input::unreadable(file, &error))
 }
 
 /// Returns a text without what editors add to it: a line break, and a byte-order mark.

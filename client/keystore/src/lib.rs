@@ -83,7 +83,8 @@ impl KeyStore {
 
     /// Returns the text of a PEM file, with each marker and each line of Base64 on a line of its own.
     pub fn pem(&self) -> Result<String, String> {
-        std::str::from_utf8(&self.0).map(in_lines).map_err(|_| "it is neither PEM nor a PKCS#12 key store".to_owned())
+        let text = highwater_text::file::decode(&self.0).map_err(|_| "it is neither PEM nor a PKCS#12 key store")?;
+        Ok(in_lines(&text))
     }
 
     fn pem_certificates(&self) -> Result<Vec<CertificateDer<'static>>, String> {

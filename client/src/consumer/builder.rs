@@ -319,10 +319,10 @@ impl ConsumerBuilder {
                 }
             }
             "auto.offset.reset" => {
-                self.start_from = match value {
-                    "earliest" => Some(StartFrom::Earliest),
-                    "latest" => Some(StartFrom::Latest),
-                    "none" => None,
+                self.start_from = match value.to_ascii_lowercase().as_str() {
+                    "earliest" | "smallest" | "beginning" => Some(StartFrom::Earliest),
+                    "latest" | "largest" | "end" => Some(StartFrom::Latest),
+                    "none" | "error" => None,
                     _ => return Err(property::invalid_value(key, value, "earliest, latest or none")),
                 }
             }

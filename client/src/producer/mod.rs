@@ -279,7 +279,7 @@ impl ProducerBuilder {
     pub fn set(self, key: &str, value: &str) -> Result<Self> {
         let wrong = |wanted: &str| property::invalid_value(key, value, wanted);
         Ok(match key {
-            "acks" => match value {
+            "acks" => match value.to_ascii_lowercase().as_str() {
                 "0" => self.acks(Acks::None),
                 "1" => self.acks(Acks::Leader),
                 "all" | "-1" => self.acks(Acks::All),
@@ -293,7 +293,7 @@ impl ProducerBuilder {
             "batch.size" => self.batch_bytes(property::number(key, value)?),
             "buffer.memory" => self.max_buffered_bytes(property::number(key, value)?),
             "compression.type" => {
-                let codec = Compression::from_name(value);
+                let codec = Compression::from_name(&value.to_ascii_lowercase());
                 self.compression(codec.ok_or_else(|| wrong("none, gzip, snappy, lz4 or zstd"))?)
             }
             "delivery.timeout.ms" => self.delivery_timeout(property::milliseconds(key, value)?),

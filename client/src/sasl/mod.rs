@@ -1,7 +1,6 @@
 //! Logins: who this client is, and how it proves that to a broker.
 
 mod attempts;
-mod jaas;
 mod login;
 mod scram;
 
@@ -11,6 +10,7 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
 
+use highwater_text::jaas;
 use parking_lot::Mutex;
 
 pub(crate) use attempts::Attempts;
@@ -201,8 +201,9 @@ impl Sasl {
         // The value has a password, so no error may quote it.
         let wrong = |why: &str| Error::new(Kind::Config, format!("property {key} {why}"));
         let form = "must have the form `CLASS required username=\"…\" password=\"…\";`";
-        let module = jaas::LoginModule::parse(value).ok_or_else(|| wrong(form))?;
-        match module.class.as_str() {
+        let modules = jaas::parse_modules(value).map_err(|why| wrong(&format!("{form}: {why}")))?;
+        let [module] = modules.as_slice() else { return Err(wrong(&format!("{form}, with one login module"))) };
+        match module.name() {
             "PlainLoginModule" => self.mechanism = Some(Mechanism::Plain),
             "ScramLoginModule" => {}
             // The token comes from elsewhere.
@@ -212,7 +213,10 @@ impl Sasl {
             }
             other => return Err(wrong(&format!("names {other}: use ScramLoginModule or PlainLoginModule"))),
         }
-        let option = |name: &str| module.option(name).ok_or_else(|| wrong(&format!("has no {name}")));
+        if module.options.get("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+            return Err(wrong("has tokenauth, and delegation tokens are not supported: log in with a password"));
+        }
+        let option = |name: &str| module.options.get(name).ok_or_else(|| wrong(&format!("has no {name}")));
         option("username")?.clone_into(&mut self.user);
         self.secret = Secret::Password(option("password")?.to_owned());
         Ok(())
@@ -262,10 +266,10 @@ impl Sasl {
 
 /// Reads a password or token. Editors may add a line break and a byte-order mark.
 fn read_line(file: &std::path::Path) -> std::result::Result<String, String> {
-    let text = std::fs::read_to_string(file).map_err(|error| format!("cannot read {}: {error}", file.display()))?;
-    match text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']) {
-        "" => Err(format!("{} is empty", file.display())),
-        line => Ok(line.to_owned()),
+    match highwater_text::file::read_secret(file) {
+        Err(error) => Err(format!("cannot read {}: {error}", file.display())),
+        Ok(line) if line.is_empty() => Err(format!("{} is empty", file.display())),
+        Ok(line) => Ok(line),
     }
 }
 

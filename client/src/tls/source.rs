@@ -15,9 +15,9 @@ pub(super) enum Source {
 impl Source {
     pub(super) fn read(&self) -> Result<KeyStore, String> {
         match self {
-            Self::File(file) => {
-                std::fs::read(file).map(KeyStore::new).map_err(|why| format!("cannot read {self}: {why}"))
-            }
+            Self::File(file) => highwater_text::file::read_bytes(file)
+                .map(KeyStore::new)
+                .map_err(|why| format!("cannot read {self}: {why}")),
             Self::Text(text) => Ok(KeyStore::new(text.as_str())),
         }
     }

@@ -10,6 +10,7 @@ mod quotas;
 mod records;
 mod security;
 mod test_broker;
+mod text_files;
 mod topics;
 mod transactions;
 

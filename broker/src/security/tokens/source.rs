@@ -37,7 +37,7 @@ pub(super) async fn read(settings: &TokenSettings) -> Result<Bytes, String> {
 }
 
 pub(super) fn read_file(path: &Path) -> Result<Bytes, String> {
-    std::fs::read(path).map(Bytes::from).map_err(|error| error.to_string())
+    highwater_text::file::read(path).map(Bytes::from).map_err(|error| error.to_string())
 }
 
 /// Prepares a connection. The CAs are read each time, so that new ones need no restart.

@@ -38,12 +38,6 @@ pub(super) struct Entry<'a> {
 
 /// Parses a file, and returns its outermost table.
 pub(super) fn parse(text: &str) -> Result<DeValue<'_>, Mistake> {
-    if let Some(at) = text.find('\0') {
-        return Err(Mistake::new(
-            at,
-            "the text has zero bytes, as UTF-16 without a byte-order mark has: save it as UTF-8",
-        ));
-    }
     let wrong = |error: toml::de::Error| {
         let at = error.span().map(|span| span.start);
         let mut line = text.get(at.unwrap_or(0)..).unwrap_or_default().chars().take_while(|letter| *letter != '\n');

@@ -15,18 +15,18 @@ use crate::record::CliRecord;
 
 /// The largest line and the largest raw file.
 const MAX_BYTES: u64 = 256 << 20;
+/// The largest file for `apply`.
+const MAX_DOCUMENT_BYTES: u64 = 64 << 20;
 
 /// Reads a text file, as editors and Windows save it.
 pub(crate) fn read_file(path: &Path) -> Result<String, Failure> {
-    let cannot = |error: std::io::Error| {
-        let reason = format!("cannot read {}: {error}", path.display());
-        if error.kind() == ErrorKind::NotFound { Failure::NotFound(reason) } else { Failure::Usage(reason) }
-    };
-    let mut bytes = Vec::new();
-    let source = File::open(path).and_then(|file| text::decoded(Box::new(BufReader::new(file))));
-    source.and_then(|mut source| source.read_to_end(&mut bytes)).map_err(cannot)?;
-    String::from_utf8(bytes)
-        .map_err(|_| Failure::Usage(format!("{} is not UTF-8 text: save it as UTF-8", path.display())))
+    highwater_text::file::read_at_most(path, MAX_DOCUMENT_BYTES).map_err(|error| unreadable(path, &error))
+}
+
+/// Returns the failure for a file that an argument names.
+pub(crate) fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
+    let reason = format!("cannot read {}: {error}", path.display());
+    if error.kind() == ErrorKind::NotFound { Failure::NotFound(reason) } else { Failure::Usage(reason) }
 }
 
 /// How the input is divided into records.

@@ -66,13 +66,12 @@ fn escaped(value: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::escaped;
-    use crate::properties::properties;
 
     #[test]
     fn java_reads_what_was_written() {
         let value = "C:\\M\u{fc}ller \u{1f600}";
         let line = format!("a={}", escaped(value));
         assert_eq!(line, "a=C:\\\\M\\u00fcller \\ud83d\\ude00");
-        assert_eq!(properties(&line), [("a".to_owned(), value.to_owned())]);
+        assert_eq!(highwater_text::properties::parse(&line).expect("good")[0].value, value);
     }
 }

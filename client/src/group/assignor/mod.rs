@@ -35,8 +35,14 @@ impl FromStr for Assignor {
     type Err = Error;
 
     fn from_str(name: &str) -> Result<Self> {
+        let name = match name.strip_prefix("org.apache.kafka.clients.consumer.") {
+            Some("RangeAssignor") => Self::Range.name(),
+            Some("RoundRobinAssignor") => Self::RoundRobin.name(),
+            Some("CooperativeStickyAssignor") => Self::CooperativeSticky.name(),
+            _ => name,
+        };
         let known = [Self::Range, Self::RoundRobin, Self::CooperativeSticky].into_iter();
-        known.into_iter().find(|assignor| assignor.name() == name).ok_or_else(|| {
+        known.into_iter().find(|assignor| assignor.name().eq_ignore_ascii_case(name)).ok_or_else(|| {
             property::invalid_value("partition.assignment.strategy", name, "range, roundrobin or cooperative-sticky")
         })
     }

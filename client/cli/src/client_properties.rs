@@ -1,0 +1,137 @@
+//! The client properties of a command: those in the file of `--command-config`, and those of `-X`.
+
+use std::path::Path;
+
+use highwater_client::{Client, ConsumerBuilder, ProducerBuilder};
+use highwater_text::properties::{self, Property};
+use highwater_text::providers::{self, Providers};
+
+use crate::failure::Failure;
+use crate::input;
+
+/// Names that only librdkafka has, with those of Java.
+const OF_LIBRDKAFKA: [(&str, &str); 9] = [
+    ("compression.codec", "compression.type"),
+    ("fetch.message.max.bytes", "max.partition.fetch.bytes"),
+    ("fetch.wait.max.ms", "fetch.max.wait.ms"),
+    ("max.in.flight", "max.in.flight.requests.per.connection"),
+    ("message.timeout.ms", "delivery.timeout.ms"),
+    ("metadata.broker.list", "bootstrap.servers"),
+    ("queue.buffering.max.ms", "linger.ms"),
+    ("request.required.acks", "acks"),
+    ("socket.timeout.ms", "request.timeout.ms"),
+];
+
+/// The command would trust a broker that the file says not to trust.
+const REVOCATION_LIST: &str = "ssl.crl.location";
+
+/// Properties without effect here, whose writer would expect other records or another connection.
+const NOTABLE: [&str; 6] = [
+    "interceptor.classes",
+    "partitioner",
+    "partitioner.class",
+    "ssl.cipher.suites",
+    "ssl.enabled.protocols",
+    "transactional.id",
+];
+
+/// Properties that the client knows, by Java's names and with their placeholders replaced. Later ones win.
+#[derive(Clone, Default)]
+pub(crate) struct ClientProperties {
+    pub(crate) of_file: Vec<(String, String)>,
+    pub(crate) of_flags: Vec<(String, String)>,
+}
+
+/// The values may be passwords.
+impl std::fmt::Debug for ClientProperties {
+    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        to.debug_list().entries(self.all().map(|(key, _)| key)).finish()
+    }
+}
+
+impl ClientProperties {
+    /// Reads a file, and the arguments of `-X`.
+    pub(crate) fn read(file: Option<&Path>, flags: &[String]) -> Result<Self, Failure> {
+        let of_file = file.map(read_file).transpose()?.unwrap_or_default();
+        let of_flags = flags.iter().map(|flag| parse_flag(flag)).collect::<Result<Vec<_>, _>>()?;
+
+        let providers = Providers::new(of_file.iter().chain(&of_flags).map(|(key, value)| (key, value)));
+        let resolve = |(key, value): (String, String)| {
+            let value = providers.resolve(&key, &value).map_err(Failure::Usage)?;
+            Ok::<_, Failure>((key, value))
+        };
+        let is_used = |(key, _): &(String, String)| is_known(key);
+        Ok(Self {
+            of_file: of_file.into_iter().filter(is_used).map(resolve).collect::<Result<_, _>>()?,
+            of_flags: of_flags.into_iter().filter(is_used).map(resolve).collect::<Result<_, _>>()?,
+        })
+    }
+
+    /// Returns those of the file, then those of flags.
+    pub(crate) fn all(&self) -> impl DoubleEndedIterator<Item = &(String, String)> {
+        self.of_file.iter().chain(&self.of_flags)
+    }
+
+    /// Returns the value of a property, if it is set.
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
+        self.all().rfind(|(key, _)| key == name).map(|(_, value)| value.as_str())
+    }
+}
+
+/// Names that mean nothing here are allowed, because Kafka's clients have more; but not those that differ from a known one
+/// in a single letter.
+fn read_file(file: &Path) -> Result<Vec<(String, String)>, Failure> {
+    let wrong = |reason: String| Failure::Usage(format!("{}: {reason}", file.display()));
+    let text = highwater_text::file::read(file).map_err(|error| input::unreadable(file, &error))?;
+    let mut all = Vec::new();
+    for Property { key, value, .. } in properties::parse(&text).map_err(wrong)? {
+        let key = javas_name(&key);
+        if !is_known(key)
+            && let Some(meant) = known().find(|name| is_slip(key, name))
+        {
+            return Err(wrong(format!("unknown property {key}: did you mean {meant}?")));
+        }
+        if key == REVOCATION_LIST && !value.is_empty() {
+            return Err(wrong(format!("{key} is not supported: to connect without that check, remove it")));
+        }
+        if NOTABLE.contains(&key) && !value.is_empty() {
+            eprintln!("highwater: {}: {key} has no effect on this command", file.display());
+        }
+        all.push((key.to_owned(), value));
+    }
+    Ok(all)
+}
+
+fn parse_flag(flag: &str) -> Result<(String, String), Failure> {
+    let (key, value) = properties::split_argument(flag).map_err(|reason| Failure::Usage(format!("-X {reason}")))?;
+    let key = javas_name(key);
+    if is_known(key) || providers::is_setting(key) { Ok((key.to_owned(), value.to_owned())) } else { Err(unknown(key)) }
+}
+
+fn javas_name(key: &str) -> &str {
+    OF_LIBRDKAFKA.iter().find(|(name, _)| *name == key).map_or(key, |(_, javas)| *javas)
+}
+
+fn is_slip(key: &str, name: &str) -> bool {
+    key.len().abs_diff(name.len()) <= 1 && strsim::osa_distance(&key.to_lowercase(), name) <= 1
+}
+
+fn known() -> impl Iterator<Item = &'static str> {
+    [Client::properties(), ProducerBuilder::properties(), ConsumerBuilder::properties()].into_iter().flatten().copied()
+}
+
+fn is_known(key: &str) -> bool {
+    known().any(|name| name == key)
+}
+
+fn unknown(key: &str) -> Failure {
+    /// The least similarity of a name that is suggested.
+    const MIN_SIMILARITY: f64 = 0.75;
+    let nearest = known()
+        .map(|name| (strsim::jaro_winkler(key, name), name))
+        .filter(|(similarity, _)| *similarity >= MIN_SIMILARITY)
+        .max_by(|one, other| one.0.total_cmp(&other.0));
+    let hint = nearest.map(|(_, name)| format!(": did you mean {name}?")).unwrap_or_default();
+    // What follows a space or a colon was meant as the value.
+    Failure::Usage(format!("unknown property {}{hint}", key.split([' ', ':']).next().unwrap_or_default()))
+}

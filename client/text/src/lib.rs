@@ -1,0 +1,8 @@
+//! Reads the text that users write for Kafka, for the broker, the client and the command line.
+//!
+//! It does not know what a setting means. No error quotes the text, because any line may hold a secret.
+
+pub mod file;
+pub mod jaas;
+pub mod properties;
+pub mod providers;

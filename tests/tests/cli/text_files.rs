@@ -1,0 +1,108 @@
+//! Files and arguments that were written for Kafka, or saved on Windows, from the broker's start to a login.
+
+use std::path::Path;
+use std::process::Command;
+
+use highwater_tests::process::{Process, binary};
+
+use crate::test_broker::{OK, TestBroker, USAGE, finish, spawn_with};
+
+const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+const PROVIDER: &str =
+    "config.providers=file\nconfig.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n";
+
+fn save(dir: &Path, name: &str, bytes: impl AsRef<[u8]>) -> String {
+    let path = dir.join(name);
+    std::fs::write(&path, bytes).expect("writes");
+    path.display().to_string()
+}
+
+/// As `>` in PowerShell 5 writes it.
+fn utf_16(text: &str) -> Vec<u8> {
+    format!("\u{feff}{}", text.replace('\n', "\r\n")).encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
+fn latin_1(text: &str) -> Vec<u8> {
+    text.chars().map(|letter| u8::try_from(letter).expect("in Latin-1")).collect()
+}
+
+/// An accent in a comment stopped the start, and the text of a placeholder became the password.
+#[test]
+fn a_password_comes_through_a_provider_in_any_encoding() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let placeholder = format!("${{file:{}:bob}}", save(dir.path(), "secrets", utf_16("bob=grün\n")));
+    let server = format!("# Größe\r{PROVIDER}sasl.jaas.config={PLAIN} \\\r  user_bob=\"{placeholder}\";\r");
+    let variable = format!("HIGHWATER_CONFIG={}", save(dir.path(), "server.properties", latin_1(&server)));
+    let settings = [("listeners", "SASL_PLAINTEXT://127.0.0.1:0"), ("sasl.enabled.mechanisms", "PLAIN")];
+    let node = Process::start_on_listeners_under(&["env", &variable], &dir.path().join("data"), &settings);
+    let address = node.kafka().to_string();
+    let list = |more: &[&str]| finish(spawn_with(&[&["topic", "list"], more].concat(), &[]), b"");
+
+    let client = format!(
+        "metadata.broker.list={address}\nsecurity.protocol=SASL_PLAINTEXT\n{PROVIDER}\
+         sasl.jaas.config={PLAIN} username = \"bob\" password = \"{placeholder}\"; // test\n"
+    );
+    let done = list(&["--command-config", &save(dir.path(), "client.properties", utf_16(&client))]);
+    assert_eq!(done.code, OK, "{}", done.stderr);
+
+    for (password, is_right) in [(utf_16("grün\n"), true), (latin_1("grün\r\n"), true), (placeholder.into(), false)] {
+        let file = save(dir.path(), "password", password);
+        let done = list(&["-b", &address, "--user", "bob", "--password-file", &file, "-X", "sasl.mechanism=PLAIN"]);
+        assert_eq!(done.code == OK, is_right, "{}", done.stderr);
+    }
+}
+
+#[test]
+fn a_start_that_fails_names_the_cause_and_no_secret() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let login = "listeners=SASL_PLAINTEXT://127.0.0.1:0\nsasl.enabled.mechanisms=PLAIN\nsasl.jaas.config=";
+    for (name, text, reason) in [
+        ("a.toml", "[security]\nadmin.password = s3cret\n".to_owned(), "line 2 is not TOML"),
+        ("a.conf", "ssl.key.password=s3cret\n".to_owned(), "needs a name that ends in .properties"),
+        ("a.properties", "ssl.key.password=s3cret\\user\n".to_owned(), "line 1: \\u needs four"),
+        ("a.properties", format!("{login}{PLAIN} user_a=my s3cret;"), "option 2 of"),
+        ("a.properties", format!("{login}{PLAIN} user_a=\"${{s3cret:a}}\";"), "config.providers lists no provider"),
+        ("a.properties", "#".repeat(5 << 20), "larger than the limit of 4 MiB"),
+    ] {
+        let mut command = Command::new("timeout");
+        command.arg("20").arg(binary()).args(["serve", "--http", "127.0.0.1:0", "--dir"]).arg(dir.path().join("data"));
+        let ended = command.args(["--config", &save(dir.path(), name, text)]).output().expect("runs");
+        let said = String::from_utf8(ended.stderr).expect("text");
+        assert!(ended.status.code() == Some(1) && said.contains(reason) && !said.contains("s3cret"), "{said}");
+    }
+}
+
+#[test]
+fn client_properties_of_java_and_librdkafka_work() {
+    let broker = TestBroker::new();
+    let dir = tempfile::tempdir().expect("a directory");
+    let text = "partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor\n\
+                auto.offset.reset=smallest\nenable.auto.commit=False\nacks=ALL\nqueue.buffering.max.ms=0.5\n";
+    let file = save(dir.path(), "client.properties", text);
+    broker.ok(&["produce", "t", "--create", "--command-config", &file], "a\n");
+    assert_eq!(broker.consumed(&["t", "-f", "%v", "--command-config", &file]), "a");
+}
+
+/// `user create --password-file` generated another password, and `6M` was six minutes.
+#[test]
+fn arguments_that_would_be_ignored_or_misread_are_rejected() {
+    let broker = TestBroker::new();
+    let dir = tempfile::tempdir().expect("a directory");
+    let secret = save(dir.path(), "secret", "s3cret\n");
+    let revoked = save(dir.path(), "client.properties", "ssl.crl.location=ca.crl\n");
+    for (arguments, reason) in [
+        (&["user", "create", "app", "--password-file", &secret][..], "--new-password-file"),
+        (&["topics", "--user", "app", "--token-file", &secret], "either with --token-file"),
+        (&["topics", "--tls-server-name", "broker"], "needs --tls"),
+        (&["topics", "--command-config", &revoked], "ssl.crl.location is not supported"),
+        (&["topics", "-X", "sasl.password=${env:s3cret}"], "config.providers lists no provider"),
+        (&["topics", "-X", "sasl.password s3cret"], "is not KEY=VALUE"),
+        (&["topic", "create", "t", "-c", "retention.ms=6M"], "months"),
+    ] {
+        let said = broker.fails(USAGE, arguments);
+        assert!(said.contains(reason) && !said.contains("s3cret"), "{said}");
+    }
+
+    let help = finish(spawn_with(&["topics", "--help"], &[("HIGHWATER_BOOTSTRAP", "kafka://a:s3cret@b")]), b"");
+    assert!(help.text().contains("HIGHWATER_BOOTSTRAP") && !help.text().contains("s3cret"), "{}", help.text());
+}
