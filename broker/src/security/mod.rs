@@ -5,6 +5,7 @@ mod authorizer;
 pub(crate) mod certificate_name;
 pub(crate) mod cluster_secret;
 mod exchange;
+mod java_pattern;
 mod name_rules;
 pub(crate) mod password;
 mod password_checker;

@@ -3,7 +3,13 @@
 use std::fmt;
 use std::sync::LazyLock;
 
-use regex::{Captures, Regex};
+use fancy_regex::RegexBuilder;
+use regex::Regex;
+
+use super::java_pattern;
+
+/// How often a pattern with look-around or references may go back in one name.
+const MAX_BACKTRACKS: usize = 100_000;
 
 /// A rule with its separator. In patterns and replacements, a backslash makes a slash a part of them.
 static RULE: LazyLock<Regex> = LazyLock::new(|| {
@@ -22,10 +28,17 @@ enum Rule {
     /// `DEFAULT`: the name stays as it is.
     Keep,
     Replace {
-        pattern: Regex,
-        replacement: String,
+        pattern: Box<fancy_regex::Regex>,
+        replacement: Vec<Part>,
         case: Case,
     },
+}
+
+/// A part of a replacement.
+#[derive(Clone)]
+enum Part {
+    Letter(char),
+    Group(usize),
 }
 
 #[derive(Clone, Copy)]
@@ -44,10 +57,10 @@ impl NameRules {
             let wrong = |reason: &str| format!("ssl.principal.mapping.rules {rest}: {reason}");
             let found = RULE.captures(rest).ok_or_else(|| wrong("write RULE:PATTERN/REPLACEMENT/ or DEFAULT"))?;
             if let Some(pattern) = found.get(1) {
-                let pattern = Regex::new(&format!("^(?:{})$", pattern.as_str()));
+                let pattern = compile(pattern.as_str()).map_err(|reason| wrong(&reason))?;
                 rules.push(Rule::Replace {
-                    pattern: pattern.map_err(|error| wrong(&error.to_string()))?,
-                    replacement: found[2].to_owned(),
+                    replacement: parse_replacement(&found[2], &pattern).map_err(|reason| wrong(&reason))?,
+                    pattern: Box::new(pattern),
                     case: match &found[3] {
                         "L" => Case::Lower,
                         "U" => Case::Upper,
@@ -64,40 +77,65 @@ impl NameRules {
 
     /// Returns the name of a user, or nothing if no rule fits the name of the certificate.
     pub(crate) fn apply(&self, name: &str) -> Option<String> {
-        self.rules.iter().find_map(|rule| match rule {
-            Rule::Keep => Some(name.to_owned()),
-            Rule::Replace { pattern, replacement, case } => {
-                let replaced = replace(replacement, &pattern.captures(name)?);
-                Some(match case {
-                    Case::Same => replaced,
-                    Case::Lower => replaced.to_lowercase(),
-                    Case::Upper => replaced.to_uppercase(),
-                })
+        for rule in &self.rules {
+            let Rule::Replace { pattern, replacement, case } = rule else { return Some(name.to_owned()) };
+            // If it is unknown whether this rule fits, a later one must not decide.
+            let Some(found) = pattern.captures(name).ok()? else { continue };
+
+            let mut user = String::new();
+            for part in replacement {
+                match part {
+                    Part::Letter(letter) => user.push(*letter),
+                    Part::Group(group) => user.push_str(found.get(*group).map_or("", |group| group.as_str())),
+                }
             }
-        })
+            return Some(match case {
+                Case::Same => user,
+                Case::Lower => user.to_lowercase(),
+                Case::Upper => user.to_uppercase(),
+            });
+        }
+        None
     }
 }
 
-/// Puts groups in the place of `$1` and the like, as Java does: `$12` is group 1 and a 2 if there is no group 12.
-fn replace(replacement: &str, found: &Captures<'_>) -> String {
-    let mut replaced = String::new();
-    let mut signs = replacement.chars().peekable();
+fn compile(pattern: &str) -> Result<fancy_regex::Regex, String> {
+    let whole = format!("^(?:{})$", java_pattern::translate(pattern)?);
+    RegexBuilder::new(&whole).backtrack_limit(MAX_BACKTRACKS).build().map_err(|error| error.to_string())
+}
+
+/// Finds `$1` and `${name}`, as Java does: `$12` is group 1 and a 2 if there is no group 12. A group that does not exist
+/// is an error, because all clients would be the same user.
+fn parse_replacement(text: &str, pattern: &fancy_regex::Regex) -> Result<Vec<Part>, String> {
+    let digit = |sign: &char| sign.to_digit(10).map(|digit| digit as usize);
+    let mut parts = Vec::new();
+    let mut signs = text.chars().peekable();
     while let Some(sign) = signs.next() {
-        let Some(first) = signs.peek().and_then(|next| next.to_digit(10)).filter(|_| sign == '$') else {
-            replaced.extend(if sign == '\\' { signs.next() } else { Some(sign) });
+        if sign != '$' {
+            parts.extend(if sign == '\\' { signs.next() } else { Some(sign) }.map(Part::Letter));
             continue;
-        };
-        signs.next();
-        let mut group = first as usize;
-        while let Some(longer) = signs.peek().and_then(|next| next.to_digit(10)).map(|next| group * 10 + next as usize)
-            && longer < found.len()
+        }
+        if signs.next_if_eq(&'{').is_some() {
+            let name: String = std::iter::from_fn(|| signs.next_if(|sign| *sign != '}')).collect();
+            let group = signs.next().and(pattern.capture_names().position(|known| known == Some(&name)));
+            parts.push(Part::Group(group.ok_or_else(|| format!("the pattern has no group ${{{name}}}"))?));
+            continue;
+        }
+
+        let first = signs.next().as_ref().and_then(digit);
+        let mut group = first.ok_or("write $1 or ${name} for a group, and \\$ for the character")?;
+        while let Some(longer) = signs.peek().and_then(digit).map(|next| group * 10 + next)
+            && longer < pattern.captures_len()
         {
             signs.next();
             group = longer;
         }
-        replaced.push_str(found.get(group).map_or("", |group| group.as_str()));
+        if group >= pattern.captures_len() {
+            return Err(format!("the pattern has no group ${group}"));
+        }
+        parts.push(Part::Group(group));
     }
-    replaced
+    Ok(parts)
 }
 
 impl PartialEq for NameRules {
@@ -144,9 +182,32 @@ mod tests {
             ("RULE:^CN=(.*)$/$1", "write RULE:PATTERN/REPLACEMENT/ or DEFAULT"),
             ("DEFAULT,RULE:a/b/LL", "RULE:a/b/LL: write"),
             ("RULE:(/b/", "unclosed group"),
+            ("RULE:^CN=(.*)$/$2/", "no group $2"),
+            ("RULE:^CN=(?<cn>.*)$/${name}/", "no group ${name}"),
+            ("RULE:^CN=(?<cn>.*)$/$cn/", "write $1 or ${name}"),
         ] {
             let error = NameRules::parse(rules).expect_err(rules);
             assert!(error.contains(reason), "{error}");
         }
+    }
+
+    /// A named group gave every client the user `${cn}`, and the other rules stopped the start.
+    #[test]
+    fn rules_have_javas_syntax() {
+        for rule in [
+            r"RULE:^CN=(?<cn>[^,]+).*$/${cn}/",
+            r"RULE:^CN=([\w-.]+).*$/$1/",
+            r"RULE:^CN=(?!admin)([^,]+).*$/$1/",
+            r"RULE:^CN=(\p{Alnum}+).*$/$1/",
+            r"RULE:^(?<kind>CN)=(\w+).*$/$2/",
+        ] {
+            assert_eq!(NameRules::parse(rule).expect(rule).apply("CN=orders,OU=shop").as_deref(), Some("orders"));
+        }
+    }
+
+    #[test]
+    fn a_name_that_takes_too_long_gets_no_user() {
+        let rules = NameRules::parse(r"RULE:^CN=((?=a)a+)+\1b$/guest/,DEFAULT").expect("good");
+        assert_eq!(rules.apply(&format!("CN={}", "a".repeat(60))), None);
     }
 }
