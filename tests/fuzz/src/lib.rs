@@ -8,15 +8,18 @@
 pub mod batches;
 mod corpus;
 pub mod inflate;
+pub mod jaas;
 pub mod journal;
 pub mod machines;
 mod memory;
 mod messages;
+pub mod properties;
 pub mod requests;
 pub mod responses;
 mod seeds;
 pub mod segment;
 mod store;
+pub mod text;
 
 pub use memory::FACTOR;
 
@@ -31,7 +34,7 @@ pub struct Target {
 }
 
 /// All of them.
-pub const TARGETS: [Target; 7] = [
+pub const TARGETS: [Target; 10] = [
     Target { name: "requests", run: requests::run, seeds: seeds::requests },
     Target { name: "responses", run: responses::run, seeds: seeds::responses },
     Target { name: "batches", run: batches::run, seeds: seeds::batches },
@@ -39,4 +42,7 @@ pub const TARGETS: [Target; 7] = [
     Target { name: "journal", run: journal::run, seeds: seeds::journal },
     Target { name: "segment", run: segment::run, seeds: seeds::segment },
     Target { name: "machines", run: machines::run, seeds: seeds::machines },
+    Target { name: "text", run: text::run, seeds: text::seeds },
+    Target { name: "properties", run: properties::run, seeds: properties::seeds },
+    Target { name: "jaas", run: jaas::run, seeds: jaas::seeds },
 ];
