@@ -1,6 +1,7 @@
 //! Keeps connections to the nodes that the node lists, as that list changes.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_node::{Lane, NodeAddresses};
@@ -43,6 +44,7 @@ impl Connections {
         }
         for to in nodes.iter().filter(|to| to.node_id != self.port.own) {
             let Some(queue) = served.node.peer_queue(to.node_id) else { continue };
+            let Some(dialer) = self.port.peers.dialer(to.node_id) else { continue };
             if self.tasks.contains_key(&to.node_id) && served.notifiers.links.uses(to.node_id, &queue) {
                 continue;
             }
@@ -50,8 +52,8 @@ impl Connections {
             let mut tasks = JoinSet::new();
             for lane in [Lane::Control, Lane::Appends] {
                 let link = served.notifiers.links.open(to.node_id, lane, queue.clone());
-                let (hello, tls) = (Hello::of(served.node.identity(), lane), self.port.tls.clone());
-                tasks.spawn(outgoing::maintain_connection(link, to.clone(), hello, tls, served.clone()));
+                let hello = Hello::of(served.node.identity(), to.node_id, lane);
+                tasks.spawn(outgoing::maintain_connection(link, Arc::clone(&dialer), hello, served.clone()));
             }
             self.tasks.insert(to.node_id, (to.clone(), tasks));
         }

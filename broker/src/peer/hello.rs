@@ -1,4 +1,5 @@
-//! The handshake on connections between nodes: the connecting node identifies itself, and is accepted or rejected.
+//! The handshake on connections between nodes: the connecting node says who it is and which node it wants, and is accepted or
+//! rejected.
 
 use std::io;
 
@@ -29,6 +30,9 @@ pub(super) struct Hello {
     cluster_id: Vec<u8>,
     #[prost(bool, tag = "4")]
     pub(super) is_for_entries: bool,
+    /// The node that it wants. Older releases do not say.
+    #[prost(int32, optional, tag = "5")]
+    to: Option<i32>,
     #[prost(message, optional, tag = "15")]
     pub(super) tunnel: Option<TunnelRequest>,
 }
@@ -39,15 +43,19 @@ pub(super) struct Welcome {
     /// Why the node is rejected. Empty if it is accepted.
     #[prost(string, tag = "1")]
     pub(super) rejection: String,
+    /// The node that answers. Older releases do not say.
+    #[prost(int32, optional, tag = "2")]
+    pub(super) node_id: Option<i32>,
 }
 
 impl Hello {
-    pub(super) fn of(identity: &Identity, lane: Lane) -> Self {
+    pub(super) fn of(identity: &Identity, to: i32, lane: Lane) -> Self {
         Self {
             node_id: identity.node_id,
             directory_id: identity.directory_id.as_bytes().to_vec(),
             cluster_id: identity.cluster_id.as_bytes().to_vec(),
             is_for_entries: lane == Lane::Appends,
+            to: Some(to),
             tunnel: None,
         }
     }
@@ -62,6 +70,8 @@ impl Hello {
                 "node {} belongs to cluster {cluster}, but this is cluster {}: check its list of nodes and its data directory",
                 self.node_id, identity.cluster_id
             ))
+        } else if let Some(wanted) = self.to.filter(|wanted| *wanted != port.own) {
+            Some(wrong_node(port.own, wanted))
         } else if self.node_id == port.own || !served.node.node_addresses().contains_key(&self.node_id) {
             Some(match served.node.image().operations.mode(self.node_id) {
                 Mode::Removed => format!("node {} was removed from the cluster: stop it", self.node_id),
@@ -78,6 +88,13 @@ impl Hello {
             None
         }
     }
+}
+
+/// Says that a connection has reached another node than it was meant for.
+pub(super) fn wrong_node(reached: i32, wanted: i32) -> String {
+    format!(
+        "node {reached} answered at the address of node {wanted}: if that lasts, correct DNS, the ids or the list of nodes"
+    )
 }
 
 fn uuid(bytes: &[u8]) -> Uuid {

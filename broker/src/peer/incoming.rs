@@ -4,13 +4,13 @@ use std::io;
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
-use highwater_node::peer_frame::{LENGTH_BYTES, frame_length};
+use highwater_node::peer_frame::{LENGTH_BYTES, PeerFrameError, frame_length};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::hello::{Hello, MAGIC, Welcome, read_message, write_message};
+use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_node};
 use super::tls::{PeerStream, Protocol};
 use super::{PeerPort, ServingNode, rpc};
 use crate::actions::Actions;
@@ -77,7 +77,8 @@ async fn accept(stream: TcpStream, port: &PeerPort) -> io::Result<(PeerStream, P
         Some(tls) if tls.is_required => {
             let rejection = "the connecting node does not use TLS, which this cluster needs: set the same certificates on every node";
             if protocol == Protocol::Frames {
-                write_message(&mut PeerStream::plain(stream), &Welcome { rejection: rejection.to_owned() }).await?;
+                let welcome = Welcome { rejection: rejection.to_owned(), ..Welcome::default() };
+                write_message(&mut PeerStream::plain(stream), &welcome).await?;
             }
             Err(io::Error::new(io::ErrorKind::PermissionDenied, rejection))
         }
@@ -103,7 +104,7 @@ async fn receive_frames(mut stream: PeerStream, port: &PeerPort) -> io::Result<(
     // Until this node has started, the connection just ends, and the other node retries.
     let Some(served) = port.serving_node() else { return Ok(()) };
     let refusal = hello.rejection(port, &served, &stream.sender).unwrap_or_default();
-    write_message(&mut stream, &Welcome { rejection: refusal.clone() }).await?;
+    write_message(&mut stream, &Welcome { rejection: refusal.clone(), node_id: Some(port.own) }).await?;
     if !refusal.is_empty() {
         tracing::warn!(node_id = hello.node_id, reason = refusal, "rejected a connection of another node");
         return stream.shutdown().await;
@@ -139,6 +140,10 @@ fn receive_whole_frames(
         let mut frame = buffer.split_to(length).freeze();
         frame.advance(LENGTH_BYTES);
         let taken = served.node.receive(from, frame, served.clocks.read(), actions);
+        if let Err(PeerFrameError::Misdirected(wanted)) = taken {
+            // The other node has an older release, which does not check. It resolves the name again when it reconnects.
+            return Err(io::Error::other(wrong_node(served.node.identity().node_id, wanted)));
+        }
         if let Err(error) = taken {
             tracing::error!(from, %error, "received an invalid frame from another node");
             return Err(io::Error::other(error));

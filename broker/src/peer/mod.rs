@@ -4,11 +4,13 @@
 //! writes to them. Requests with an answer use gRPC.
 
 mod connections;
+mod dialer;
 mod hello;
 pub(crate) mod identity;
 mod incoming;
 pub(crate) mod link;
 mod outgoing;
+mod resolver;
 mod rpc;
 pub(crate) mod tls;
 mod tunnel;
@@ -131,14 +133,6 @@ impl PeerPort {
                         continue;
                     }
                 };
-                if let Some(named) = Formation::responder(&answer).filter(|named| named != other) {
-                    if last_logged.elapsed() >= FORMATION_LOG_INTERVAL {
-                        tracing::warn!(
-                            "node {named} answered at the address configured for node {other}: correct the ids or the list of nodes"
-                        );
-                    }
-                    continue;
-                }
                 let mut here = self.state.write();
                 let Some(PortState::Forming(formation)) = here.as_mut() else { return Ok(nodes) };
                 let has_joined = formation.receive_response(answer, clocks.read().now, &mut crate::start::random)?;
@@ -163,6 +157,7 @@ impl PeerPort {
 
     /// Connects a running node with its peers. A single node listens at `unbound` once it has one.
     pub(crate) fn connect(&self, served: ServingNode, unbound: Option<String>) -> [JoinHandle<()>; 2] {
+        self.peers.set_cluster(served.node.identity().cluster_id);
         let mut connections = Connections::new(self.clone(), unbound);
         connections.update(&served);
         *self.state.write() = Some(PortState::Node(served.clone()));

@@ -5,15 +5,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use highwater_node::Lane;
-use tokio::io::AsyncWriteExt;
 use tokio::sync::watch;
 
 use super::ServingNode;
-use super::hello::{Hello, MAGIC, Welcome, read_message, write_message};
+use super::dialer::Dialer;
+use super::hello::Hello;
 use super::link::Link;
-use super::tls::{self, PeerStream, PeerTls, Protocol};
+use super::tls::PeerStream;
 use crate::actions::Actions;
-use crate::config::PeerAddress;
 
 /// Pause before reconnecting.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
@@ -21,16 +20,9 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const REJECTED_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Frames that have waited longer for a connection are dropped.
 const MAX_FRAME_AGE: Duration = Duration::from_secs(2);
-/// Time limit for connecting.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-pub(super) async fn maintain_connection(
-    link: Arc<Link>,
-    to: PeerAddress,
-    hello: Hello,
-    tls: Option<PeerTls>,
-    served: ServingNode,
-) {
+pub(super) async fn maintain_connection(link: Arc<Link>, dialer: Arc<Dialer>, hello: Hello, served: ServingNode) {
+    let to = &dialer.to;
     let mut last_reason = String::new();
     let mut emptied = Instant::now();
     loop {
@@ -39,9 +31,13 @@ pub(super) async fn maintain_connection(
             link.disconnect();
             emptied = Instant::now();
         }
-        let renewals = tls.as_ref().map(|tls| tls.certificate.renewals());
-        match tokio::time::timeout(CONNECT_TIMEOUT, connect(&to, &hello, tls.as_ref())).await {
-            Ok(Ok(stream)) => {
+        let renewals = dialer.tls.as_ref().map(|tls| tls.certificate.renewals());
+        let started = Instant::now();
+        match dialer.connect(Some(&hello)).await {
+            Ok(stream) => {
+                if started.elapsed() > MAX_FRAME_AGE {
+                    link.disconnect();
+                }
                 last_reason.clear();
                 let ended = write(&link, stream, renewals).await;
                 if ended.kind() == ErrorKind::Interrupted {
@@ -54,7 +50,10 @@ pub(super) async fn maintain_connection(
                 // Most likely the other process has ended. Reconnecting at once confirms it.
                 continue;
             }
-            Ok(Err(error)) => {
+            Err(error) if error.kind() == ErrorKind::TimedOut => {
+                tracing::debug!(node = %to, "another node does not answer")
+            }
+            Err(error) => {
                 if error.kind() == ErrorKind::ConnectionRefused && link.lane() == Lane::Control {
                     let mut actions = Actions::default();
                     served.node.connection_lost(to.node_id, served.clocks.read(), &mut actions);
@@ -77,22 +76,8 @@ pub(super) async fn maintain_connection(
                     last_reason = reason;
                 }
             }
-            Err(_) => tracing::debug!(node = %to, "another node does not answer"),
         }
         tokio::time::sleep(pause).await;
-    }
-}
-
-/// Connects and sends the handshake.
-async fn connect(to: &PeerAddress, hello: &Hello, tls: Option<&PeerTls>) -> io::Result<PeerStream> {
-    let mut stream = tls::connect(to, Protocol::Frames, tls).await?;
-    stream.write_all(MAGIC).await?;
-    write_message(&mut stream, hello).await?;
-    let welcome: Welcome = read_message(&mut stream).await?;
-    if welcome.rejection.is_empty() {
-        Ok(stream)
-    } else {
-        Err(io::Error::new(ErrorKind::PermissionDenied, welcome.rejection))
     }
 }
 

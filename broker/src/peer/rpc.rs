@@ -4,60 +4,77 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::error::Error;
 use std::future::Future;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
+use highwater_node::Formation;
+use highwater_node::calls::{PeerRequest, RequestEnvelope};
 use highwater_node::limits::PEER_FRAME_BYTES;
 use hyper_util::rt::TokioIo;
 use parking_lot::RwLock;
+use prost::Message;
 use tokio::sync::mpsc;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::codegen::{Body, Service, StdError, http};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Response, Status};
 use tonic_prost::ProstCodec;
+use uuid::Uuid;
 
 use super::connections::Connections;
-use super::tls::{self, PeerStream, PeerTls, Protocol, SenderIds};
+use super::dialer::Dialer;
+use super::hello::wrong_node;
+use super::tls::{ConnectionHandle, PeerStream, PeerTls};
 use super::{PEER_TIMEOUT, PeerPort, PortState, ServingNode};
 use crate::actions::Actions;
 use crate::config::PeerAddress;
 
 const METHOD: &str = "/highwater.Peer/Call";
+/// The headers in which a request names the node and the cluster that it is meant for.
+const WANTED_NODE: &str = "highwater-node";
+const WANTED_CLUSTER: &str = "highwater-cluster";
 /// Time limit for an answer.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 type BoxedFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// gRPC clients for all other nodes.
+#[derive(Default)]
 pub(super) struct PeerClients {
     tls: Option<PeerTls>,
-    channels: RwLock<BTreeMap<i32, (PeerAddress, Channel)>>,
+    /// This node's cluster, once it runs.
+    cluster_id: OnceLock<Uuid>,
+    channels: RwLock<BTreeMap<i32, (Arc<Dialer>, Channel)>>,
 }
 
 impl PeerClients {
     pub(super) fn new(tls: Option<PeerTls>) -> Self {
-        Self { tls, channels: RwLock::default() }
+        Self { tls, ..Self::default() }
+    }
+
+    /// Addresses all further requests to nodes of this cluster only.
+    pub(super) fn set_cluster(&self, cluster_id: Uuid) {
+        self.cluster_id.get_or_init(|| cluster_id);
     }
 
     /// Keeps a client for each of these nodes, and no other.
     pub(super) fn set_nodes(&self, nodes: &[PeerAddress]) {
         let mut channels = self.channels.write();
-        channels.retain(|_, (node, _)| nodes.contains(node));
+        channels.retain(|_, (dialer, _)| nodes.contains(&dialer.to));
         for node in nodes {
             if !channels.contains_key(&node.node_id) {
-                channels.extend(channel(node, self.tls.as_ref()));
+                channels.extend(channel(&Arc::new(Dialer::new(node.clone(), self.tls.clone()))));
             }
         }
     }
 
-    /// Returns the address of a node.
-    pub(super) fn address(&self, node_id: i32) -> Option<PeerAddress> {
-        self.channels.read().get(&node_id).map(|(node, _)| node.clone())
+    /// Returns the way to a node.
+    pub(super) fn dialer(&self, node_id: i32) -> Option<Arc<Dialer>> {
+        self.channels.read().get(&node_id).map(|(dialer, _)| Arc::clone(dialer))
     }
 
     /// Connects again whenever this node has a new certificate.
@@ -65,22 +82,47 @@ impl PeerClients {
         let Some(mut renewals) = self.tls.as_ref().map(|tls| tls.certificate.renewals()) else { return };
         while renewals.changed().await.is_ok() {
             let mut channels = self.channels.write();
-            *channels = channels.values().filter_map(|(node, _)| channel(node, self.tls.as_ref())).collect();
+            *channels = channels.values().filter_map(|(dialer, _)| channel(dialer)).collect();
         }
     }
 
     /// Sends a request to a node. The error says why no answer came.
     pub(super) async fn call(&self, node_id: i32, request: Bytes) -> Result<Bytes, String> {
         let (_, channel) = self.channels.read().get(&node_id).cloned().ok_or("it is not in the list of nodes")?;
-        let mut client = tonic::client::Grpc::new(channel).max_decoding_message_size(PEER_FRAME_BYTES);
-        client.ready().await.map_err(|error| first_cause(&error))?;
-        let codec = ProstCodec::<Bytes, Bytes>::default();
-        let answer = client.unary(Request::new(request), PathAndQuery::from_static(METHOD), codec).await;
-        answer.map(Response::into_inner).map_err(|status| match status.source() {
-            Some(cause) => first_cause(cause),
-            None => status.message().to_owned(),
-        })
+        let mut request = Request::new(request);
+        request.metadata_mut().insert(WANTED_NODE, node_id.into());
+        if let Some(cluster_id) = self.cluster_id.get().and_then(|id| id.to_string().parse().ok()) {
+            request.metadata_mut().insert(WANTED_CLUSTER, cluster_id);
+        }
+        let answer = tokio::time::timeout(CALL_TIMEOUT, send(channel, request)).await;
+        answer.unwrap_or_else(|_| Err(format!("no answer within {CALL_TIMEOUT:?}")))
     }
+}
+
+async fn send(channel: Channel, request: Request<Bytes>) -> Result<Bytes, String> {
+    let mut client = tonic::client::Grpc::new(channel).max_decoding_message_size(PEER_FRAME_BYTES);
+    client.ready().await.map_err(|error| first_cause(&error))?;
+    let codec = ProstCodec::<Bytes, Bytes>::default();
+    let answer = client.unary(request, PathAndQuery::from_static(METHOD), codec).await;
+    answer.map(Response::into_inner).map_err(|status| match status.source() {
+        Some(cause) => first_cause(cause),
+        None => status.message().to_owned(),
+    })
+}
+
+/// Asks the node at the other end of a new connection for its id. Every release answers that.
+pub(super) async fn ask_node_id(stream: PeerStream) -> io::Result<i32> {
+    let mut stream = Some(stream);
+    let once = Connector(Box::new(move || {
+        let stream = stream.take().ok_or_else(|| ErrorKind::ConnectionReset.into());
+        Box::pin(std::future::ready(stream))
+    }));
+    let channel = Endpoint::from_static("http://peer").connect_with_connector_lazy(once);
+    let question = RequestEnvelope { request: Some(PeerRequest::Introduction(true)) }.encode_to_vec();
+    let answer = send(channel, Request::new(question.into())).await;
+    // The node is starting or stopping.
+    let answer = answer.map_err(|reason| io::Error::new(ErrorKind::ConnectionReset, reason))?;
+    Formation::responder(&answer).ok_or_else(|| io::Error::other("it does not say which node it is"))
 }
 
 /// Returns the error that led to all others, such as a refused connection.
@@ -91,22 +133,21 @@ fn first_cause(mut error: &dyn Error) -> String {
     error.to_string()
 }
 
-fn channel(node: &PeerAddress, tls: Option<&PeerTls>) -> Option<(i32, (PeerAddress, Channel))> {
-    let endpoint = Endpoint::from_shared(format!("http://{}", node.address()))
+fn channel(dialer: &Arc<Dialer>) -> Option<(i32, (Arc<Dialer>, Channel))> {
+    let endpoint = Endpoint::from_shared(format!("http://{}", dialer.to.address()))
         .ok()?
-        .connect_timeout(CALL_TIMEOUT / 5)
-        .timeout(CALL_TIMEOUT)
         .http2_keep_alive_interval(PEER_TIMEOUT)
         .keep_alive_timeout(PEER_TIMEOUT);
-    let channel = endpoint.connect_with_connector_lazy(Connector { to: node.clone(), tls: tls.cloned() });
-    Some((node.node_id, (node.clone(), channel)))
+    let owned_dialer = Arc::clone(dialer);
+    let connector = Connector(Box::new(move || {
+        let dialer = Arc::clone(&owned_dialer);
+        Box::pin(async move { dialer.connect(None).await })
+    }));
+    Some((dialer.to.node_id, (Arc::clone(dialer), endpoint.connect_with_connector_lazy(connector))))
 }
 
-/// Connects to a node for gRPC.
-struct Connector {
-    to: PeerAddress,
-    tls: Option<PeerTls>,
-}
+/// Gives a gRPC client its connections.
+struct Connector(Box<dyn FnMut() -> BoxedFuture<io::Result<PeerStream>> + Send>);
 
 impl Service<http::Uri> for Connector {
     type Response = TokioIo<PeerStream>;
@@ -118,8 +159,8 @@ impl Service<http::Uri> for Connector {
     }
 
     fn call(&mut self, _: http::Uri) -> Self::Future {
-        let (to, tls) = (self.to.clone(), self.tls.clone());
-        Box::pin(async move { tls::connect(&to, Protocol::Grpc, tls.as_ref()).await.map(TokioIo::new) })
+        let connecting = (self.0)();
+        Box::pin(async move { connecting.await.map(TokioIo::new) })
     }
 }
 
@@ -167,6 +208,30 @@ pub(super) async fn serve(mut accepted: mpsc::Receiver<io::Result<PeerStream>>, 
 #[derive(Clone)]
 struct PeerService(PeerPort);
 
+impl PeerService {
+    /// Returns why a request is not meant for this node, if it is not.
+    fn misdirection<B>(&self, request: &http::Request<B>) -> Option<String> {
+        let header = |name| request.headers().get(name)?.to_str().ok();
+        let (own, served) = (self.0.own, self.0.serving_node());
+        if let Some((wanted, served)) = header(WANTED_CLUSTER).zip(served.as_ref()) {
+            let cluster_id = served.node.identity().cluster_id;
+            if wanted.parse::<Uuid>().ok() != Some(cluster_id) {
+                return Some(format!("node {own} belongs to cluster {cluster_id}, not to cluster {wanted}"));
+            }
+        }
+        let wanted = match header(WANTED_NODE) {
+            Some(wanted) => wanted.parse().ok()?,
+            // Older releases name only the address that they have for the node.
+            None => {
+                let (address, nodes) = (request.uri().authority()?.as_str(), served?.node.node_addresses());
+                let listed = nodes.iter().filter(|(_, listed)| *listed == address).map(|(node_id, _)| *node_id);
+                listed.min_by_key(|node_id| *node_id != own)?
+            }
+        };
+        (wanted != own).then(|| wrong_node(own, wanted))
+    }
+}
+
 impl tonic::server::NamedService for PeerService {
     const NAME: &'static str = "highwater.Peer";
 }
@@ -185,6 +250,12 @@ where
     }
 
     fn call(&mut self, request: http::Request<B>) -> Self::Future {
+        if let Some(reason) = self.misdirection(&request) {
+            tracing::debug!(reason, "rejected a request of another node");
+            // The other node resolves the name again when it reconnects.
+            request.extensions().get::<ConnectionHandle>().into_iter().for_each(ConnectionHandle::end);
+            return Box::pin(async { Ok(Status::failed_precondition(reason).into_http()) });
+        }
         let method = self.clone();
         Box::pin(async move {
             let mut server = tonic::server::Grpc::new(ProstCodec::<Bytes, Bytes>::default())
@@ -200,7 +271,7 @@ impl tonic::server::UnaryService<Bytes> for PeerService {
     type Future = BoxedFuture<Result<Response<Bytes>, Status>>;
 
     fn call(&mut self, request: Request<Bytes>) -> Self::Future {
-        let sender = request.extensions().get::<SenderIds>().cloned().unwrap_or_default();
+        let sender = request.extensions().get::<ConnectionHandle>().cloned().unwrap_or_default().sender;
         let request = request.into_inner();
         let served = match self.0.state.read().as_ref() {
             Some(PortState::Node(served)) => served.clone(),

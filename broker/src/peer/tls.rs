@@ -1,8 +1,10 @@
 //! TLS between nodes. Both sides present a certificate, and each finds out from its own list of nodes which node the other one is.
 
 use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -58,6 +60,21 @@ impl SenderIds {
 pub(super) struct PeerStream {
     transport: PeerTransport,
     pub(super) sender: SenderIds,
+    is_ended: Arc<AtomicBool>,
+}
+
+/// What the handler of a gRPC request knows of its connection.
+#[derive(Clone, Default)]
+pub(super) struct ConnectionHandle {
+    pub(super) sender: SenderIds,
+    is_ended: Arc<AtomicBool>,
+}
+
+impl ConnectionHandle {
+    /// Ends the connection at its next read.
+    pub(super) fn end(&self) {
+        self.is_ended.store(true, Ordering::Relaxed);
+    }
 }
 
 enum PeerTransport {
@@ -66,8 +83,12 @@ enum PeerTransport {
 }
 
 impl PeerStream {
+    fn new(transport: PeerTransport, sender: SenderIds) -> Self {
+        Self { transport, sender, is_ended: Arc::default() }
+    }
+
     pub(super) fn plain(stream: TcpStream) -> Self {
-        Self { transport: PeerTransport::Plain(stream), sender: SenderIds::default() }
+        Self::new(PeerTransport::Plain(stream), SenderIds::default())
     }
 
     /// Returns the socket, and what encrypts for it, if anything does.
@@ -100,7 +121,7 @@ impl PeerTls {
         let is_frames = session.alpn_protocol() == Some(&Protocol::Frames.name());
         let transport = PeerTransport::Tls(Box::new(TlsStream::Server(stream)));
         let protocol = if is_frames { Protocol::Frames } else { Protocol::Grpc };
-        Ok((PeerStream { transport, sender: SenderIds(Some(ids.into())) }, protocol))
+        Ok((PeerStream::new(transport, SenderIds(Some(ids.into()))), protocol))
     }
 
     /// Makes a TLS connection to a node, and checks that it is this node.
@@ -114,10 +135,8 @@ impl PeerTls {
             let reason = format!("its certificate does not name {}", to.host);
             return Err(io::Error::new(ErrorKind::PermissionDenied, reason));
         }
-        Ok(PeerStream {
-            transport: PeerTransport::Tls(Box::new(TlsStream::Client(stream))),
-            sender: SenderIds(Some([to.node_id].into())),
-        })
+        let transport = PeerTransport::Tls(Box::new(TlsStream::Client(stream)));
+        Ok(PeerStream::new(transport, SenderIds(Some([to.node_id].into()))))
     }
 
     fn nodes_at_other_end(&self, chain: Option<&[CertificateDer<'_>]>) -> Vec<i32> {
@@ -125,10 +144,15 @@ impl PeerTls {
     }
 }
 
-/// Connects to a node. Host names are resolved each time, because addresses may change.
-pub(super) async fn connect(to: &PeerAddress, protocol: Protocol, tls: Option<&PeerTls>) -> io::Result<PeerStream> {
+/// Connects to one address of a node.
+pub(super) async fn connect(
+    to: &PeerAddress,
+    address: SocketAddr,
+    protocol: Protocol,
+    tls: Option<&PeerTls>,
+) -> io::Result<PeerStream> {
     let socket = async || {
-        let socket = TcpStream::connect((to.host.as_str(), to.port)).await?;
+        let socket = TcpStream::connect(address).await?;
         super::set_socket_options(&socket).map(|()| socket)
     };
     let Some(tls) = tls else { return Ok(PeerStream::plain(socket().await?)) };
@@ -156,15 +180,18 @@ fn in_plain_words(error: io::Error) -> io::Error {
 }
 
 impl Connected for PeerStream {
-    type ConnectInfo = SenderIds;
+    type ConnectInfo = ConnectionHandle;
 
-    fn connect_info(&self) -> SenderIds {
-        self.sender.clone()
+    fn connect_info(&self) -> ConnectionHandle {
+        ConnectionHandle { sender: self.sender.clone(), is_ended: Arc::clone(&self.is_ended) }
     }
 }
 
 impl AsyncRead for PeerStream {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if self.is_ended.load(Ordering::Relaxed) {
+            return Poll::Ready(Err(ErrorKind::ConnectionAborted.into()));
+        }
         match &mut self.get_mut().transport {
             PeerTransport::Plain(stream) => Pin::new(stream).poll_read(context, into),
             PeerTransport::Tls(stream) => Pin::new(stream).poll_read(context, into),

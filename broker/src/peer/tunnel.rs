@@ -7,11 +7,10 @@ use std::io;
 use highwater_client::embedded::Duplex;
 use highwater_node::Lane;
 use prost::Message;
-use tokio::io::AsyncWriteExt;
 
 use super::PeerPort;
-use super::hello::{Hello, MAGIC, Welcome, read_message, write_message};
-use super::tls::{self, PeerStream, Protocol};
+use super::hello::{Hello, read_message, write_message};
+use super::tls::PeerStream;
 use crate::server::delegated::{Delegate, Delegation};
 
 /// The part of a [`Hello`] that asks for a tunnel.
@@ -23,7 +22,7 @@ pub(super) struct TunnelRequest {
     address: String,
 }
 
-/// What follows a [`Welcome`] without a rejection. An older release takes the connection for one with Raft's messages, and
+/// What follows a [`Welcome`](super::hello::Welcome) without a rejection. An older release takes the connection for one with Raft's messages, and
 /// sends nothing more.
 #[derive(Clone, PartialEq, Message)]
 struct TunnelAnswer {
@@ -40,18 +39,13 @@ impl PeerPort {
     /// Opens a connection on which another node serves a caller.
     pub(crate) async fn open_tunnel(&self, node_id: i32, caller: &Delegation) -> io::Result<Box<dyn Duplex>> {
         let served = self.serving_node().ok_or_else(|| io::Error::other("this node is starting"))?;
-        let to = self.peers.address(node_id).ok_or_else(|| io::Error::other("it is not in this cluster"))?;
-        let mut hello = Hello::of(served.node.identity(), Lane::Control);
+        let dialer = self.peers.dialer(node_id).ok_or_else(|| io::Error::other("it is not in this cluster"))?;
+        let mut hello = Hello::of(served.node.identity(), node_id, Lane::Control);
         hello.tunnel = Some(TunnelRequest { principal: caller.principal.clone(), address: caller.address.to_string() });
-        let mut stream = tls::connect(&to, Protocol::Frames, self.tls.as_ref()).await?;
-        stream.write_all(MAGIC).await?;
-        write_message(&mut stream, &hello).await?;
-        let mut rejection = read_message::<Welcome>(&mut stream).await?.rejection;
-        if rejection.is_empty() {
-            let answer = tokio::time::timeout(super::PEER_TIMEOUT, read_message::<TunnelAnswer>(&mut stream)).await;
-            rejection =
-                answer.map_err(|_| io::Error::other("it does not answer, or runs an older release"))??.rejection;
-        }
+        let mut stream = dialer.connect(Some(&hello)).await?;
+        let answer = tokio::time::timeout(super::PEER_TIMEOUT, read_message::<TunnelAnswer>(&mut stream)).await;
+        let rejection =
+            answer.map_err(|_| io::Error::other("it does not answer, or runs an older release"))??.rejection;
         if rejection.is_empty() { Ok(Box::new(stream)) } else { Err(io::Error::other(rejection)) }
     }
 

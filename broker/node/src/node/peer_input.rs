@@ -6,12 +6,12 @@ use raft::eraftpb::{Entry, Message};
 use uuid::Uuid;
 
 use crate::base::clock::Clock;
-use crate::base::ids::PartitionId;
+use crate::base::ids::{PartitionId, node_of};
 use crate::base::outbox::Outbox;
 use crate::cluster::heartbeats::SilentNode;
 use crate::error::Rejection;
-use crate::limits::FOLLOWER_RESERVE_BYTES;
 use crate::node::Node;
+use crate::node::full_disks::follower_reserve;
 use crate::peer::frame::{Heartbeat, PeerFrameError, PeerMessage};
 
 impl Node {
@@ -24,6 +24,9 @@ impl Node {
         outbox: &mut dyn Outbox,
     ) -> Result<(), PeerFrameError> {
         match PeerMessage::decode(frame)? {
+            PeerMessage::Raft { message, .. } if node_of(message.to) != self.identity.node_id => {
+                return Err(PeerFrameError::Misdirected(node_of(message.to)));
+            }
             PeerMessage::Raft { topic_id, partition, held_by_all, message } => {
                 self.keep_room((topic_id, partition), &message, outbox);
                 self.hosting.deliver((topic_id, partition), *message, held_by_all, outbox);

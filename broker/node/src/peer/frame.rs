@@ -51,6 +51,9 @@ pub enum PeerFrameError {
     /// This version does not know the kind of message.
     #[error("unknown kind of frame")]
     Unknown,
+    /// The frame is for a replica on another node.
+    #[error("the frame is for node {0}")]
+    Misdirected(i32),
     /// An entry is damaged.
     #[error("entry {index}: {error}")]
     Entry {
