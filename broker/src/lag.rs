@@ -135,7 +135,7 @@ pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
     each("kafka_consumergroup_current_offset", "Offset that the group has committed.", &|one| {
         Some(one.committed.to_string())
     });
-    each("kafka_consumergroup_lag", "Records between the committed offset and the high watermark.", &|one| {
+    each("kafka_consumergroup_lag", "Records after the committed offset, without markers and aborted ones.", &|one| {
         Some(one.lag?.records.to_string())
     });
     each(

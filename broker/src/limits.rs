@@ -37,6 +37,8 @@ pub(crate) const MEMORY_WAIT: Duration = Duration::from_secs(5);
 pub(crate) const IDLE_BUFFER: Duration = Duration::from_secs(1);
 /// How long `/metrics` waits for other nodes to report lag. Prometheus' default time limit for a scrape is 10 s.
 pub(crate) const LAG_WAIT: Duration = Duration::from_secs(3);
+/// Offsets in one DescribeLags request.
+pub(crate) const LAG_OFFSETS: usize = 1000;
 /// How often a start checks whether the node is ready, and a stop whether leadership has moved.
 pub(crate) const READY_CHECK: Duration = Duration::from_millis(5);
 /// Pause between attempts to reach a controller that has no leader.

@@ -1,6 +1,7 @@
 //! Reads a log without its owner, up to a limit that the caller gives.
 
 mod entries;
+pub mod unread;
 
 use std::sync::Arc;
 
@@ -168,39 +169,6 @@ impl LogReader {
             Some(newest) => self.find_timestamp(Timestamp(newest), from, below),
             None => Ok(None),
         }
-    }
-
-    /// Returns the highest timestamp that the header of the first batch from an offset on claims.
-    pub fn timestamp_at(&self, from: Offset, below: Offset) -> Result<Option<Timestamp>, StorageError> {
-        Ok(self.header_at(from, below)?.map(|batch| Timestamp(batch.claimed_timestamp())))
-    }
-
-    /// Returns the offset after the markers and aborted batches at `from`, but skips at most `most` batches.
-    pub fn skip_invisible(&self, mut from: Offset, last_stable: Offset, most: usize) -> Result<Offset, StorageError> {
-        for _ in 0..most {
-            let Some(batch) = self.header_at(from, last_stable)?.filter(|batch| batch.is_transactional()) else {
-                break;
-            };
-            let aborted = self.read_committed(from, last_stable, 0, true)?.map(|(_, aborted)| aborted);
-            if !batch.is_control() && aborted.iter().flatten().all(|one| one.producer_id != batch.producer_id) {
-                break;
-            }
-            from = batch.next_offset();
-        }
-        Ok(from)
-    }
-
-    fn header_at(&self, from: Offset, below: Offset) -> Result<Option<BatchHeader>, StorageError> {
-        let segment_of = |offset| self.segment_of(offset);
-        let Some(FirstBatch { segment, start, end, .. }) = batch_at(&segment_of, from, below)? else { return Ok(None) };
-        let mut header = None;
-        segment.walk(start, end, u64::MAX, &mut |found, _| {
-            if let Frame::Batch(batch, _) = found.frame {
-                header = Some(batch);
-            }
-            Ok(false)
-        })?;
-        Ok(header)
     }
 
     /// The offset after the newest record, committed or not.

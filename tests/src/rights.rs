@@ -231,6 +231,10 @@ fn records<A: Ask>() -> Vec<Question<A>> {
         about("transactional", ApiKey::Produce, &[WRITE_TRANSACTION, WRITE_TOPIC], |to, at| to.ask(&produce(at, true))),
         question(ApiKey::Fetch, &[READ_TOPIC], |to, at| to.ask(&fetch(at))),
         question(ApiKey::ListOffsets, &[DESCRIBE_TOPIC], |to, at| to.ask(&list_offsets(at))),
+        question(ApiKey::DescribeLags, &[DESCRIBE_TOPIC], |to, at| {
+            let offset = describe_lags_request::LagOffset { topic: at.topic.clone(), partition: 0, offset: 0 };
+            to.ask(&DescribeLagsRequest { offsets: vec![offset] });
+        }),
         question(ApiKey::OffsetForLeaderEpoch, &[DESCRIBE_TOPIC], |to, at| to.ask(&offset_for_leader_epoch(at))),
         question(ApiKey::InitProducerId, &[need!(CLUSTER_WIDE, IdempotentWrite Cluster, Write Topic)], |to, _| {
             to.ask(&InitProducerIdRequest { transactional_id: None, ..Default::default() });

@@ -71,6 +71,7 @@ const EXPECTED: &[(i16, i16, i16)] = &[
     (32000, 0, 0),
     (32001, 0, 0),
     (32002, 0, 0),
+    (32003, 0, 0),
 ];
 
 fn node() -> (TempDir, Process, Wire) {
@@ -223,6 +224,7 @@ fn every_version_of_every_key_is_answered() {
     ask!(wire, asked, DescribeNodesRequest::default());
     ask!(wire, asked, AlterNodesRequest::default());
     ask!(wire, asked, DescribeEventsRequest::default());
+    ask!(wire, asked, DescribeLagsRequest::default());
     let keys: Vec<i16> = EXPECTED.iter().map(|(key, _, _)| *key).collect();
     assert_eq!(asked.keys().copied().collect::<Vec<_>>(), keys, "all that is advertised was asked");
 }

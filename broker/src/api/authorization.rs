@@ -31,7 +31,9 @@ fn needs(key: ApiKey) -> &'static [(Operation, ResourceType)] {
         ApiKey::ApiVersions | ApiKey::SaslHandshake | ApiKey::SaslAuthenticate | ApiKey::DescribeCluster => &[],
         ApiKey::Produce => &[(Write, Topic), (Write, TransactionalId)],
         ApiKey::Fetch => &[(Read, Topic), (ClusterAction, Cluster)],
-        ApiKey::ListOffsets | ApiKey::OffsetForLeaderEpoch | ApiKey::DescribeTopicPartitions => &[(Describe, Topic)],
+        ApiKey::ListOffsets | ApiKey::OffsetForLeaderEpoch | ApiKey::DescribeTopicPartitions | ApiKey::DescribeLags => {
+            &[(Describe, Topic)]
+        }
         ApiKey::Metadata => &[(Describe, Topic), (Create, Topic), (Create, Cluster)],
         ApiKey::DescribeProducers => &[(Read, Topic)],
         ApiKey::CreateTopics => &[(Create, Cluster), (Create, Topic), (DescribeConfigs, Topic)],

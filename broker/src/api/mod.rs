@@ -15,6 +15,7 @@ mod elections;
 mod events;
 pub(crate) mod fetch;
 mod groups;
+mod lags;
 pub(crate) mod leaderless;
 mod leadership;
 mod list_offsets;

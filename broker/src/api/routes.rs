@@ -7,8 +7,8 @@ use highwater_protocol::wire::Reader;
 
 use super::{
     Answer, RequestContext, acls, admin, api_versions, changes, cluster, configs, describe, elections, events, fetch,
-    groups, list_offsets, metadata, nodes, offset_for_leader_epoch, produce, producers, quorum, quotas, reassignments,
-    sasl, transactions, users,
+    groups, lags, list_offsets, metadata, nodes, offset_for_leader_epoch, produce, producers, quorum, quotas,
+    reassignments, sasl, transactions, users,
 };
 use crate::actions::Actions;
 
@@ -115,6 +115,7 @@ const ROUTES: &[(ApiKey, Handler)] = &[
         changes::report(context, reader, actions, |context, request, _| nodes::alter(context, request))
     }),
     (ApiKey::DescribeEvents, |context, reader, _| Ok(events::describe(context, &body(context, reader)?))),
+    (ApiKey::DescribeLags, |context, reader, _| Ok(lags::describe(context, &body(context, reader)?))),
 ];
 
 /// Returns the keys that are served.

@@ -5,6 +5,7 @@ mod cluster;
 mod configs;
 mod events;
 mod groups;
+mod lags;
 mod live_groups;
 mod log_dirs;
 mod nodes;

@@ -50,6 +50,7 @@ const MISSING_THERE: &[(ApiKey, i16, bool, &str)] = &[
     (ApiKey::DescribeNodes, 0, true, OWN),
     (ApiKey::AlterNodes, 0, true, OWN),
     (ApiKey::DescribeEvents, 0, true, OWN),
+    (ApiKey::DescribeLags, 0, true, OWN),
 ];
 
 #[test]

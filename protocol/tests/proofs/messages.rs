@@ -125,6 +125,7 @@ pub(crate) static ALL: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     all.extend(own_entries::<message::DescribeNodesRequest>());
     all.extend(own_entries::<message::AlterNodesRequest>());
     all.extend(own_entries::<message::DescribeEventsRequest>());
+    all.extend(own_entries::<message::DescribeLagsRequest>());
     all
 });
 

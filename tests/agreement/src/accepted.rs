@@ -146,7 +146,7 @@ pub const ACCEPTED: &[Accepted] = &[
         "api_keys[*]",
         ("absent", "{*"),
         Reason::Design,
-        "Highwater has requests of its own for nodes and events, with keys from 32000 on.",
+        "Highwater has requests of its own for nodes, events and lag, with keys from 32000 on.",
     ),
     stays(
         Some(ApiKey::ApiVersions),

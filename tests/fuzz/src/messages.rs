@@ -110,6 +110,7 @@ pub(crate) static ALL: [Entry; 64] = entries! {
     DescribeNodesRequest,
     AlterNodesRequest,
     DescribeEventsRequest,
+    DescribeLagsRequest,
 };
 
 const fn body<M: Message>() -> Body {

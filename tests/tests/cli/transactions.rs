@@ -81,3 +81,33 @@ async fn finishing_an_upgrade_raises_the_transaction_version() {
     assert_eq!(run("finish"), json!([[{ "level": 2, "was": 0 }]]));
     assert_eq!(run("status"), json!([[{ "level": 2, "highest": 2 }]]));
 }
+
+/// Metrics skipped aborted records only before the first committed one, and the command only within 100 offsets of the end.
+#[tokio::test]
+async fn all_views_of_lag_leave_out_aborted_records() {
+    let few = [("offsets.topic.num.partitions", "1"), ("transaction.state.log.num.partitions", "1")];
+    let broker = TestBroker::with_settings(&few);
+    broker.ok(&["topic", "create", "orders"], "");
+    let client = connect(&broker).await;
+    let mut producer = client.producer().transactional("shop").build().await.expect("builds");
+    written(&mut producer, "first").await.commit().await.expect("commits");
+    for is_kept in [false, true, false] {
+        let transaction = producer.begin().await.expect("begins");
+        for _ in 0..if is_kept { 2 } else { 110 } {
+            transaction.send(Record::new("orders").partition(0).value("v")).await.expect("is written");
+        }
+        if is_kept { transaction.commit().await.expect("commits") } else { transaction.abort().await.expect("aborts") }
+    }
+    // The next transaction waits for the marker of the last one.
+    written(&mut producer, "open").await.abort().await.expect("aborts");
+    let open = written(&mut producer, "open").await;
+
+    for (offset, lag) in [("0", 4), ("1", 3), ("50", 3), ("114", 2), ("115", 1)] {
+        broker.ok(&["group", "reset", "g", "-t", "orders", "--to", offset, "--yes"], "");
+        assert_eq!(fields(&broker, &["group", "lag", "g"], &["lag"]), json!([[lag]]), "from {offset}");
+        let (_, metrics) = highwater_tests::http::get(broker.process.http(), "/metrics").expect("answers");
+        let line = format!("kafka_consumergroup_lag_sum{{consumergroup=\"g\",topic=\"orders\"}} {lag}\n");
+        assert!(metrics.contains(&line), "from {offset}: {metrics}");
+    }
+    open.abort().await.expect("aborts");
+}

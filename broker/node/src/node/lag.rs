@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use highwater_core::txn::TRANSACTIONS_TOPIC;
 use highwater_protocol::ids::Offset;
 use uuid::Uuid;
 
@@ -11,13 +12,13 @@ use crate::node::Node;
 use crate::peer::messages::{Lags, PartitionLag, PartitionOffset, PartitionOffsets, PeerRequest, PeerResponse};
 use crate::replica::replies::Reply;
 
-/// Most markers and aborted batches after a committed offset that do not count as lag. Many clients never commit past them.
-const SKIPPED_BATCHES: usize = 100;
+/// Lag leaves out the markers and aborted records among this many batches that a consumer gets. Beyond them, it counts offsets.
+const EXACT_BATCHES: usize = 1000;
 
 /// The lag of an offset.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Lag {
-    /// Records from the offset to the high watermark.
+    /// Records from the offset to the high watermark, without transaction markers and aborted records.
     pub records: i64,
     /// Timestamp of the first of them, in ms since 1970. `None` if there are none, or if the record has no timestamp.
     pub since: Option<i64>,
@@ -29,11 +30,13 @@ impl Node {
         let partition = self.partition(topic, partition)?;
         let view = partition.committed()?;
         let from = Offset(offset).max(view.log_start);
+        // Without transactions, the first batch is enough.
+        let batches = if self.image().topic(TRANSACTIONS_TOPIC).is_some() { EXACT_BATCHES } else { 1 };
         // The reader of the records reports read errors.
-        let from = partition.reader().skip_invisible(from, view.last_stable_offset, SKIPPED_BATCHES).unwrap_or(from);
-        let time = partition.reader().timestamp_at(from, view.high_watermark).ok().flatten();
+        let unread = partition.reader().unread(from, view.high_watermark, batches).ok();
+        let time = unread.and_then(|unread| unread.since);
         Some(Lag {
-            records: view.high_watermark.0.saturating_sub(from.0).max(0),
+            records: unread.map_or(view.high_watermark.0.saturating_sub(from.0).max(0), |unread| unread.records),
             // Clients without a clock send -1 or 0.
             since: time.map(|time| time.0).filter(|time| *time > 0),
         })

@@ -59,11 +59,15 @@ pub(super) async fn coordinator(
 pub(super) async fn examine(builder: ClientBuilder, group: &str, topic: Option<&str>, logs: &Logs) -> Vec<Finding> {
     let asking = async {
         let admin = builder.connect().await?.admin();
-        Ok::<_, highwater_client::Error>((admin.describe_group(group).await?, admin.group_offsets(group).await?))
+        let (described, mut committed) = (admin.describe_group(group).await?, admin.group_offsets(group).await?);
+        committed.retain(|one| Some(one.topic.as_str()) == topic && logs.contains_key(&one.partition));
+        let lags = admin.describe_lags(&committed).await?;
+        Ok::<_, highwater_client::Error>((described, committed, lags.into_iter().sum()))
     };
     match asking.await {
-        Ok((described, committed)) => {
-            let offsets = topic.filter(|_| !logs.is_empty()).map(|topic| offsets(&described, topic, &committed, logs));
+        Ok((described, committed, lag)) => {
+            let offsets =
+                topic.filter(|_| !logs.is_empty()).map(|topic| offsets(&described, topic, &committed, logs, lag));
             std::iter::once(members(&described, topic)).chain(offsets).collect()
         }
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {
@@ -93,7 +97,14 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     }
 }
 
-fn offsets(described: &GroupDescription, topic: &str, committed: &[CommittedOffset], logs: &Logs) -> Finding {
+/// `measured` is the lag, if the brokers measure it.
+fn offsets(
+    described: &GroupDescription,
+    topic: &str,
+    committed: &[CommittedOffset],
+    logs: &Logs,
+    measured: Option<i64>,
+) -> Finding {
     let group = &described.group;
     let with_log = |one: &CommittedOffset| Some((one.partition, one.offset, logs.get(&one.partition)?.clone()));
     let known: Vec<_> = committed.iter().filter(|one| one.topic == topic).filter_map(with_log).collect();
@@ -103,7 +114,8 @@ fn offsets(described: &GroupDescription, topic: &str, committed: &[CommittedOffs
     let deleted = having(|offset, log| offset < log.start);
     // Members may have committed more since the ends were read.
     let beyond = if described.members.is_empty() { having(|offset, log| offset > log.end) } else { Vec::new() };
-    let lag = known.iter().map(|(_, offset, log)| log.end.saturating_sub(*offset).max(0)).fold(0, i64::saturating_add);
+    let distances = known.iter().map(|(_, offset, log)| log.end.saturating_sub(*offset).max(0));
+    let lag = measured.unwrap_or_else(|| distances.fold(0, i64::saturating_add));
     let reset = format!("`highwater group reset {} --topic {} --to start`", acl::quoted(group), acl::quoted(topic));
     let warning = |text: String| Finding::warning("offsets", text);
     if known.is_empty() {

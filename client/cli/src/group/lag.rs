@@ -128,8 +128,12 @@ struct TotalLag {
 }
 
 /// The first and the last offset of partitions. Partitions that have no leader or were deleted are missing.
+#[derive(Default)]
 struct LogOffsets {
     ranges: BTreeMap<(String, i32), (i64, i64)>,
+    /// The lag of offsets, as the leaders have measured it.
+    measured: BTreeMap<((String, i32), i64), i64>,
+    /// For brokers that do not measure it: Apache Kafka, and older releases.
     tails: Tails,
 }
 
@@ -164,15 +168,20 @@ impl LogOffsets {
                 _ => {}
             }
         }
+        let committed: Vec<_> = committed.filter(|one| logs.contains_key(&partition_of(one))).cloned().collect();
+        let lags = committed.iter().zip(admin.describe_lags(&committed).await?);
+        let measured: BTreeMap<_, _> =
+            lags.filter_map(|(one, lag)| Some(((partition_of(one), one.offset), lag?))).collect();
         let mut tails = Tails::default();
         if counts.contains_key(TRANSACTIONS_TOPIC) {
-            let unread = committed.filter_map(|one| {
+            let unmeasured = committed.iter().filter(|one| !measured.contains_key(&(partition_of(one), one.offset)));
+            let unread = unmeasured.filter_map(|one| {
                 let (start, end) = logs.get(&partition_of(one))?;
                 Some((partition_of(one), one.offset.max(*start)..*end))
             });
             tails = Tails::read(client, unread).await;
         }
-        Ok(Self { ranges: logs, tails })
+        Ok(Self { ranges: logs, measured, tails })
     }
 
     fn end(&self, partition: &(String, i32)) -> Option<i64> {
@@ -181,6 +190,9 @@ impl LogOffsets {
 
     /// Counts the records that the group has yet to read, without those that retention has removed.
     fn lag(&self, partition: &(String, i32), committed: i64) -> Option<i64> {
+        if let Some(lag) = self.measured.get(&(partition.clone(), committed)) {
+            return Some(*lag);
+        }
         let (start, end) = self.ranges.get(partition)?;
         let next = committed.max(*start);
         Some(self.tails.records_from(partition, next).unwrap_or(end.saturating_sub(next).max(0)))
@@ -203,7 +215,7 @@ mod tests {
 
     #[test]
     fn lag_counts_only_existing_records() {
-        let logs = LogOffsets { ranges: BTreeMap::from([(("t".to_owned(), 0), (5, 10))]), tails: Tails::default() };
+        let logs = LogOffsets { ranges: BTreeMap::from([(("t".to_owned(), 0), (5, 10))]), ..LogOffsets::default() };
         let committed = |partition, offset| CommittedOffset { topic: "t".to_owned(), partition, offset };
         for (offset, lag) in [(0, 5), (5, 5), (8, 2), (10, 0), (20, 0)] {
             assert_eq!(logs.lag(&("t".to_owned(), 0), offset), Some(lag), "{offset}");

@@ -1,5 +1,5 @@
-//! The last records of partitions. Most consumers commit the offset after their last record, and not that after the marker
-//! that follows it. By offsets alone, they would never catch up.
+//! The last records of partitions, for brokers that do not measure lag. Most consumers commit the offset after their last record,
+//! and not that after the marker that follows it. By offsets alone, they would never catch up.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -69,6 +69,7 @@ pub enum ApiKey {
     DescribeNodes = 32000,
     AlterNodes = 32001,
     DescribeEvents = 32002,
+    DescribeLags = 32003,
 }
 
 impl ApiKey {
@@ -138,6 +139,7 @@ impl ApiKey {
         Self::DescribeNodes,
         Self::AlterNodes,
         Self::DescribeEvents,
+        Self::DescribeLags,
     ];
 
     /// Returns the API key with this number.
@@ -207,6 +209,7 @@ impl ApiKey {
             32000 => Some(Self::DescribeNodes),
             32001 => Some(Self::AlterNodes),
             32002 => Some(Self::DescribeEvents),
+            32003 => Some(Self::DescribeLags),
             _ => None,
         }
     }
@@ -278,6 +281,7 @@ impl ApiKey {
             Self::DescribeNodes => "DescribeNodes",
             Self::AlterNodes => "AlterNodes",
             Self::DescribeEvents => "DescribeEvents",
+            Self::DescribeLags => "DescribeLags",
         }
     }
 
@@ -348,6 +352,7 @@ impl ApiKey {
             Self::DescribeNodes => (0, 0),
             Self::AlterNodes => (0, 0),
             Self::DescribeEvents => (0, 0),
+            Self::DescribeLags => (0, 0),
         }
     }
 
@@ -418,6 +423,7 @@ impl ApiKey {
             Self::DescribeNodes => Some(0),
             Self::AlterNodes => Some(0),
             Self::DescribeEvents => Some(0),
+            Self::DescribeLags => Some(0),
         }
     }
 }

@@ -36,7 +36,10 @@ pub(super) fn all() -> Vec<Scenario> {
     // In the order of the questions: the last ones delete topics.
     let mut keys: Vec<ApiKey> = Vec::new();
     for question in questions::<Client<'_>>() {
-        let is_kafkas = !matches!(question.key, ApiKey::DescribeNodes | ApiKey::AlterNodes | ApiKey::DescribeEvents);
+        let is_kafkas = !matches!(
+            question.key,
+            ApiKey::DescribeNodes | ApiKey::AlterNodes | ApiKey::DescribeEvents | ApiKey::DescribeLags
+        );
         if is_kafkas && !keys.contains(&question.key) {
             keys.push(question.key);
         }

@@ -1,0 +1,5 @@
+message DescribeLagsRequest key=32003 request versions=0-0 flexible=0+
+  offsets []LagOffset 0+
+    topic string 0+
+    partition i32 0+
+    offset i64 0+

@@ -1,0 +1,7 @@
+message DescribeLagsResponse key=32003 response versions=0-0 flexible=0+
+  throttle_time_ms i32 0+
+  error_code i16 0+
+  error_message string 0+ nullable=0+
+  lags []DescribedLag 0+
+    error_code i16 0+
+    records i64 0+ default=-1
