@@ -32,6 +32,8 @@ mod shell;
 mod start;
 pub mod testing;
 mod threads;
+mod traffic;
 mod transaction_metrics;
+mod two_replicas;
 
 pub use start::{Running, StartError, start};

@@ -124,6 +124,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let http_port = http::Port::new(Arc::clone(&started), peers.clone(), stopped.clone());
     listeners.push(tokio::spawn(http::serve(http_listener, of_directory, http_port)));
     let mut options = node_options(&config, settings_in_use(&config, &kafka, &advertised), &advertised);
+    crate::two_replicas::warn(&options.static_config);
     let clocks = Clocks::new();
     let forming = Formation::open(Arc::new(OsDisk), &options, &mut random)?;
     if let (Some(port), Some(forming)) = (&peers, forming) {

@@ -28,6 +28,7 @@ mod password;
 mod produce;
 mod progress;
 mod quota;
+mod racks;
 mod record;
 mod settings;
 mod silence;

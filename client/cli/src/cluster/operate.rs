@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::waiting::until;
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::racks::Racks;
 use crate::{confirm, output, units};
 
 /// How long `undrain --wait` waits for leaderships to return. They do once the node has run for 10 s.
@@ -185,6 +186,7 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
     let RemoveArguments { node: NodeArguments { node: id, options }, yes } = arguments;
     let admin = options.admin().await?;
     let mut moves = admin.alter_nodes(NodeChange::Remove(id), true).await?;
+    Racks::of(&admin).await?.warn_of_plan(&moves);
     if options.dry_run {
         return options.show_plan(&moves, &format!("node {id} can be removed"), Some(id));
     }
@@ -241,7 +243,9 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
         let state = if node.is_alive { "drained" } else { "silent" };
         eprintln!("node {} is {state}, so it neither gives nor gets replicas", node.id);
     }
+    let racks = Racks::of(&admin).await?;
     let moves = admin.alter_nodes(NodeChange::Balance, options.dry_run).await?;
+    racks.warn_of_plan(&moves);
     if moves.is_empty() && nodes.moves.is_empty() {
         return options.report(&moves, "balanced", None, "the cluster is balanced: nothing has to move");
     }

@@ -4,6 +4,7 @@
 //! This file collects what the brokers say. `causes` turns that into problems, one for each cause.
 
 mod causes;
+mod two_replicas;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
@@ -104,7 +105,8 @@ async fn examine(client: &Client) -> Result<Health, Failure> {
         first_answer(PATIENCE, || async { Ok(admin.describe_quorum().await) }),
         join_all(unfenced.map(|id| timeout(PATIENCE, details(client, id)))),
     );
-    let (full, warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
+    let (full, mut warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
+    warnings.push(two_replicas::warnings(&topics, cluster.brokers.len()));
     let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), full: full.concat() };
     // Apache Kafka and older releases cannot describe nodes.
     let modes =

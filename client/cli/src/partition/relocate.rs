@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::racks::Racks;
 use crate::{output, units};
 
 /// How often a move is checked.
@@ -42,7 +43,16 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) async fn run(arguments: MoveArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
     let partition = TopicPartition::new(arguments.topic, arguments.partition);
-    wait_for_leader(&admin, &partition).await?;
+    let from = wait_for_leader(&admin, &partition).await?;
+    // A client may move partitions without the right to describe the cluster.
+    if let Ok(racks) = Racks::of(&admin).await {
+        racks.warn([(&partition, &from[..], &arguments.to[..])]);
+    }
+    if arguments.to.len() == 2 && from.len() != 2 {
+        eprintln!(
+            "warning: with two replicas, {partition} stops while one of their brokers is down. Use three to survive that"
+        );
+    }
     admin.reassign(&partition, Some(&arguments.to)).await?;
     while arguments.wait && admin.reassignments().await?.iter().any(|one| one.partition == partition) {
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -54,15 +64,16 @@ pub(super) async fn run(arguments: MoveArguments) -> Result<(), Failure> {
     output::changed(arguments.json, &object, &format!("{topic}-{partition} {done} brokers {brokers}"))
 }
 
-/// Waits for a leader, which the new replicas copy the log from. Without one the partition cannot move.
-async fn wait_for_leader(admin: &Admin, partition: &TopicPartition) -> Result<(), Failure> {
+/// Waits for a leader, which the new replicas copy the log from. Without one the partition cannot move. Returns
+/// the brokers of its replicas.
+async fn wait_for_leader(admin: &Admin, partition: &TopicPartition) -> Result<Vec<i32>, Failure> {
     let deadline = Instant::now() + LEADER_TIMEOUT;
     loop {
         let topic = admin.describe_topic(&partition.topic).await?;
         let found = topic.partitions.iter().find(|one| one.index == partition.partition);
         if found.is_none_or(|one| one.leader >= 0) {
             // If the partition does not exist, the controller rejects the move.
-            return Ok(());
+            return Ok(found.map(|one| one.replicas.clone()).unwrap_or_default());
         }
         if Instant::now() >= deadline {
             let TopicPartition { topic, partition } = partition;

@@ -1,0 +1,21 @@
+//! Warns of internal topics with two replicas. All groups or transactions depend on them, and no user has chosen them knowingly.
+
+use highwater_client::Topic;
+
+use crate::output;
+
+/// Returns a warning for each such topic.
+pub(super) fn warnings(topics: &[Topic], brokers: usize) -> Vec<String> {
+    let warning = |topic: &Topic| {
+        let of_two: Vec<_> = topic.partitions.iter().filter(|partition| partition.replicas.len() == 2).collect();
+        let (name, index) = (&topic.name, of_two.first()?.index);
+        let advice = if brokers < 3 {
+            "add a third node".to_owned()
+        } else {
+            format!("give each a third, as with `highwater partition move {name} {index} --to A,B,C`")
+        };
+        let partitions = output::count(of_two.len(), "partition");
+        Some(format!("{name} has two replicas of {partitions}, and needs both, so no node may stop: {advice}"))
+    };
+    topics.iter().filter(|topic| topic.is_internal).filter_map(warning).collect()
+}

@@ -1,0 +1,52 @@
+//! Warns of moves after which the loss of one rack stops a partition.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_client::TopicPartition;
+use highwater_client::admin::{Admin, PartitionMove};
+
+use crate::failure::Failure;
+use crate::output;
+
+/// The rack of each broker that has one.
+pub(crate) struct Racks(BTreeMap<i32, String>);
+
+impl Racks {
+    pub(crate) async fn of(admin: &Admin) -> Result<Self, Failure> {
+        let brokers = admin.describe_cluster().await?.brokers;
+        Ok(Self(brokers.into_iter().filter_map(|broker| Some((broker.id, broker.rack?))).collect()))
+    }
+
+    /// Prints the warnings about a plan on standard error.
+    pub(crate) fn warn_of_plan(&self, moves: &[PartitionMove]) {
+        self.warn(moves.iter().map(|one| (&one.partition, &one.from[..], &one.to[..])));
+    }
+
+    /// The same for partitions with their brokers before and after.
+    pub(crate) fn warn<'a>(&self, moves: impl IntoIterator<Item = (&'a TopicPartition, &'a [i32], &'a [i32])>) {
+        let mut by_rack: BTreeMap<&str, Vec<&TopicPartition>> = BTreeMap::new();
+        for (partition, from, to) in moves {
+            for rack in self.needed(to).difference(&self.needed(from)) {
+                by_rack.entry(rack).or_default().push(partition);
+            }
+        }
+        for (rack, partitions) in by_rack {
+            eprintln!(
+                "warning: afterwards, the loss of rack {} stops {}, such as {}: the other racks have no majority of the replicas. Use nodes in three racks to survive that",
+                rack.escape_debug(),
+                output::count(partitions.len(), "partition"),
+                partitions[0]
+            );
+        }
+    }
+
+    /// Returns the racks that have several of these replicas, and without which the rest is no majority.
+    fn needed(&self, brokers: &[i32]) -> BTreeSet<&str> {
+        let racks = || brokers.iter().filter_map(|broker| self.0.get(broker)).map(String::as_str);
+        let is_needed = |rack: &&str| {
+            let replicas = racks().filter(|other| other == rack).count();
+            replicas > 1 && replicas * 2 >= brokers.len() && self.0.values().any(|other| other != rack)
+        };
+        racks().filter(is_needed).collect()
+    }
+}
