@@ -145,6 +145,7 @@ fn segment_transfer_keeps_to_its_rate_limit() {
     println!("a log of 14 MB moved in {took:?} at 4 MiB a second");
     let log = cluster.finish(EXPECTED);
     assert_eq!(log.iter().filter(|line| line.contains("copying the segment files")).count(), 1, "{log:#?}");
+    assert_eq!(log.iter().filter(|line| line.contains("segment transfer finished")).count(), 1, "{log:#?}");
 }
 
 #[test]

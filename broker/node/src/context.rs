@@ -23,6 +23,7 @@ use crate::limits::REPLICA_LAG_MS;
 use crate::peer::effects::Errands;
 use crate::peer::queue::PeerQueues;
 use crate::peer::requests::PeerRequests;
+use crate::peer::throttle::Throttle;
 use crate::peer::transfers::Transfers;
 
 /// A replica whose log cannot be used.
@@ -58,6 +59,7 @@ pub(crate) struct NodeContext {
     /// Effects of the machines on their way to other partitions, and the answers to them.
     pub(crate) errands: Errands,
     pub(crate) transfers: Transfers,
+    pub(crate) throttle: Throttle,
     /// Commit index of the controller's log when its leader last answered this node.
     pub(crate) controller_commit: AtomicU64,
     /// Why the controller's log can no longer be written or read.
@@ -88,6 +90,7 @@ impl NodeContext {
             requests: PeerRequests::default(),
             errands: Errands::default(),
             transfers: Transfers::default(),
+            throttle: Throttle::default(),
             controller_commit: AtomicU64::new(0),
             controller_failure: OnceLock::new(),
             problems: Arc::default(),

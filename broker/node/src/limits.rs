@@ -112,6 +112,12 @@ pub const TRANSFERS: usize = 4;
 /// Bytes requested at once in a segment transfer.
 pub const PIECE_BYTES: usize = 1024 * 1024;
 
+/// Smallest piece of a throttled segment transfer. Larger ones have the bytes of one second.
+pub const SMALLEST_PIECE_BYTES: usize = 4096;
+
+/// After a pause, a throttled node may send the bytes of this much time at once.
+pub const THROTTLE_BURST_MS: i64 = 300;
+
 /// A segment transfer without any message for this long is dropped.
 pub const TRANSFER_TIMEOUT_MS: u64 = 30_000;
 

@@ -42,6 +42,8 @@ const PREFERRED_OFFLINE: ElectionError =
     (ErrorCode::PreferredLeaderNotAvailable, "the broker of the preferred replica is offline");
 const PREFERRED_DRAINED: ElectionError =
     (ErrorCode::PreferredLeaderNotAvailable, "the broker of the preferred replica is drained, or being removed");
+const PREFERRED_FULL: ElectionError =
+    (ErrorCode::PreferredLeaderNotAvailable, "the disk of the preferred replica is full, so it would reject records");
 const PREFERRED_BEHIND: ElectionError =
     (ErrorCode::PreferredLeaderNotAvailable, "the preferred replica has not caught up yet");
 const NO_LIVE_REPLICA: ElectionError =
@@ -169,6 +171,9 @@ fn choose_leader(
     }
     if image.operations.mode(first.node_id) != Mode::Active {
         return Err(PREFERRED_DRAINED);
+    }
+    if shell.node.is_full(first.node_id) {
+        return Err(PREFERRED_FULL);
     }
     if partition.joining.contains(&first.raft_id) {
         return Err(PREFERRED_BEHIND);

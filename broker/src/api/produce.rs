@@ -293,8 +293,8 @@ fn prepare_partition(
         .map_err(|code| ProduceError::plain(code, unavailable_message(target, code)))?;
     options.acks.clone().map_err(ProduceError::from)?;
     let log_start = replica.serving().map_or(-1, |serving| serving.view.log_start.0);
-    if let Err(refusal) = shell.node.check_space() {
-        let records = Records::DiskFull(refusal.to_string());
+    if let Some(reason) = shell.node.why_no_room(replica.key()) {
+        let records = Records::DiskFull(reason);
         return Ok(PartitionAppend { replica, transaction: None, log_start, records });
     }
     let mut batch = records.unwrap_or_default();

@@ -13,10 +13,13 @@ use super::placement::{Placement, check_new_partition};
 use super::topics::duplicates;
 use super::{Rejection, Reply, error_fields};
 
-pub(super) fn create(image: &Image, request: &CreatePartitionsRequest) -> (Vec<Change>, Reply) {
+pub(super) fn create(
+    image: &Image,
+    request: &CreatePartitionsRequest,
+    mut placement: Placement<'_>,
+) -> (Vec<Change>, Reply) {
     let mut changes = Vec::new();
     let mut results = Vec::new();
-    let mut placement = Placement::of(image);
     let repeated = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
     let mut seen = BTreeSet::new();
     for topic in &request.topics {

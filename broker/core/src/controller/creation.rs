@@ -28,9 +28,10 @@ pub(super) fn create(
     request: &CreateTopicsRequest,
     ids: &[Uuid],
     fixed: &Settings,
+    placement: Placement<'_>,
 ) -> (Vec<Change>, Reply) {
     let names = ExistingNames::of(image);
-    create_all(image, request, ids, fixed, |name| check_name(image, &names, name))
+    create_all(image, request, ids, fixed, placement, |name| check_name(image, &names, name))
 }
 
 fn create_all(
@@ -38,11 +39,11 @@ fn create_all(
     request: &CreateTopicsRequest,
     ids: &[Uuid],
     fixed: &Settings,
+    mut placement: Placement<'_>,
     check_name: impl Fn(&str) -> Result<(), Rejection>,
 ) -> (Vec<Change>, Reply) {
     let mut changes = Vec::new();
     let mut results = Vec::new();
-    let mut placement = Placement::of(image);
     let repeated = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
     let mut seen = BTreeSet::new();
     let mut ids = ids.iter();
@@ -108,6 +109,7 @@ pub(super) fn create_coordinator_topic(
     topic: &CoordinatorTopic,
     id: Uuid,
     fixed: &Settings,
+    placement: Placement<'_>,
 ) -> (Vec<Change>, Reply) {
     let broker = BrokerSettings { broker: &Settings::new(), default_broker: &Settings::new(), fixed };
     let value = |name: &str| broker_value(name, &broker);
@@ -125,7 +127,7 @@ pub(super) fn create_coordinator_topic(
         ..CreatableTopic::default()
     };
     let request = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
-    let (mut changes, reply) = create_all(image, &request, &[id], fixed, |name| check_absent(image, name));
+    let (mut changes, reply) = create_all(image, &request, &[id], fixed, placement, |name| check_absent(image, name));
     for change in &mut changes {
         if let Some(Kind::Topic(topic)) = &mut change.kind {
             topic.target_replicas = u32::try_from(wanted).unwrap_or(u32::MAX);

@@ -44,6 +44,7 @@ use uuid::Uuid;
 use self::change::{Change, Command};
 use self::image::{Image, LogEnd, Partition};
 use self::operations::Operation;
+use self::placement::Placement;
 use self::registration::Registration;
 use self::security::ClusterSecret;
 use self::security::credentials::CredentialEdit;
@@ -215,6 +216,15 @@ pub enum Reply {
 #[derive(Default)]
 pub struct ControllerMachine {
     image: Arc<Image>,
+    /// The nodes whose disks are full. Only the leader uses this, and it is not saved.
+    full_nodes: Vec<i32>,
+}
+
+impl ControllerMachine {
+    /// Sets the nodes that new partitions avoid, because their disks are full.
+    pub fn set_full_nodes(&mut self, nodes: Vec<i32>) {
+        self.full_nodes = nodes;
+    }
 }
 
 impl Machine for ControllerMachine {
@@ -224,6 +234,7 @@ impl Machine for ControllerMachine {
 
     fn decide(&mut self, _: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
         let image = &self.image;
+        let placement = || Placement::of(image).avoiding(&self.full_nodes);
         let (changes, reply) = match request {
             Request::RegisterBroker(registration) => registration::register(image, &registration),
             Request::Fence { node_id, directory_id } => (fencing::changes(image, node_id, directory_id), Reply::Fenced),
@@ -239,15 +250,17 @@ impl Machine for ControllerMachine {
             Request::RecoverPartition { topic_id, partition, raft_id } => {
                 recovery::recover(image, topic_id, partition, raft_id)
             }
-            Request::CreateTopics { request, ids, fixed } => creation::create(image, &request, &ids, &fixed),
+            Request::CreateTopics { request, ids, fixed } => {
+                creation::create(image, &request, &ids, &fixed, placement())
+            }
             Request::CreateOffsetsTopic { id, fixed } => {
-                creation::create_coordinator_topic(image, &creation::OFFSETS, id, &fixed)
+                creation::create_coordinator_topic(image, &creation::OFFSETS, id, &fixed, placement())
             }
             Request::CreateTransactionsTopic { id, fixed } => {
-                creation::create_coordinator_topic(image, &creation::TRANSACTIONS, id, &fixed)
+                creation::create_coordinator_topic(image, &creation::TRANSACTIONS, id, &fixed, placement())
             }
             Request::DeleteTopics(request) => deletion::delete(image, &request),
-            Request::CreatePartitions(request) => create_partitions::create(image, &request),
+            Request::CreatePartitions(request) => create_partitions::create(image, &request, placement()),
             Request::AlterConfigs(request) => configs::alter(image, &request),
             Request::IncrementalAlterConfigs(request) => configs::incremental_alter(image, &request),
             Request::AlterPartitionReassignments(request) => reassignment::alter(image, &request),
@@ -310,7 +323,7 @@ impl Machine for ControllerMachine {
         for change in command.changes {
             image.fold(change);
         }
-        Ok(Self { image: Arc::new(image) })
+        Ok(Self { image: Arc::new(image), ..Self::default() })
     }
 }
 

@@ -18,7 +18,8 @@ const MAX_REPLICAS_PER_BROKER: usize = 50_000;
 ///
 /// It balances the preferred leaders and the replicas of each topic, and then those of all topics. It puts the replicas of
 /// a partition into different racks, if there are enough. A fenced broker gets a replica only if there are too few others,
-/// and is never the preferred leader. A drained one comes just before it. A broker that is being removed gets none.
+/// and is never the preferred leader. Just before it comes one with a full disk, and before that a drained one. A broker
+/// that is being removed gets none.
 pub(super) struct Placement<'a> {
     brokers: Vec<BrokerLoad<'a>>,
     capacity: Capacity,
@@ -30,6 +31,7 @@ struct BrokerLoad<'a> {
     node_id: i32,
     rack: Option<&'a str>,
     is_fenced: bool,
+    is_full: bool,
     is_drained: bool,
     of_topic: ReplicaCounts,
     of_all: ReplicaCounts,
@@ -53,6 +55,7 @@ impl<'a> Placement<'a> {
             node_id: broker.node_id,
             rack: broker.rack.as_deref(),
             is_fenced: broker.is_fenced,
+            is_full: false,
             is_drained: image.operations.mode(broker.node_id) == Mode::Drained,
             of_topic: ReplicaCounts::default(),
             of_all: ReplicaCounts::default(),
@@ -68,6 +71,12 @@ impl<'a> Placement<'a> {
             placement.capacity.replicas = placement.capacity.replicas.saturating_sub(partition.replicas.len());
         }
         placement
+    }
+
+    /// Marks the brokers whose disks are full.
+    pub(super) fn avoiding(mut self, full: &[i32]) -> Self {
+        self.brokers.iter_mut().for_each(|place| place.is_full = full.contains(&place.node_id));
+        self
     }
 
     /// Starts with the next topic, which has these partitions.
@@ -150,7 +159,7 @@ impl<'a> Placement<'a> {
             let in_rack = racks.iter().filter(|rack| **rack == place.rack).count();
             let leaders = if chosen.is_empty() { (place.of_topic.leaders, place.of_all.leaders) } else { (0, 0) };
             (
-                (place.is_fenced, place.is_drained),
+                (place.is_fenced, place.is_full, place.is_drained),
                 in_rack,
                 leaders,
                 place.of_topic.replicas,

@@ -5,6 +5,7 @@
 //! tells everyone, and each node then asks the silent one itself. So the cost of an idle node does not grow with the cluster.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use highwater_protocol::ids::Monotonic;
 use parking_lot::Mutex;
@@ -12,7 +13,7 @@ use parking_lot::Mutex;
 use crate::limits::{
     ABANDONED_MS, HEARTBEAT_MS, HEARTBEATS_AT_A_TIME, PROBE_MS, SILENCE_MS, SLOWEST_HEARTBEAT_MS, STABLE_MS,
 };
-use crate::peer::frame::Heartbeat;
+use crate::peer::frame::{DiskRoom, Heartbeat};
 
 #[derive(Default)]
 struct PeerState {
@@ -30,6 +31,10 @@ struct PeerState {
     incarnation: u64,
     is_alive: bool,
     is_stopping: bool,
+    room: DiskRoom,
+    /// When the node last said that its disk is full.
+    full_at: Option<Monotonic>,
+    follower_rate: Option<u64>,
     /// Silent for so long that nothing is kept for the node any more.
     is_abandoned: bool,
 }
@@ -55,6 +60,10 @@ impl PeerState {
     fn can_lead(&self) -> bool {
         self.is_alive && !self.is_stopping
     }
+
+    fn is_exhausted(&self) -> bool {
+        self.is_alive && self.room == DiskRoom::Exhausted
+    }
 }
 
 #[derive(Default)]
@@ -74,11 +83,13 @@ pub(crate) struct Heartbeats {
     /// Random number that identifies this run of the process.
     pub(crate) incarnation: u64,
     state: Mutex<State>,
+    /// Whether the disk of any peer is exhausted, so that a Produce need not take the lock to find out.
+    is_any_exhausted: AtomicBool,
 }
 
 impl Heartbeats {
     pub(crate) fn new(incarnation: u64) -> Self {
-        Self { incarnation, state: Mutex::default() }
+        Self { incarnation, state: Mutex::default(), is_any_exhausted: AtomicBool::new(false) }
     }
 
     /// Sets the nodes whose heartbeats are expected from now on, in the order of their ids.
@@ -112,6 +123,9 @@ impl Heartbeats {
             incarnation: heartbeat.incarnation,
             is_alive: true,
             is_stopping: heartbeat.is_stopping,
+            room: heartbeat.room(),
+            full_at: if heartbeat.room() == DiskRoom::Enough { peer.full_at } else { Some(now) },
+            follower_rate: heartbeat.follower_rate,
             is_abandoned: false,
             ..*peer
         };
@@ -158,6 +172,30 @@ impl Heartbeats {
         self.state.lock().peers.get(&node_id).is_some_and(|heard| heard.can_lead() && is_settled(heard))
     }
 
+    /// Whether the node's last heartbeat said that its disk is below its floor of free space.
+    pub(crate) fn is_full(&self, node_id: i32) -> bool {
+        self.state.lock().peers.get(&node_id).is_some_and(|heard| heard.room != DiskRoom::Enough)
+    }
+
+    /// Whether that was so a short while ago. Leaderships should not go back and forth while a disk is close to its floor.
+    pub(crate) fn was_full_lately(&self, node_id: i32) -> bool {
+        let is_lately = |heard: &PeerState| heard.full_at.is_some_and(|at| at.after_ms(STABLE_MS) > heard.last_heard);
+        self.state.lock().peers.get(&node_id).is_some_and(is_lately)
+    }
+
+    /// The nodes whose disks have no room even for followers; `None` if there are none.
+    pub(crate) fn exhausted_nodes(&self) -> Option<Vec<i32>> {
+        self.is_any_exhausted.load(Ordering::Relaxed).then(|| {
+            let state = self.state.lock();
+            state.peers.iter().filter(|(_, heard)| heard.is_exhausted()).map(|(node_id, _)| *node_id).collect()
+        })
+    }
+
+    /// The rate for copying to a node that it was started with.
+    pub(crate) fn follower_rate(&self, node_id: i32) -> Option<u64> {
+        self.state.lock().peers.get(&node_id)?.follower_rate
+    }
+
     /// The nodes that recently announced that they are about to stop.
     pub(crate) fn stopping_nodes(&self, now: Monotonic) -> Vec<i32> {
         let state = self.state.lock();
@@ -201,6 +239,7 @@ impl Heartbeats {
     /// The nodes that fell silent since the last call.
     pub(crate) fn newly_silent(&self, now: Monotonic) -> Vec<SilentNode> {
         let mut state = self.state.lock();
+        self.is_any_exhausted.store(state.peers.values().any(PeerState::is_exhausted), Ordering::Relaxed);
         let is_large = state.is_large();
         let mut silent = Vec::new();
         for (node_id, peer) in &mut state.peers {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use crate::base::ids::node_of;
 use crate::base::outbox::Outbox;
 use crate::node::Node;
 use crate::peer::messages::{LeaderTransfer, LeaderTransfers, PeerRequest};
@@ -30,11 +31,13 @@ impl Node {
         }
     }
 
-    /// Transfers leaderships of this node.
+    /// Transfers leaderships of this node, except to full nodes.
     pub(crate) fn transfer_leaders(&self, wanted: &LeaderTransfers, outbox: &mut dyn Outbox) {
         for LeaderTransfer { topic_id, partition, raft_id } in &wanted.transfers {
             let topic_id = Uuid::from_slice(topic_id).unwrap_or_default();
-            if let Some(member) = self.hosting.raft_replica((topic_id, *partition)) {
+            if let Some(member) = self.hosting.raft_replica((topic_id, *partition))
+                && !self.is_full(node_of(*raft_id))
+            {
                 Arc::clone(&member).transfer_leadership_to(*raft_id, outbox);
             }
         }

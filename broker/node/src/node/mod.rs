@@ -3,8 +3,10 @@
 pub(crate) mod changed_topics;
 pub(crate) mod compaction;
 pub(crate) mod controller_client;
+pub(crate) mod copy_rates;
 pub(crate) mod courier;
 pub(crate) mod deleted_topics;
+pub(crate) mod full_disks;
 pub(crate) mod hanging;
 pub(crate) mod hosting;
 pub(crate) mod lag;
@@ -327,8 +329,8 @@ impl Node {
         self.hosting.reconcile(self, clock, outbox)
     }
 
-    /// Transfers all leaderships to other nodes, preferably to those that have been alive for a while. Returns whether
-    /// some are left.
+    /// Transfers all leaderships to other nodes, preferably to those that have room and have been alive for a while.
+    /// Returns whether some are left.
     pub fn transfer_all_leaderships(&self, outbox: &mut dyn Outbox) -> bool {
         if !self.is_stopping.swap(true, Ordering::AcqRel) {
             // Tell the others first, so that they do not transfer leaderships back.
@@ -336,11 +338,17 @@ impl Node {
         }
         let liveness = &self.context.heartbeats;
         let image = self.image();
-        let is_best = |node_id| liveness.is_stable(node_id) && image.operations.mode(node_id) == Mode::Active;
-        let led = self.hosting.raft_replicas().into_iter().filter(|member| {
-            Arc::clone(member).transfer_leadership(&is_best, outbox)
-                || Arc::clone(member).transfer_leadership(&|node_id| liveness.can_lead(node_id), outbox)
-        });
+        let has_room = |node_id| liveness.can_lead(node_id) && !liveness.is_full(node_id);
+        let is_best = |node_id| {
+            has_room(node_id) && liveness.is_stable(node_id) && image.operations.mode(node_id) == Mode::Active
+        };
+        // If only full nodes are left, one of them would win the election.
+        let choices: [&dyn Fn(i32) -> bool; 3] = [&is_best, &has_room, &|node_id| liveness.can_lead(node_id)];
+        let led = self
+            .hosting
+            .raft_replicas()
+            .into_iter()
+            .filter(|member| choices.iter().any(|to| Arc::clone(member).transfer_leadership(to, outbox)));
         led.count() > 0
     }
 

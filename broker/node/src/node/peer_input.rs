@@ -59,7 +59,7 @@ impl Node {
     fn keep_room(&self, (topic_id, partition): PartitionId, message: &Message, outbox: &mut dyn Outbox) {
         let space = self.store.check_space();
         let is_batch = |entry: &Entry| matches!(parse_trusted(&entry.data), Ok(Frame::Batch(..)));
-        if space.usable() < (space.floor / 4).min(FOLLOWER_RESERVE_BYTES)
+        if space.usable() < follower_reserve(&space)
             && message.get_entries().iter().any(is_batch)
             && let Some(replica) = self.data(topic_id, partition).filter(|replica| replica.raft_id() == message.to)
             && replica.serving().is_none()
@@ -120,6 +120,8 @@ impl Node {
 
     pub(crate) fn heartbeat(&self) -> Heartbeat {
         Heartbeat {
+            room: self.disk_room().into(),
+            follower_rate: self.fixed_follower_rate(),
             incarnation: self.context.heartbeats.incarnation,
             announcements: self.context.leaders.announcements(),
             is_stopping: self.is_stopping(),

@@ -1,5 +1,5 @@
 //! Periodic tasks for the cluster: register, fence silent brokers, change memberships, replace offline replicas,
-//! continue operations, and move leadership off drained nodes and back to preferred replicas.
+//! continue operations, and move leadership off drained and full nodes and back to preferred replicas.
 
 use std::sync::Arc;
 
@@ -16,6 +16,7 @@ use crate::limits::{
     FENCE_MS, LEADER_BALANCE_MS, LEADERS_MOVED_AT_A_TIME, PERIODIC_TASKS_MS, REPLACE_AFTER_MS, REPORT_OFFLINE_MS,
 };
 use crate::node::Node;
+use crate::node::copy_rates::NewReplicas;
 use crate::replica::conf_change::WantedMembers;
 use crate::replica::raft_step::RaftReplica;
 
@@ -28,6 +29,7 @@ pub(crate) struct PendingWork {
     changing: Vec<PartitionId>,
     /// With this, operations have no next step.
     idle_with: Option<Operation>,
+    new_replicas: NewReplicas,
 }
 
 impl Node {
@@ -56,14 +58,17 @@ impl Node {
         let work = &mut *self.pending_work.lock();
         if !Arc::ptr_eq(&work.image, &image) {
             let changing = partitions_to_change(&image, self.identity.node_id);
-            *work = PendingWork { image: Arc::clone(&image), changing, idle_with: None };
+            *work = PendingWork { image: Arc::clone(&image), changing, ..PendingWork::default() };
         }
+        self.refill_throttle(&image, &mut work.new_replicas, clock.now);
+        self.report_full_nodes();
         self.change_memberships(work, clock, outbox);
         self.lead_controller(work, clock, outbox);
         self.replace_offline_replicas(&image, clock, outbox);
         let mut next = self.next_leader_balance.lock();
-        if image.operations.mode(self.identity.node_id) != Mode::Active {
-            self.shed_leaderships(&image, outbox);
+        let is_active = image.operations.mode(self.identity.node_id) == Mode::Active;
+        if !is_active || self.is_full(self.identity.node_id) {
+            self.shed_leaderships(&image, is_active, outbox);
         } else if *next <= clock.now {
             *next = clock.now.after_ms(LEADER_BALANCE_MS);
             self.balance_leaders(&image, outbox);
@@ -152,9 +157,11 @@ impl Node {
         }
     }
 
-    /// Transfers leadership to preferred replicas that are alive and stable.
+    /// Transfers leadership to preferred replicas that are alive and stable, and have room.
     fn balance_leaders(&self, image: &Image, outbox: &mut dyn Outbox) {
-        let is_able = |node_id| takes_leaderships(image, node_id) && self.context.heartbeats.is_stable(node_id);
+        let heard = &self.context.heartbeats;
+        let is_able =
+            |node_id| takes_leaderships(image, node_id) && heard.is_stable(node_id) && !heard.was_full_lately(node_id);
         let transfers = self.led_partitions(image).filter(|(member, partition)| {
             let first = partition.replicas.first().filter(|first| is_able(first.node_id));
             first.is_some_and(|first| Arc::clone(member).transfer_leadership_to(first.raft_id, outbox))
@@ -162,11 +169,20 @@ impl Node {
         transfers.take(LEADERS_MOVED_AT_A_TIME).for_each(drop);
     }
 
-    /// Transfers the leaderships of a node that is drained or leaving, each to the first replica that can take it.
-    fn shed_leaderships(&self, image: &Image, outbox: &mut dyn Outbox) {
-        let is_able = |node_id| takes_leaderships(image, node_id) && self.context.heartbeats.can_lead(node_id);
+    /// Transfers the leaderships of a node that is drained, leaving or full, each to the first replica that can take it. A full node
+    /// gets one only as the last choice, and only from a node that is not active.
+    fn shed_leaderships(&self, image: &Image, is_active: bool, outbox: &mut dyn Outbox) {
+        let is_able = |node_id| {
+            takes_leaderships(image, node_id)
+                && self.context.heartbeats.can_lead(node_id)
+                && !(is_active && self.is_full(node_id))
+        };
+        if !self.context.peers.nodes().into_iter().any(is_able) {
+            return;
+        }
         if self.controller().serving().is_some() {
-            Arc::clone(self.controller()).transfer_leadership(&is_able, outbox);
+            let choices: [&dyn Fn(i32) -> bool; 2] = [&|node_id| is_able(node_id) && !self.is_full(node_id), &is_able];
+            choices.iter().find(|to| Arc::clone(self.controller()).transfer_leadership(to, outbox));
         }
         let transfers = self.led_partitions(image).filter(|(member, partition)| {
             let mut able: Vec<_> = partition.replicas.iter().filter(|replica| is_able(replica.node_id)).collect();
@@ -175,6 +191,7 @@ impl Node {
             if partition.nodes().next() == Some(self.identity.node_id) {
                 able.rotate_left(turn);
             }
+            able.sort_by_key(|replica| self.is_full(replica.node_id));
             able.into_iter().any(|next| Arc::clone(member).transfer_leadership_to(next.raft_id, outbox))
         });
         transfers.take(LEADERS_MOVED_AT_A_TIME).for_each(drop);

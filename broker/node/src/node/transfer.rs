@@ -14,14 +14,11 @@ use crate::base::clock::Clock;
 use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::error::NodeError;
-use crate::limits::{PIECE_BYTES, TRANSFER_TIMEOUT_MS, TRANSFERS};
+use crate::limits::{PIECE_BYTES, SMALLEST_PIECE_BYTES, TRANSFER_TIMEOUT_MS, TRANSFERS};
 use crate::node::Node;
+use crate::node::copy_rates::{self, FOLLOWER_RATE};
 use crate::peer::messages::{PeerRequest, PeerResponse, Piece, PieceRequest, TransferOffer};
 use crate::peer::transfers::{Incoming, Outgoing};
-
-/// Kafka's broker setting for the rate, in bytes per second, at which a broker receives logs that it lacks. Kafka's
-/// reassignment tool sets it.
-const RATE: &str = "follower.replication.throttled.rate";
 
 impl Node {
     /// Starts a transfer, because a replica here lacks entries that its leader no longer has.
@@ -30,8 +27,15 @@ impl Node {
         if state.receiving.contains_key(&partition_id) || state.receiving.len() >= TRANSFERS {
             return;
         }
-        let receiving =
-            Incoming { from, shipment: 0, delivery: None, received_bytes: 0, response: None, last_activity: clock.now };
+        let receiving = Incoming {
+            from,
+            started: clock.now,
+            shipment: 0,
+            delivery: None,
+            received_bytes: 0,
+            response: None,
+            last_activity: clock.now,
+        };
         state.receiving.insert(partition_id, receiving);
         drop(state);
         let topic = self.image().topic_by_id(partition_id.0).map(|topic| topic.name.clone());
@@ -60,7 +64,11 @@ impl Node {
                     }
                 }
                 // The leader asks again if the transfer is still needed.
-                None => drop(state.receiving.remove(&partition_id)),
+                None => {
+                    if state.receiving.remove(&partition_id).is_some() {
+                        log_interruption(partition_id, "the leader does not answer, or no longer offers it");
+                    }
+                }
             }
         };
         self.context.requests.send(from, PeerRequest::Piece(wanted), Box::new(handler), outbox);
@@ -72,10 +80,14 @@ impl Node {
         let is_late = |since: Monotonic, more_ms: u64| since.after_ms(TRANSFER_TIMEOUT_MS + more_ms) <= clock.now;
         let (arrived, gone) = {
             let mut state = self.context.transfers.0.lock();
-            state.receiving.retain(|_, receiving| receiving.response.is_some() || !is_late(receiving.last_activity, 0));
+            let is_silent =
+                |_: &PartitionId, one: &mut Incoming| one.response.is_none() && is_late(one.last_activity, 0);
+            for (partition_id, _) in state.receiving.extract_if(.., is_silent) {
+                log_interruption(partition_id, "the leader is silent");
+            }
             let is_free = state.free_from <= clock.now;
             // A transfer stays listed while its piece is handled. Otherwise the leader could start a second one meanwhile.
-            let due = state.receiving.iter_mut().filter(|(_, one)| is_free && one.response.is_some());
+            let due = state.receiving.iter_mut().filter(|(_, one)| is_free && one.is_due(clock.now));
             let take =
                 |one: &mut Incoming| Incoming { delivery: one.delivery.take(), response: one.response.take(), ..*one };
             let arrived: Vec<_> = due.map(|(partition_id, one)| (*partition_id, take(one))).collect();
@@ -126,10 +138,18 @@ impl Node {
                 delivery
             }
             // The leader has dropped the transfer, or no longer leads.
-            _ => return Ok(false),
+            _ => {
+                log_interruption(partition_id, "the leader no longer offers it");
+                return Ok(false);
+            }
         };
         let Some((file, position)) = delivery.next_missing() else {
-            return self.hosting.install_transfer(self, partition_id, delivery, clock, outbox).map(|()| false);
+            self.hosting.install_transfer(self, partition_id, delivery, clock, outbox)?;
+            let topic = self.image().topic_by_id(partition_id.0).map(|topic| topic.name.clone());
+            let (from, bytes, took_ms) =
+                (receiving.from, receiving.received_bytes, clock.now.0.saturating_sub(receiving.started.0));
+            tracing::info!(topic, topic_id = %partition_id.0, partition = partition_id.1, from, bytes, took_ms, "segment transfer finished");
+            return Ok(false);
         };
         let wanted = PieceRequest {
             topic_id: partition_id.0.as_bytes().to_vec(),
@@ -137,6 +157,7 @@ impl Node {
             shipment: receiving.shipment,
             file: file as u64,
             position,
+            receiver: Some(self.identity.node_id),
         };
         let from = receiving.from;
         receiving.last_activity = clock.now;
@@ -149,9 +170,8 @@ impl Node {
     /// Delays the next piece, so that the configured rate is kept. The delay is limited, because the leader drops a
     /// transfer that is silent for too long.
     fn throttle_transfers(&self, bytes: u64, now: Monotonic) {
-        let image = self.image();
-        let settings = image.broker_settings(self.identity.node_id, self.static_config());
-        let Some(rate) = settings.get(RATE).and_then(|rate| rate.parse::<u64>().ok()) else { return };
+        let rate = copy_rates::rate(&self.image(), self.identity.node_id, self.static_config(), FOLLOWER_RATE);
+        let Some(rate) = rate else { return };
         let takes_ms = (bytes.saturating_mul(1000) / rate.max(1)).min(TRANSFER_TIMEOUT_MS / 2);
         let mut state = self.context.transfers.0.lock();
         state.free_from = state.free_from.max(now).after_ms(takes_ms);
@@ -188,7 +208,17 @@ impl Node {
             Arc::clone(&sending.shipment)
         };
         let file = usize::try_from(wanted.file).unwrap_or(usize::MAX);
-        let bytes = shipment.read(file, wanted.position, PIECE_BYTES)?;
-        Ok(Some(PeerResponse::Piece(Piece { bytes })))
+        let throttle = &self.context.throttle;
+        let allowance = || throttle.allowance(wanted.receiver?);
+        let rate = allowance().and_then(|allowance| usize::try_from(allowance.rate).ok());
+        let length = rate.unwrap_or(PIECE_BYTES).clamp(SMALLEST_PIECE_BYTES, PIECE_BYTES);
+        let bytes = shipment.read(file, wanted.position, length)?;
+        wanted.receiver.into_iter().for_each(|to| throttle.charge(to, bytes.len()));
+        let pause_ms = allowance().map_or(0, |allowance| allowance.debt_ms).min(TRANSFER_TIMEOUT_MS / 2);
+        Ok(Some(PeerResponse::Piece(Piece { bytes, pause_ms })))
     }
+}
+
+fn log_interruption((topic_id, partition): PartitionId, reason: &str) {
+    tracing::info!(%topic_id, partition, reason, "segment transfer ended early; it starts again if it is still needed");
 }

@@ -153,6 +153,24 @@ pub struct Heartbeat {
     /// The sender wants a heartbeat at once.
     #[prost(bool, tag = "7")]
     pub asks_for_heartbeat: bool,
+    /// How much room the sender's disk has. Older releases ignore this and the next field, and need no feature level for that.
+    #[prost(enumeration = "DiskRoom", tag = "8")]
+    pub room: i32,
+    /// The `follower.replication.throttled.rate` that the sender was started with.
+    #[prost(uint64, optional, tag = "9")]
+    pub follower_rate: Option<u64>,
+}
+
+/// How much room a node's disk has.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, prost::Enumeration)]
+#[repr(i32)]
+pub enum DiskRoom {
+    /// It is above its floor of free space.
+    Enough = 0,
+    /// It is below: its leaders reject records.
+    OnlyForFollowers = 1,
+    /// Its followers are about to go offline, or have done so.
+    Exhausted = 2,
 }
 
 /// Partitions that the sender leads.

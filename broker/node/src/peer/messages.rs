@@ -70,6 +70,9 @@ pub struct PieceRequest {
     /// Position in the file.
     #[prost(uint64, tag = "5")]
     pub position: u64,
+    /// The node that asks. Older releases do not say, and do not pause for the leader's throttle.
+    #[prost(int32, optional, tag = "6")]
+    pub receiver: Option<i32>,
 }
 
 /// A piece of a file.
@@ -78,6 +81,9 @@ pub struct Piece {
     /// The bytes.
     #[prost(bytes = "bytes", tag = "1")]
     pub bytes: Bytes,
+    /// Time from the request for this piece to the next request, because of the leader's throttle.
+    #[prost(uint64, tag = "2")]
+    pub pause_ms: u64,
 }
 
 /// A response, as it is encoded.

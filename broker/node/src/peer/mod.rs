@@ -5,5 +5,6 @@ pub mod frame;
 pub mod messages;
 pub(crate) mod queue;
 pub(crate) mod requests;
+pub(crate) mod throttle;
 pub(crate) mod transactions;
 pub(crate) mod transfers;

@@ -14,6 +14,7 @@ use crate::peer::messages::PeerResponse;
 /// A log that this node receives.
 pub(crate) struct Incoming {
     pub(crate) from: i32,
+    pub(crate) started: Monotonic,
     pub(crate) shipment: u64,
     pub(crate) delivery: Option<IncomingTransfer>,
     pub(crate) received_bytes: u64,
@@ -21,6 +22,16 @@ pub(crate) struct Incoming {
     pub(crate) response: Option<PeerResponse>,
     /// Time of the last message.
     pub(crate) last_activity: Monotonic,
+}
+
+impl Incoming {
+    /// Whether a response waits, and the leader's throttle allows the next request.
+    pub(crate) fn is_due(&self, now: Monotonic) -> bool {
+        match &self.response {
+            Some(PeerResponse::Piece(piece)) => self.last_activity.after_ms(piece.pause_ms) <= now,
+            response => response.is_some(),
+        }
+    }
 }
 
 /// A log that this node sends.

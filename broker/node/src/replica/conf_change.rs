@@ -90,7 +90,9 @@ impl<M: Machine> Replica<M> {
             let is_active = raft.prs().get(id).is_some_and(|progress| progress.recent_active);
             id == raft.id || (is_active && self.context().heartbeats.is_alive(node_of(id)))
         };
-        let is_close = |id: u64| answers(id) && has(id, last.saturating_sub(NEARLY_CAUGHT_UP_ENTRIES));
+        let is_close = |id: u64| {
+            answers(id) && has(id, last.saturating_sub(NEARLY_CAUGHT_UP_ENTRIES)) && !inner.throttled.holds_back(id)
+        };
         let wanted_change = match next_step(&now, wanted, raft.id, &is_close) {
             Step::Wait => {
                 // Raft notices which replicas respond only while its clock runs.
@@ -107,8 +109,9 @@ impl<M: Machine> Replica<M> {
                 return wanted.voters.iter().all(|id| has(*id, since) && knows_durably(*id));
             }
             Step::TransferLeadership => {
-                let matched = |id: &u64| raft.prs().get(*id).map(|progress| progress.matched);
-                let next = wanted.voters.iter().copied().filter(|id| answers(*id)).max_by_key(matched);
+                let has_room = |id: u64| !self.context().heartbeats.is_full(node_of(id));
+                let fitness = |id: &u64| (has_room(*id), raft.prs().get(*id).map(|progress| progress.matched));
+                let next = wanted.voters.iter().copied().filter(|id| answers(*id)).max_by_key(fitness);
                 if let Some(next) = next {
                     inner.raw.transfer_leader(next);
                 }

@@ -6,7 +6,7 @@
 //! 2. take the flusher's results: tell Raft which entries are durable, and send the messages that waited for it
 //! 3. handle what Raft asks for: append entries to the log, fold them into the machine, send messages, apply committed
 //!    entries, queue a flush
-//! 4. run the caller's action, for example decide a request or step a peer's message
+//! 4. limit what new replicas get, and run the caller's action, for example decide a request or step a peer's message
 //! 5. handle what Raft asks for again
 //! 6. publish the committed view and send the replies that waited for it
 //! 7. queue reads of entries that followers lack and memory does not hold
@@ -65,6 +65,7 @@ impl<M: Machine> Replica<M> {
             replica.take_flush_results(inner, outbox);
             // After a start, committed membership changes have to be applied first.
             replica.handle_readys(inner, outbox);
+            replica.throttle_learners(inner);
             let done = act(replica, inner, outbox);
             replica.handle_readys(inner, outbox);
             replica.publish(inner, outbox);
@@ -279,6 +280,7 @@ impl<M: Machine> Replica<M> {
     pub(crate) fn send(&self, inner: &Inner<M>, messages: Vec<Message>, outbox: &mut dyn Outbox) {
         let held_by_all = if messages.is_empty() { Index(0) } else { inner.held_by_all(&self.context().heartbeats) };
         for message in messages {
+            self.charge_throttle(inner, &message);
             let to = ReplicaId::from_raft_id(message.to).node_id;
             let (topic_id, partition) = (self.key().topic_id, self.key().partition);
             let message = PeerMessage::Raft { topic_id, partition, held_by_all, message: Box::new(message) };

@@ -10,6 +10,7 @@ pub(crate) mod conf_change;
 pub(crate) mod flush_mailbox;
 pub(crate) mod hibernate;
 pub(crate) mod in_sync;
+pub(crate) mod learners;
 pub(crate) mod locked_step;
 pub(crate) mod membership;
 pub(crate) mod open;
@@ -53,6 +54,7 @@ use crate::context::NodeContext;
 use crate::error::Rejection;
 use crate::replica::flush_mailbox::FlushMailbox;
 use crate::replica::in_sync::Followers;
+use crate::replica::learners::ThrottledLearners;
 use crate::replica::locked_step::{PendingChanges, StalledReady, journal_hard_state};
 use crate::replica::raft_storage::RaftStorage;
 use crate::replica::read_index::ReadIndexes;
@@ -127,6 +129,7 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) leader_held_by_all: Index,
     /// What this replica knows of its followers while it leads.
     pub(crate) followers: Followers,
+    pub(crate) throttled: ThrottledLearners,
     /// Term and vote as of the last Ready.
     pub(crate) term_and_vote: (u64, u64),
     /// Raft's hard state, if no queued journal record contains it yet.
@@ -192,6 +195,7 @@ impl<M: Machine> Replica<M> {
             read_indexes: ReadIndexes::default(),
             leader_held_by_all: Index(0),
             followers: Followers::default(),
+            throttled: ThrottledLearners::default(),
             term_and_vote: voted,
             unqueued_hard_state: None,
             unjournalled: false,

@@ -95,7 +95,7 @@ impl<M: Machine> RaftReplica for Replica<M> {
                 replica.go_offline(inner, Rejection::Offline { reason }, outbox);
                 return;
             }
-            if inner.takes_back_entries(&message) {
+            if inner.takes_back_entries(&message) || inner.throttled.ignores(&message) {
                 return;
             }
             inner.wake();

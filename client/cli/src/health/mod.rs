@@ -150,9 +150,7 @@ fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {
             brokers: vec![broker],
             cause: format!("broker {broker} rejects records"),
             effects: vec![format!("{free} bytes are free for {}, and {FREE_SPACE_FLOOR} is {floor}", dir.path)],
-            advice: format!(
-                "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest. In a cluster, `highwater cluster balance` moves replicas away, and `highwater cluster drain {broker}` lets others take the records"
-            ),
+            advice: "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest. In a cluster, nodes with room lead its partitions, and `highwater cluster balance` moves replicas away".to_owned(),
         })
     };
     dirs.iter().filter_map(problem).collect()

@@ -9,7 +9,7 @@
 //! 4. Each node has the same number of replicas of each topic, and then of all topics. The smallest replicas move.
 //! 5. The same for preferred leaders, which costs no bytes.
 //!
-//! Silent and drained nodes neither give nor get replicas, unless they are being removed.
+//! Silent and drained nodes neither give nor get replicas, unless they are being removed. Full nodes only give.
 
 use std::collections::BTreeMap;
 
@@ -101,6 +101,8 @@ struct NodeLoad<'a> {
     is_leaving: bool,
     /// Whether it may get replicas.
     is_open: bool,
+    /// Whether it is below its floor of free space. How far is not known, so it gets nothing, whatever it gives.
+    is_full: bool,
     bytes: i128,
     /// The bytes that fit on it, with those that it has.
     capacity: i128,
@@ -189,6 +191,7 @@ impl<'a> Planner<'a> {
                 is_alive: free.is_some(),
                 is_leaving: mode == Mode::Leaving,
                 is_open: free.is_some() && mode == Mode::Active,
+                is_full: free == Some(&0),
                 bytes: 0,
                 capacity: free.copied().unwrap_or(0).into(),
                 share: 0,
@@ -233,7 +236,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the nodes that could take a replica of a partition.
     fn receivers(&self, slot: &Slot<'_>) -> impl Iterator<Item = usize> {
-        let fits = |node: &NodeLoad<'_>| node.is_open && node.bytes + slot.bytes < node.capacity;
+        let fits = |node: &NodeLoad<'_>| node.is_open && !node.is_full && node.bytes + slot.bytes < node.capacity;
         (0..self.nodes.len()).filter(move |node| fits(&self.nodes[*node]) && !slot.nodes.contains(node))
     }
 
@@ -350,7 +353,8 @@ impl<'a> Planner<'a> {
             let Some(&from) = nodes.first().filter(|first| self.nodes[**first].is_open) else { continue };
             let helps =
                 |to: usize| self.leaders.helps_topic(*topic, from, to) || self.leaders.helps_all(*topic, from, to);
-            let others = (1..nodes.len()).filter(|at| self.nodes[nodes[*at]].is_open && helps(nodes[*at]));
+            let may_lead = |node: &NodeLoad<'_>| node.is_open && !node.is_full;
+            let others = (1..nodes.len()).filter(|at| may_lead(&self.nodes[nodes[*at]]) && helps(nodes[*at]));
             if nodes.iter().all(|node| self.nodes[*node].is_alive)
                 && let Some(at) = others.min_by_key(|at| self.leaders.on(*topic, nodes[*at]))
             {

@@ -1,0 +1,77 @@
+//! The rates at which this node copies logs to new replicas. Kafka's reassignment tool sets them with `--throttle`.
+//!
+//! Leaders keep both rates, because a follower cannot slow down the entries that they push. The leaders that copy to one node share its
+//! rate equally.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use highwater_core::config::Settings;
+use highwater_core::controller::image::Image;
+use highwater_protocol::ids::Monotonic;
+
+use crate::base::ids::{PartitionId, node_of};
+use crate::node::Node;
+
+/// Kafka's broker settings for the bytes per second that a broker receives and sends of logs that replicas lack.
+pub(crate) const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
+const LEADER_RATE: &str = "leader.replication.throttled.rate";
+
+/// The new replicas of an image, each with its node.
+#[derive(Default)]
+pub(crate) struct NewReplicas {
+    image: Arc<Image>,
+    replicas: Vec<(PartitionId, i32)>,
+}
+
+impl Node {
+    /// Gives the throttle the rates that are in force.
+    pub(crate) fn refill_throttle(&self, image: &Arc<Image>, new: &mut NewReplicas, now: Monotonic) {
+        let mut rates = BTreeMap::new();
+        for node_id in self.context.peers.nodes() {
+            let changed = rate(image, node_id, &Settings::new(), FOLLOWER_RATE);
+            if let Some(rate) = changed.or_else(|| self.context.heartbeats.follower_rate(node_id)) {
+                rates.insert(Some(node_id), rate);
+            }
+        }
+        if !rates.is_empty() {
+            for (node_id, senders) in self.senders(image, new) {
+                rates.entry(Some(node_id)).and_modify(|rate| *rate /= senders.len() as u64);
+            }
+        }
+        if let Some(rate) = rate(image, self.identity.node_id, self.static_config(), LEADER_RATE) {
+            rates.insert(None, rate);
+        }
+        self.context.throttle.refill(rates, now);
+    }
+
+    /// Returns the rate for receiving that this process was started with. Other nodes learn it from heartbeats.
+    pub(crate) fn fixed_follower_rate(&self) -> Option<u64> {
+        self.static_config().get(FOLLOWER_RATE)?.trim().parse().ok()
+    }
+
+    /// Returns the leaders that copy to each node.
+    fn senders(&self, image: &Arc<Image>, new: &mut NewReplicas) -> BTreeMap<i32, BTreeSet<i32>> {
+        if !Arc::ptr_eq(&new.image, image) {
+            *new = NewReplicas { image: Arc::clone(image), replicas: Vec::new() };
+            for topic in image.topics() {
+                for partition in &topic.partitions {
+                    let nodes = partition.joining.iter().map(|raft_id| node_of(*raft_id));
+                    new.replicas.extend(nodes.map(|node_id| ((topic.id, partition.index), node_id)));
+                }
+            }
+        }
+        let mut senders: BTreeMap<i32, BTreeSet<i32>> = BTreeMap::new();
+        for &((topic_id, partition), node_id) in &new.replicas {
+            if let Some(leader) = self.leader(topic_id, partition).filter(|leader| leader.node_id != node_id) {
+                senders.entry(node_id).or_default().insert(leader.node_id);
+            }
+        }
+        senders
+    }
+}
+
+/// Returns the value of a rate on a node, if it is set.
+pub(crate) fn rate(image: &Image, node_id: i32, fixed: &Settings, name: &str) -> Option<u64> {
+    image.broker_settings(node_id, fixed).get(name)?.trim().parse().ok()
+}

@@ -1,0 +1,63 @@
+//! What follows from full disks in a cluster. Heartbeats say how much room each node has.
+//!
+//! A node below its floor takes no records as a leader, so others lead in its place. Its followers continue until their reserve
+//! is used up, and then go offline. Leaders stop taking records before that costs a partition its majority: without a leader, nothing
+//! could be read, trimmed or moved.
+
+use highwater_storage::store::SpaceReport;
+
+use crate::base::ids::ReplicaKey;
+use crate::limits::FOLLOWER_RESERVE_BYTES;
+use crate::node::Node;
+use crate::peer::frame::DiskRoom;
+
+/// Returns the free bytes below which followers take no records.
+pub(crate) fn follower_reserve(space: &SpaceReport) -> u64 {
+    (space.floor / 4).min(FOLLOWER_RESERVE_BYTES)
+}
+
+impl Node {
+    /// How much room the disk of this node has.
+    pub(crate) fn disk_room(&self) -> DiskRoom {
+        let space = self.store.check_space();
+        if space.is_enough() {
+            DiskRoom::Enough
+        } else if space.usable() >= 2 * follower_reserve(&space) {
+            DiskRoom::OnlyForFollowers
+        } else {
+            DiskRoom::Exhausted
+        }
+    }
+
+    /// Whether a node is below its floor of free space, as far as this one knows.
+    pub fn is_full(&self, node_id: i32) -> bool {
+        if node_id == self.identity.node_id {
+            self.check_space().is_err()
+        } else {
+            self.context.heartbeats.is_full(node_id)
+        }
+    }
+
+    /// Returns why a partition that is led here has no room for records, if it has none.
+    pub fn why_no_room(&self, key: &ReplicaKey) -> Option<String> {
+        if let Err(rejection) = self.check_space() {
+            return Some(rejection.to_string());
+        }
+        let mut exhausted = self.context.heartbeats.exhausted_nodes()?;
+        let image = self.image();
+        let partition = image.partition(key.topic_id, key.partition)?;
+        exhausted.retain(|node_id| partition.has_replica_on(*node_id));
+        (exhausted.len() * 2 >= partition.replicas.len()).then(|| {
+            format!(
+                "the disks of nodes {exhausted:?} are full, and {key} has no majority without them: free space there"
+            )
+        })
+    }
+
+    /// Tells the controller's machine which nodes should get no new replicas.
+    pub(crate) fn report_full_nodes(&self) {
+        let nodes = self.context.peers.nodes().into_iter().chain([self.identity.node_id]);
+        let full = nodes.filter(|node_id| self.is_full(*node_id)).collect();
+        self.controller().with_lock(|inner| inner.machine.set_full_nodes(full));
+    }
+}
