@@ -116,8 +116,8 @@ async fn metrics(State(started): State<StartedShell>) -> Result<impl IntoRespons
 }
 
 /// A node is ready if it hears from a controller and its disk has room for records. Offline partitions are listed, but
-/// do not make a node unready.
-async fn ready(State(started): State<StartedShell>) -> (StatusCode, String) {
+/// do not make a node unready. With `?exclude=disk`, neither does a full disk: clients need the node to make room.
+async fn ready(State(started): State<StartedShell>, uri: axum::http::Uri) -> (StatusCode, String) {
     let Some(shell) = started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
     if !shell.node.is_ready() {
         return (StatusCode::SERVICE_UNAVAILABLE, "not registered with the controller yet\n".to_owned());
@@ -129,6 +129,9 @@ async fn ready(State(started): State<StartedShell>) -> (StatusCode, String) {
         );
     }
     if let Err(refusal) = shell.node.check_space() {
+        if uri.query().is_some_and(|query| query.split('&').any(|part| part == "exclude=disk")) {
+            return (StatusCode::OK, format!("ready, but {refusal}\n"));
+        }
         return (StatusCode::SERVICE_UNAVAILABLE, format!("{refusal}\n"));
     }
     let image = shell.image();

@@ -25,6 +25,7 @@ mod meters;
 mod metrics;
 mod operations;
 mod peer;
+mod process_metrics;
 pub mod recover_cluster;
 mod security;
 mod server;

@@ -18,11 +18,29 @@ use crate::api::{PartitionLeader, ReplicaNodes};
 use crate::lag::{self, GroupLags};
 use crate::limits::CLIENT_SOFTWARES;
 use crate::shell::Shell;
-use crate::transaction_metrics;
+use crate::traffic::Traffic;
+use crate::{process_metrics, transaction_metrics};
 
 /// Upper bounds of latency buckets, in microseconds.
-const BUCKETS_US: [u64; 12] =
-    [100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 100_000, 500_000, 1_000_000, u64::MAX];
+const BUCKETS_US: [u64; 17] = [
+    100,
+    250,
+    500,
+    1_000,
+    2_500,
+    5_000,
+    10_000,
+    25_000,
+    100_000,
+    500_000,
+    1_000_000,
+    2_500_000,
+    5_000_000,
+    10_000_000,
+    30_000_000,
+    60_000_000,
+    u64::MAX,
+];
 
 /// Counts of latencies by bucket.
 #[derive(Default)]
@@ -39,6 +57,7 @@ pub(crate) struct Metrics {
     pub(crate) bytes_out: AtomicU64,
     /// Records in Produce requests that reached their replica.
     pub(crate) records_in: AtomicU64,
+    pub(crate) traffic: Traffic,
     pub(crate) cold_reads: AtomicU64,
     scrubbed_bytes: AtomicU64,
     compactions: AtomicU64,
@@ -111,6 +130,7 @@ impl Metrics {
             bytes_in: AtomicU64::new(0),
             bytes_out: AtomicU64::new(0),
             records_in: AtomicU64::new(0),
+            traffic: Traffic::default(),
             cold_reads: AtomicU64::new(0),
             scrubbed_bytes: AtomicU64::new(0),
             compactions: AtomicU64::new(0),
@@ -188,7 +208,10 @@ impl Metrics {
         shell.certificates.write_metrics(&mut page);
         self.write_clients(&mut page);
         self.write_requests(&mut page);
+        process_metrics::write(&mut page);
+        write_nodes(&mut page, shell);
         write_partitions(&mut page, shell);
+        self.traffic.write(&mut page, &shell.node);
         lag::write(&mut page, shell, groups);
         transaction_metrics::write(&mut page, shell, transactions);
         page.0
@@ -309,10 +332,20 @@ impl Metrics {
     }
 }
 
+/// Writes which nodes this one hears.
+fn write_nodes(page: &mut Page, shell: &Shell) {
+    let (image, node) = (shell.image(), &shell.node);
+    let alive = image.brokers.keys().filter(|node_id| node.is_alive(**node_id));
+    page.gauge("kafka_brokers", "Brokers in the cluster that are alive.", alive.count());
+    page.family("highwater_peer_silent", "gauge", "1 if this node gets no heartbeats from another one.");
+    for peer in image.brokers.keys().filter(|node_id| **node_id != node.identity().node_id) {
+        page.sample("highwater_peer_silent", &format!("peer=\"{peer}\""), u8::from(!node.is_alive(*peer)));
+    }
+}
+
 /// Writes metrics of partitions. Names beginning with `kafka_` are those of kafka_exporter.
 fn write_partitions(page: &mut Page, shell: &Shell) {
     let image = shell.image();
-    page.gauge("kafka_brokers", "Brokers in the cluster.", image.brokers.len());
     page.family("kafka_topic_partitions", "gauge", "Partitions of a topic.");
     for topic in image.topics() {
         page.sample("kafka_topic_partitions", &format!("topic=\"{}\"", topic.name), topic.partitions.len());

@@ -14,3 +14,14 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{ labels: '{alertname="HighwaterReplicasBehind"}', value: 1 }]
+  # A pod that is gone is no target any more, so only its peers miss it.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x30 }
+      - { series: 'highwater_peer_silent{job="highwater",instance="a",peer="2"}', values: 1x30 }
+      - { series: 'highwater_peer_silent{job="highwater",instance="a",peer="3"}', values: 0x30 }
+      - { series: 'kafka_topic_partition_under_replicated_partition{job="highwater",instance="a",topic="t",partition="0"}', values: 1x30 }
+    promql_expr_test:
+      - expr: count by (alertname, peer) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{ labels: '{alertname="HighwaterPeerSilent",peer="2"}', value: 1 }]

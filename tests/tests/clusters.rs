@@ -7,6 +7,8 @@ mod logins_in_a_cluster;
 mod migration;
 mod new_certificates;
 mod operating;
+mod peers;
+mod placing;
 mod recovery;
 mod resizing;
 mod rolling_restart;

@@ -1,7 +1,7 @@
 //! The HTTP port: probes and metrics, all of them documented.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -63,6 +63,7 @@ fn a_scrape_is_well_formed_and_every_family_is_documented() {
         ("highwater_requests_total{api=\"Produce\"}", 3.0),
         ("highwater_request_seconds_count{api=\"Produce\"}", 3.0),
         ("highwater_connections", 1.0),
+        ("highwater_request_seconds_bucket{api=\"Produce\",le=\"60.000000\"}", 3.0),
     ] {
         assert_eq!(samples.get(series), Some(&value), "{series}");
     }
@@ -70,8 +71,41 @@ fn a_scrape_is_well_formed_and_every_family_is_documented() {
         samples["highwater_flushes_total"] >= 3.0,
         "three acknowledged batches, one after the other, are three flushes"
     );
+    assert!(samples["process_resident_memory_bytes"] > 1e6 && samples["process_open_fds"] > 3.0, "{page}");
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970").as_secs_f64();
+    assert!((now - samples["process_start_time_seconds"]).abs() < 600.0, "{page}");
     let unlisted: Vec<_> = kinds.keys().filter(|name| !OPERATIONS.contains(&format!("`{name}`"))).collect();
     assert!(unlisted.is_empty(), "docs/operations.md does not list {unlisted:?}");
+}
+
+#[test]
+fn traffic_is_counted_by_topic_until_the_topic_is_deleted() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let process = Process::start(&Start { dir: dir.path(), settings: &[], kafka: any_port() });
+    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let traffic = |topic: &str| -> Vec<usize> {
+        let (_, page) = get(process.http(), "/metrics").expect("answers");
+        let value = |name| {
+            page.lines()
+                .find_map(|line| line.strip_prefix(&format!("highwater_topic_{name}_total{{topic=\"{topic}\"}} ")))
+        };
+        let values = ["bytes_in", "records_in", "bytes_out", "records_out"].into_iter().filter_map(value);
+        values.map(|value| value.parse().expect("a number")).collect()
+    };
+    calls::create_topic(&mut wire, "busy", 2, &[]).expect("answers").expect("creates");
+    calls::create_topic(&mut wire, "narrow", 1, &[("max.message.bytes", "20")]).expect("answers").expect("creates");
+    for partition in [0, 1, 1] {
+        assert_eq!(calls::produce(&mut wire, "busy", partition, -1, batch()).expect("answers").error_code, 0);
+    }
+    assert_ne!(calls::produce(&mut wire, "narrow", 0, -1, batch()).expect("answers").error_code, 0);
+    calls::fetch(&mut wire, "busy", 1, 0).expect("answers");
+    assert_eq!(traffic("busy"), [3 * batch().len(), 3, 2 * batch().len(), 2]);
+    assert_eq!(traffic("narrow"), [0; 4], "rejected records are no traffic");
+
+    calls::delete_topic(&mut wire, "busy").expect("answers").expect("deletes");
+    assert!(traffic("busy").is_empty());
+    calls::create_topic(&mut wire, "busy", 1, &[]).expect("answers").expect("creates");
+    assert_eq!(traffic("busy"), [0; 4]);
 }
 
 /// Its lag was reported as 57 years.
@@ -126,5 +160,6 @@ fn a_nearly_full_disk_rejects_records_and_still_serves_reads() {
     let (status, reason) = get(full.http(), "/readyz").expect("answers");
     assert_eq!(status, 503, "{reason}");
     assert!(reason.contains("1000000000000000"), "{reason}");
+    assert_eq!(get(full.http(), "/readyz?exclude=disk").expect("answers").0, 200, "Kubernetes keeps it in the service");
     assert_eq!(get(full.http(), "/healthz").expect("answers").0, 200, "it lives");
 }

@@ -31,6 +31,8 @@ use super::transactions::NO_TRANSACTIONS;
 use super::{Answer, RequestContext, replica_error_code};
 use crate::actions::Actions;
 use crate::limits::NEW_LEADER_WAIT;
+use crate::shell::Shell;
+use crate::traffic::{Direction, Volume};
 
 /// First version with topic ids instead of names.
 const BY_ID: i16 = 13;
@@ -67,7 +69,7 @@ enum Records {
     Batch(PreparedBatch),
 }
 
-type PendingAppend = Result<Pending<Reply>, ProduceError>;
+type PendingAppend = Result<(Pending<Reply>, Volume), ProduceError>;
 
 pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions: &mut Actions) -> Answer {
     let shell = &context.shell;
@@ -131,13 +133,15 @@ fn submit(
             },
             Records::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),
         };
-        if let Request::Produce { header, .. } = &request {
-            context.shell.metrics.records_in.fetch_add(header.count.unsigned_abs().into(), Ordering::Relaxed);
+        let mut volume = Volume { topic_id: replica.key().topic_id, ..Volume::default() };
+        if let Request::Produce { header, batch, .. } = &request {
+            (volume.bytes, volume.records) = (batch.len() as u64, header.count.unsigned_abs().into());
+            context.shell.metrics.records_in.fetch_add(volume.records, Ordering::Relaxed);
         }
-        Ok(replica.submit(request, submission.options.clock, actions))
+        Ok((replica.submit(request, submission.options.clock, actions), volume))
     });
     if submission.is_unanswered {
-        return Answer::ErrorOnly(Box::pin(first_error(topics)));
+        return Answer::ErrorOnly(Box::pin(first_error(Arc::clone(&context.shell), topics)));
     }
     context.respond_later(answer(context.clone(), topics, submission.timeout, submission.throttle_time_ms))
 }
@@ -223,7 +227,7 @@ async fn answer(
         for (index, waiting) in partitions {
             let mut response = match waiting {
                 Err(rejected) => error_response(index, rejected),
-                Ok(reply) => match tokio::time::timeout_at(deadline, reply).await {
+                Ok((reply, volume)) => match tokio::time::timeout_at(deadline, reply).await {
                     Err(_) => error_response(
                         index,
                         ProduceError::plain(
@@ -231,7 +235,10 @@ async fn answer(
                             "the records are written, but not yet durable on enough replicas".to_owned(),
                         ),
                     ),
-                    Ok(reply) => partition_response(index, reply, || log_start(&context, &name, topic_id, index)),
+                    Ok(reply) => {
+                        let response = partition_response(index, reply, || log_start(&context, &name, topic_id, index));
+                        count_if_written(&context.shell, response, volume)
+                    }
                 },
             };
             if response.error_code == ErrorCode::TransactionAbortable.number() && context.version < KNOWS_ABORTABLE {
@@ -260,17 +267,27 @@ async fn answer(
 }
 
 /// Returns the first error of a request without a response.
-async fn first_error(topics: PendingTopics) -> Option<ErrorCode> {
+async fn first_error(shell: Arc<Shell>, topics: PendingTopics) -> Option<ErrorCode> {
     for (index, waiting) in topics.into_iter().flat_map(|(_, _, partitions)| partitions) {
         let code = match waiting {
             Err(rejected) => rejected.code.number(),
-            Ok(reply) => partition_response(index, reply.await, || -1).error_code,
+            Ok((reply, volume)) => {
+                count_if_written(&shell, partition_response(index, reply.await, || -1), volume).error_code
+            }
         };
         if code != 0 {
             return Some(ErrorCode::from_number(code));
         }
     }
     None
+}
+
+/// Counts records as traffic of their topic, unless the response rejects them.
+fn count_if_written(shell: &Shell, response: PartitionProduceResponse, volume: Volume) -> PartitionProduceResponse {
+    if response.error_code == 0 {
+        shell.metrics.traffic.count(&shell.node, Direction::In, volume);
+    }
+    response
 }
 
 /// Checks a partition's records, and prepares them as far as that takes no time.

@@ -68,11 +68,15 @@ fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
     assert!(serde_json::from_str::<Value>(&dashboard).expect("JSON")["panels"].is_array());
     for text in [generate(&["prometheus-alerts"]), dashboard] {
         let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
-        let metrics: Vec<&str> =
-            words.filter(|word| word.starts_with("kafka_") || word.starts_with("highwater_")).collect();
+        let metrics: Vec<&str> = words
+            .filter(|word| ["kafka_", "highwater_", "process_"].iter().any(|start| word.starts_with(start)))
+            .collect();
         assert!(metrics.len() >= 10, "the metrics were found: {metrics:?}");
         for metric in metrics {
-            assert!(page.lines().any(|line| line.split(['{', ' ']).next() == Some(metric)), "no sample of {metric}");
+            // A single node has no peer.
+            let sample = if metric == "highwater_peer_silent" { format!("# TYPE {metric}") } else { metric.to_owned() };
+            let is_sample = |line: &str| line.strip_prefix(&sample).is_some_and(|rest| rest.starts_with(['{', ' ']));
+            assert!(page.lines().any(is_sample), "no sample of {metric}");
         }
     }
 }

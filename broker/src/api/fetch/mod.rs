@@ -35,6 +35,7 @@ use super::{Answer, RequestContext, confirm_leadership};
 use crate::limits::{NEW_LEADER_WAIT, SENDFILE_BYTES};
 use crate::server::response::Response;
 use crate::shell::Shell;
+use crate::traffic::{Direction, Volume};
 
 /// First version with topic ids instead of names.
 const BY_ID: i16 = 13;
@@ -113,6 +114,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
         Vec::new()
     };
     let throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, found.bytes as f64);
+    found.count_traffic(shell);
     let (partitions, slices) = found.into_payloads(&context.shell).await;
     let responses = shell.sessions.lock().finish(&session_request, partitions);
     let session_id = session_request.session_id;
@@ -183,6 +185,15 @@ impl FetchResult {
             found.partitions.push((wanted.clone(), data, range));
         }
         found
+    }
+
+    fn count_traffic(&self, shell: &Shell) {
+        for PartitionSlice { partition, slice, .. } in self.partitions.iter().filter_map(|(_, _, range)| range.as_ref())
+        {
+            let (bytes, records) = (slice.length as u64, slice.next.0.abs_diff(slice.first.0));
+            let volume = Volume { topic_id: partition.key().topic_id, bytes, records };
+            shell.metrics.traffic.count(&shell.node, Direction::Out, volume);
+        }
     }
 
     /// Whether the response can be sent without waiting for more records.

@@ -9,6 +9,14 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} is silent, or has not finished its start"
           description: "Run `highwater cluster health` to see what follows from it."
+      # Also for a node that Prometheus still reaches, or that has left its targets, as a pod does.
+      - alert: HighwaterPeerSilent
+        expr: count by (job, peer) (highwater_peer_silent{job="<job>"} == 1)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} nodes get no heartbeats from node {{ $labels.peer }}"
+          description: "Run `highwater cluster health`. If that node runs, check the network and DNS between the nodes."
       - alert: HighwaterNotScraped
         expr: absent(up{job="<job>"})
         for: 10m
@@ -27,7 +35,7 @@ groups:
       - alert: HighwaterReplicasBehind
         expr: >-
           count by (job) (max by (job, topic, partition) (kafka_topic_partition_under_replicated_partition{job="<job>"}) == 1)
-          unless on (job) up{job="<job>"} == 0
+          unless on (job) (up{job="<job>"} == 0 or highwater_peer_silent{job="<job>"} == 1)
         for: 15m
         labels: { severity: warning }
         annotations:

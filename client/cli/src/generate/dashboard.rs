@@ -8,7 +8,7 @@ const COLUMNS: usize = 24;
 /// Numbers in the first row: title, query, and whether any value above 0 is bad.
 const NUMBERS: [(&str, &str, bool); 6] = [
     ("Brokers", "max(kafka_brokers{})", false),
-    ("Silent nodes", "count(up{} == 0) or vector(0)", true),
+    ("Silent nodes", "count(up{} == 0) or max(sum by (instance) (highwater_peer_silent{})) or vector(0)", true),
     ("Offline partitions", "count(min by (topic, partition) (highwater_partition_serving{}) == 0) or vector(0)", true),
     (
         "Partitions with replicas behind",
@@ -20,12 +20,24 @@ const NUMBERS: [(&str, &str, bool); 6] = [
 ];
 
 /// Charts, three in a row: title, Grafana's unit, query, and legend.
-const CHARTS: [(&str, &str, &str, &str); 12] = [
+const CHARTS: [(&str, &str, &str, &str); 18] = [
     (
         "Records written",
         "cps",
-        // Each leader has a series of its own, so a partition is joined before its rate is taken.
-        "sum by (topic) (rate((max by (topic, partition) (kafka_topic_partition_current_offset{}))[$__rate_interval:]))",
+        "sum by (topic) (rate(highwater_topic_records_in_total{}[$__rate_interval]))",
+        "{{topic}}",
+    ),
+    (
+        "Bytes written",
+        "binBps",
+        "sum by (topic) (rate(highwater_topic_bytes_in_total{}[$__rate_interval]))",
+        "{{topic}}",
+    ),
+    ("Bytes read", "binBps", "sum by (topic) (rate(highwater_topic_bytes_out_total{}[$__rate_interval]))", "{{topic}}"),
+    (
+        "Records read",
+        "cps",
+        "sum by (topic) (rate(highwater_topic_records_out_total{}[$__rate_interval]))",
         "{{topic}}",
     ),
     ("Bytes received", "binBps", "rate(highwater_request_bytes_total{}[$__rate_interval])", "{{instance}}"),
@@ -59,6 +71,9 @@ const CHARTS: [(&str, &str, &str, &str); 12] = [
     ("Free disk space", "bytes", "highwater_disk_free_bytes{}", "{{instance}}"),
     ("Largest topics, with all replicas", "bytes", "topk(10, sum by (topic) (highwater_log_bytes{}))", "{{topic}}"),
     ("Partitions led", "short", "count by (instance) (kafka_topic_partition_leader{})", "{{instance}}"),
+    ("Processor cores in use", "short", "rate(process_cpu_seconds_total{}[$__rate_interval])", "{{instance}}"),
+    ("Memory", "bytes", "process_resident_memory_bytes{}", "{{instance}}"),
+    ("Open files, of the limit", "percentunit", "process_open_fds{} / process_max_fds{}", "{{instance}}"),
 ];
 
 /// Returns the dashboard.
@@ -83,7 +98,8 @@ pub(super) fn dashboard() -> Value {
             "id": NUMBERS.len() + position + 1, "type": "timeseries", "title": title, "datasource": source,
             "gridPos": { "x": position % 3 * width, "y": 4 + position / 3 * 8, "w": width, "h": 8 },
             "fieldConfig": { "defaults": { "unit": unit, "min": 0 }, "overrides": [] },
-            "targets": [{ "refId": "A", "expr": of_job(query), "legendFormat": legend }],
+            // Grafana assumes a scrape every 15 s. Prometheus' default is 1 min, and a rate needs two samples.
+            "targets": [{ "refId": "A", "expr": of_job(query), "legendFormat": legend, "interval": "1m" }],
         })
     };
     let panels = NUMBERS.into_iter().enumerate().map(number).chain(CHARTS.into_iter().enumerate().map(chart));

@@ -107,8 +107,9 @@ spec:
             - { name: kafka, containerPort: 9092 }
             - { name: peer, containerPort: 9093 }
             - { name: http, containerPort: 8080 }
+          # A node with a full disk stays in the service: clients still read from it, and delete records to make room.
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: "/readyz?exclude=disk", port: http }
             periodSeconds: 5
             timeoutSeconds: 5
           # The node answers this during a long recovery, too.
