@@ -65,7 +65,7 @@ impl Record {
 /// Decompresses a batch, to at most `limit` bytes, and returns an iterator over its records.
 pub fn records(batch: &Batch, limit: usize) -> Result<Records, RecordsError> {
     let left = decompress(batch.header.compression()?, &batch.payload(), limit)?;
-    Ok(Records { batch: batch.header, left, index: 0 })
+    Ok(Records { batch: batch.header, left, index: 0, headers_left: usize::MAX })
 }
 
 /// An iterator over the records of a batch.
@@ -74,6 +74,7 @@ pub struct Records {
     batch: super::batch::BatchHeader,
     left: Bytes,
     index: i32,
+    headers_left: usize,
 }
 
 impl Iterator for Records {
@@ -98,6 +99,13 @@ impl Iterator for Records {
 }
 
 impl Records {
+    /// Fails at the record that has more than this many headers, together with those before it. An empty header has two bytes in a
+    /// batch, and 64 in memory.
+    #[must_use]
+    pub fn with_header_limit(self, headers: usize) -> Self {
+        Self { headers_left: headers, ..self }
+    }
+
     fn read(&mut self) -> Result<Record, &'static str> {
         let length = get_length(&mut self.left)?.ok_or("a record without a length")?;
         let mut body = take(&mut self.left, length)?;
@@ -113,6 +121,7 @@ impl Records {
         if count > body.len() {
             return Err("more headers than bytes");
         }
+        self.headers_left = self.headers_left.checked_sub(count).ok_or("the batch has too many headers")?;
         let mut headers = Vec::new();
         for _ in 0..count {
             let key = get_bytes(&mut body)?.ok_or("a header without a key")?;
