@@ -2,9 +2,13 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::str::FromStr;
 
+use serde::de::{Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
+
+use crate::limits::FILTER_PATH_NAMES;
 
 /// Each operator, with the outcomes that fulfil it. `None` is that of values of different types. Longer ones come first.
 const OPERATORS: [(&str, &[Option<Ordering>]); 7] = [
@@ -43,6 +47,10 @@ impl FromStr for Comparison {
         let (path, literal) = (path.trim_start_matches("$.").trim_start_matches('.'), rest[operator.len()..].trim());
         if path.is_empty() || literal.is_empty() || literal.starts_with(OPERATOR_SIGNS) {
             return Err(FORM);
+        }
+        const _: () = assert!(FILTER_PATH_NAMES == 64, "the message names the limit");
+        if path.split('.').count() > FILTER_PATH_NAMES {
+            return Err("a path has 64 names at most");
         }
         let literal = Literal::parse(literal, operator.starts_with(['<', '>']))?;
         Ok(Self { path: path.to_owned(), accepts, literal })
@@ -85,17 +93,54 @@ impl Comparison {
 
 /// Returns the JSON at a path. A name may contain dots itself, as in `{"http.status":200}`.
 fn find<'a>(json: &'a str, path: &str) -> Option<&'a str> {
-    let below = |name: &str, value: &'a RawValue| match path.strip_prefix(name)? {
-        "" => Some(value.get()),
-        rest => find(value.get(), rest.strip_prefix('.')?),
-    };
-    if json.trim_start().starts_with('[') {
-        let index = path.split('.').next()?;
-        let items: Vec<&RawValue> = serde_json::from_str(json).ok()?;
-        return below(index, items.get(index.parse::<usize>().ok()?)?);
+    let mut parser = serde_json::Deserializer::from_str(json);
+    let steps = parser.deserialize_any(FirstStep(path)).ok()?;
+    parser.end().ok()?;
+    steps.into_iter().find_map(|(length, value)| match path.get(length + 1..) {
+        None => Some(value.get()),
+        Some(rest) => find(value.get(), rest),
+    })
+}
+
+/// Finds the items of an array or an object with which a path begins, by the lengths of their names. It keeps no others, because a
+/// list of all would be many times as large as the JSON.
+struct FirstStep<'a>(&'a str);
+
+impl<'de> Visitor<'de> for FirstStep<'_> {
+    type Value = BTreeMap<usize, &'de RawValue>;
+
+    fn expecting(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.write_str("an array or an object")
     }
-    let fields: BTreeMap<String, &RawValue> = serde_json::from_str(json).ok()?;
-    fields.into_iter().find_map(|(name, value)| below(&name, value))
+
+    /// The default would copy the text into an error.
+    fn visit_str<E>(self, _: &str) -> Result<Self::Value, E> {
+        Ok(BTreeMap::new())
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
+        let name = self.0.split('.').next().unwrap_or_default();
+        let (wanted, mut index, mut steps) = (name.parse::<usize>().ok(), 0, BTreeMap::new());
+        while let Some(item) = items.next_element()? {
+            if Some(index) == wanted {
+                steps.insert(name.len(), item);
+            }
+            index += 1;
+        }
+        Ok(steps)
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Self::Value, A::Error> {
+        let mut steps = BTreeMap::new();
+        while let Some(name) = fields.next_key::<String>()? {
+            if self.0.strip_prefix(&name).is_some_and(|rest| rest.is_empty() || rest.starts_with('.')) {
+                steps.insert(name.len(), fields.next_value()?);
+            } else {
+                fields.next_value::<IgnoredAny>()?;
+            }
+        }
+        Ok(steps)
+    }
 }
 
 /// A number of any size and precision: `sign × 0.digits × 10^exponent`. The digits neither begin nor end with a zero.
