@@ -37,6 +37,11 @@ impl Descriptors {
         (self.limit - self.limit / 4).saturating_sub(self.reserved())
     }
 
+    /// Returns how many connections of the reserve are for probes. As many are for peers that have not said who they are.
+    pub(crate) fn spare(self) -> usize {
+        self.reserved() / 8
+    }
+
     /// Returns how many segment files may stay open beside this many connections: at most half of the limit.
     pub(crate) fn segment_files(self, connections: usize) -> usize {
         let left = self.limit.saturating_sub(self.reserved()).saturating_sub(connections);

@@ -1,8 +1,14 @@
-//! The HTTP server. `/metrics`, `/healthz` and `/readyz` need no login, and answer before the node is ready, because a node may
-//! wait long for the rest of its cluster. Every other route that shows or changes something takes a [`caller::Caller`].
+//! The HTTP server. `/metrics`, `/healthz`, `/livez` and `/readyz` need no login, and answer before the node is ready, because a node
+//! may wait long for the rest of its cluster. Every other route that shows or changes something takes a [`caller::Caller`].
+//!
+//! A route needs no limits for its connection, its body or its answer: `connection.rs` and `admission.rs` apply them to all.
 
+mod activity;
+mod admission;
+mod body;
 mod browser;
 mod caller;
+mod connection;
 #[cfg(feature = "console")]
 mod console;
 mod error;
@@ -10,6 +16,7 @@ mod events;
 mod extract;
 mod listener;
 mod login;
+mod memory;
 mod records;
 mod session;
 mod ticket;
@@ -25,18 +32,24 @@ use axum::routing::{get, post};
 use axum::{Router, middleware};
 use highwater_node::Partition;
 use highwater_protocol::error_code::ErrorCode;
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
+use tokio::time::Instant;
 
 use self::error::HttpError;
-use self::listener::{HttpListener, Remote};
+use self::memory::HttpMemory;
 use self::records::Records;
 use self::session::BrowserSessions;
 use crate::api::leaderless::leaderless_reason;
+use crate::budget::Budget;
+use crate::config::{Config, HttpSettings};
 use crate::lag::GroupLags;
+use crate::limits::{METRICS_PAGES, PROBE_BYTES};
 use crate::peer::PeerPort;
 use crate::server::certificate::Certificate;
 use crate::server::handshake::Entrance;
+use crate::server::memory::MemoryBudget;
 use crate::shell::Shell;
 use crate::transaction_metrics;
 
@@ -53,6 +66,14 @@ pub(crate) struct Port {
     /// The way to other nodes, if there are any.
     peers: Option<PeerPort>,
     stopping: watch::Receiver<bool>,
+    access: Arc<HttpSettings>,
+    budget: Arc<Budget>,
+    /// The callers' part of the budget's memory.
+    memory: Arc<HttpMemory>,
+    probe_memory: Arc<HttpMemory>,
+    metrics_pages: Arc<Semaphore>,
+    /// When the log last said that requests are rejected.
+    rejection_reported: Arc<Mutex<Option<Instant>>>,
     /// Limits the logins in progress.
     entrance: Arc<Entrance>,
     sessions: Arc<BrowserSessions>,
@@ -60,9 +81,27 @@ pub(crate) struct Port {
 }
 
 impl Port {
-    pub(crate) fn new(started: StartedShell, peers: Option<PeerPort>, stopping: watch::Receiver<bool>) -> Self {
-        let (entrance, records) = (Arc::new(Entrance::new(None, None)), Arc::new(Records::new()));
-        Self { started, peers, stopping, entrance, sessions: Arc::default(), records }
+    pub(crate) fn new(
+        config: &Config,
+        budget: Arc<Budget>,
+        started: StartedShell,
+        peers: Option<PeerPort>,
+        stopping: watch::Receiver<bool>,
+    ) -> Self {
+        Self {
+            started,
+            peers,
+            stopping,
+            access: Arc::new(config.http_access.clone()),
+            memory: HttpMemory::within(Arc::clone(&budget.memory)),
+            budget,
+            probe_memory: HttpMemory::within(MemoryBudget::new(PROBE_BYTES)),
+            metrics_pages: Arc::new(Semaphore::new(METRICS_PAGES)),
+            rejection_reported: Arc::default(),
+            entrance: Arc::new(Entrance::new(None, None)),
+            sessions: Arc::default(),
+            records: Arc::new(Records::new()),
+        }
     }
 
     /// Returns the node, once it is ready.
@@ -73,21 +112,16 @@ impl Port {
 
 /// Serves until the node stops.
 pub(crate) async fn serve(socket: TcpListener, certificate: Option<Arc<Certificate>>, port: Port) {
-    let mut stopped = port.stopping.clone();
-    // A dropped sender means that the node has stopped, too.
-    let until = async move { drop(stopped.changed().await) };
-    let service = router(port).into_make_service_with_connect_info::<Remote>();
-    if let Err(error) = axum::serve(HttpListener::new(socket, certificate), service).with_graceful_shutdown(until).await
-    {
-        tracing::error!(%error, "HTTP server failed");
-    }
+    listener::accept(socket, certificate, router(port.clone()), port).await;
 }
 
 fn router(port: Port) -> Router {
     let probes = Router::new()
-        .route("/metrics", get(metrics))
+        .route("/metrics", get(metrics).layer(middleware::from_fn_with_state(port.clone(), admission::take_turns)))
         .route("/healthz", get(async || "ok\n"))
+        .route("/livez", get(async || "ok\n"))
         .route("/readyz", get(ready))
+        .route_layer(middleware::from_fn_with_state(port.clone(), admission::admit_probe))
         .with_state(Arc::clone(&port.started));
     #[cfg(feature = "console")]
     let pages = console::router(&port);
@@ -101,6 +135,8 @@ fn router(port: Port) -> Router {
     pages
         .merge(api)
         .fallback(unknown::path)
+        .layer(middleware::from_fn_with_state(port.clone(), admission::admit_caller))
+        .layer(middleware::from_fn(events::let_tails_reconnect))
         .layer(middleware::from_fn_with_state(port.clone(), browser::add_headers))
         .with_state(port)
         .merge(probes)

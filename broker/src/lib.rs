@@ -6,6 +6,7 @@ mod actions;
 mod api;
 pub mod banner;
 mod broad_requests;
+mod budget;
 pub mod certificates;
 pub mod config;
 mod descriptors;

@@ -140,8 +140,30 @@ pub(crate) const DELEGATED_BUFFER_BYTES: usize = 64 * 1024;
 /// How often such a connection checks whether the node at its other end is silent, and how long it may take to open.
 pub(crate) const TUNNEL_CHECK: Duration = Duration::from_millis(250);
 pub(crate) const HTTP_CONNECT_TIME: Duration = Duration::from_secs(6);
-/// Largest body of an HTTP request without records.
+/// HTTP requests in progress, with their connections to other nodes, and HTTP connections without a request.
+pub(crate) const HTTP_REQUESTS: usize = 10_000;
+pub(crate) const IDLE_HTTP_CONNECTIONS: usize = 2048;
+/// How long a connection keeps its place when new ones need it: if it is silent, in a handshake, and while a probe is answered.
+pub(crate) const SILENCE_GRACE: Duration = Duration::from_millis(50);
+pub(crate) const HANDSHAKE_GRACE: Duration = Duration::from_secs(1);
+pub(crate) const PROBE_GRACE: Duration = Duration::from_secs(5);
+/// How often a new connection checks whether one has become closable.
+pub(crate) const ROOM_CHECK: Duration = Duration::from_millis(10);
+/// How long a caller may hold memory without progress while another waits for memory, and how often that is checked.
+pub(crate) const SHORTAGE_STALL: Duration = Duration::from_secs(2);
+pub(crate) const SHORTAGE_CHECK: Duration = Duration::from_millis(500);
+/// How long the node discards what a caller sends after its last answer: in total, and after the last byte.
+pub(crate) const LINGER_TIME: Duration = Duration::from_secs(30);
+pub(crate) const LINGER_PAUSE: Duration = Duration::from_secs(2);
+/// Memory for the answers of probes, and pages of metrics that are made at the same time.
+pub(crate) const PROBE_BYTES: usize = 64 << 20;
+pub(crate) const METRICS_PAGES: usize = 8;
+/// Largest head of an HTTP request, and the most parameters in its URL.
+pub(crate) const HTTP_HEAD_BYTES: usize = 128 * 1024;
+pub(crate) const HTTP_PARAMETERS: usize = 4096;
+/// Largest body of an HTTP request without records, and the most commas and brackets in it.
 pub(crate) const HTTP_JSON_BYTES: usize = 1 << 20;
+pub(crate) const HTTP_JSON_ITEMS: usize = 50_000;
 /// Sessions of browsers, in total and of one user, and how long each lasts.
 pub(crate) const HTTP_SESSIONS: usize = 10_000;
 pub(crate) const HTTP_SESSIONS_PER_USER: usize = 100;
@@ -151,6 +173,8 @@ pub(crate) const TICKET_TOPICS: usize = 100;
 /// Size and number of the records in one HTTP request or response.
 pub(crate) const HTTP_BODY_BYTES: usize = 10 << 20;
 pub(crate) const HTTP_RECORDS: usize = 10_000;
+/// Headers of one such record.
+pub(crate) const HTTP_RECORD_HEADERS: usize = 10_000;
 /// Producers that the node keeps for HTTP callers, and for how long. Further requests get one each.
 pub(crate) const HTTP_PRODUCERS: usize = 256;
 pub(crate) const HTTP_PRODUCER_TIME: Duration = Duration::from_secs(300);
@@ -159,6 +183,10 @@ pub(crate) const HTTP_DELIVERY_TIME: Duration = Duration::from_secs(20);
 /// Bytes of a log that an HTTP route reads at a time, and the largest batch after decompression.
 pub(crate) const HTTP_CHUNK_BYTES: usize = 512 * 1024;
 pub(crate) const HTTP_INFLATED_BYTES: usize = 64 << 20;
+/// Headers of all records in such a batch, which need as much memory again.
+pub(crate) const HTTP_BATCH_HEADERS: usize = 1_000_000;
+/// Bytes that a read with filters scans before it answers.
+pub(crate) const HTTP_SCAN_BYTES: usize = 64 << 20;
 /// How long a read over HTTP may wait for records, and each of its fetches.
 pub(crate) const HTTP_READ_WAIT_MS: u64 = 60_000;
 pub(crate) const HTTP_FETCH_WAIT: Duration = Duration::from_secs(1);
@@ -175,7 +203,7 @@ pub(crate) const TAIL_PATIENCE: Duration = Duration::from_secs(1);
 /// Searches of a node, and the bytes of matches that wait in one of them for those of other partitions.
 pub(crate) const SEARCHES: usize = 16;
 pub(crate) const SEARCH_MATCH_BYTES: usize = 8 << 20;
-/// Conditions of one search or tail, and the names in the path of a `where`.
+/// Conditions of one read, search or tail, and the names in the path of a `where`.
 pub(crate) const FILTERS: usize = 16;
 pub(crate) const FILTER_PATH_NAMES: usize = 64;
 

@@ -1,6 +1,5 @@
 //! State that all connections share.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,8 +18,8 @@ use crate::api::Resets;
 use crate::api::fetch::read_ahead::ReadAheads;
 use crate::api::fetch::session::Sessions;
 use crate::broad_requests::BroadRequests;
+use crate::budget::Budget;
 use crate::config::Config;
-use crate::descriptors::Descriptors;
 use crate::events::EventLog;
 use crate::heavy_tasks::HeavyTasks;
 use crate::limits;
@@ -38,14 +37,12 @@ pub(crate) struct Shell {
     pub(crate) clocks: Clocks,
     pub(crate) config: Config,
     pub(crate) metrics: Arc<Metrics>,
-    pub(crate) memory: Arc<MemoryBudget>,
+    pub(crate) budget: Arc<Budget>,
     /// Memory for reads that have to wait for the disk.
     pub(crate) cold_memory: Arc<MemoryBudget>,
     pub(crate) read_aheads: ReadAheads,
     pub(crate) heavy: HeavyTasks,
     pub(crate) sessions: Mutex<Sessions>,
-    pub(crate) per_address: Mutex<BTreeMap<std::net::IpAddr, usize>>,
-    pub(crate) descriptors: Descriptors,
     pub(crate) broad_requests: BroadRequests,
     pub(crate) authorizer: Authorizer,
     pub(crate) meters: Meters,

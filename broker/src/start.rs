@@ -1,7 +1,6 @@
 //! Starts and stops a broker. A start locks the data directory, binds all ports, recovers the logs, starts the threads,
 //! and accepts clients last.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
@@ -23,6 +22,7 @@ use crate::api::fetch::session::Sessions;
 use crate::api::{Resets, served_keys};
 use crate::banner::{AdvertisedListener, Banner};
 use crate::broad_requests::BroadRequests;
+use crate::budget::Budget;
 use crate::config::address::joined;
 use crate::config::{Config, KafkaListener};
 use crate::descriptors::Descriptors;
@@ -113,15 +113,16 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let http_listener = listen(&config.http).await?;
     let http_address = local_address(&http_listener);
     check_ports(&config, &kafka, http_address)?;
-    let peers =
-        (config.peer.is_some() || config.future_peer.is_some()).then(|| PeerPort::new(config.node_id, peer_tls));
+    let budget = Budget::new(&config);
+    let has_peers = config.peer.is_some() || config.future_peer.is_some();
+    let peers = has_peers.then(|| PeerPort::new(config.node_id, peer_tls, Arc::clone(&budget)));
     let mut listeners = Vec::new();
     if let (Some(port), Some(address)) = (&peers, &config.peer) {
         listeners.push(port.listen(listen(address).await?));
     }
     let (stopping, stopped) = watch::channel(false);
     let started = http::StartedShell::default();
-    let http_port = http::Port::new(Arc::clone(&started), peers.clone(), stopped.clone());
+    let http_port = http::Port::new(&config, Arc::clone(&budget), Arc::clone(&started), peers.clone(), stopped.clone());
     listeners.push(tokio::spawn(http::serve(http_listener, of_directory, http_port)));
     let mut options = node_options(&config, settings_in_use(&config, &kafka, &advertised), &advertised);
     crate::two_replicas::warn(&options.static_config);
@@ -132,6 +133,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     }
     let mut actions = Actions::default();
     let node = Node::open(Arc::new(OsDisk), options, clocks.read(), Box::new(random), &mut actions)?;
+    budget.share_with(&node);
     let notifiers = Arc::new(Notifiers::default());
     let served = ServingNode { node: Arc::clone(&node), notifiers: Arc::clone(&notifiers), clocks };
     match &peers {
@@ -206,13 +208,11 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         notifiers,
         clocks,
         metrics: Arc::clone(&metrics),
-        memory: MemoryBudget::new(config.request_memory_bytes),
+        budget,
         cold_memory: MemoryBudget::new(limits::COLD_BYTES),
         read_aheads: Default::default(),
         heavy: HeavyTasks::new(),
         sessions: Mutex::new(Sessions::new(config.fetch_sessions, first_session)),
-        per_address: Mutex::new(BTreeMap::new()),
-        descriptors: Descriptors::of_process(),
         broad_requests: BroadRequests::new(),
         certificates: certificates.clone(),
         authorizer: Authorizer::new(config.security.clone()),

@@ -152,6 +152,12 @@ impl Answer {
         serde_json::from_slice(&self.bytes(status)).expect("JSON")
     }
 
+    /// Whether the node has closed the connection before the end of the body.
+    pub fn is_cut_short(mut self) -> bool {
+        let length: u64 = self.header("content-length").and_then(|text| text.parse().ok()).expect("a length");
+        io::copy(&mut self.body, &mut io::sink()).ok() != Some(length)
+    }
+
     /// Checks that this is an error whose name or message contains a text.
     #[track_caller]
     pub fn fails(self, status: u16, text: &str) {
@@ -169,10 +175,17 @@ impl Answer {
                 Some(("event", given)) => given.clone_into(&mut name),
                 Some(("id", id)) => self.last_id = Some(id.to_owned()),
                 Some(("data", data)) => return Some((name, serde_json::from_str(data).expect("JSON"))),
+                Some(("retry", _)) => {}
                 _ => assert!(["", ":"].contains(&line.as_str()), "{line}"),
             }
         }
         None
+    }
+
+    /// Returns the lines of the next block of a stream.
+    pub fn block(&mut self) -> Vec<String> {
+        let lines = (&mut self.body).lines().map(|line| line.expect("a block in time"));
+        lines.take_while(|line| !line.is_empty()).collect()
     }
 
     /// Returns the data of the next event, which must have this name.

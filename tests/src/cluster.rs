@@ -153,6 +153,11 @@ impl Cluster {
         self.running().len() > self.setup.nodes / 2
     }
 
+    /// Returns the address of a node's HTTP port, also before it is ready.
+    pub fn http(&self, node: usize) -> SocketAddr {
+        SocketAddr::new(self.addresses[node], HTTP_PORT)
+    }
+
     /// Starts all stopped nodes at the same time, since each may wait for the others.
     pub fn start_missing(&mut self) {
         let is_missing = |node: &usize| self.processes[*node].is_none() && !self.left_out.contains(node);

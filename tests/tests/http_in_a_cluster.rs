@@ -1,10 +1,13 @@
 //! The HTTP port of one node serves the partitions of all.
 
-use std::time::Duration;
+use std::io::Read;
+use std::net::TcpStream;
+use std::time::{Duration, Instant};
 
 use highwater_tests::caller::Caller;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
+use highwater_tests::process::pause;
 use serde_json::json;
 
 const EXPECTED: &[&str] = &["node is silent", "fencing a silent broker", "a majority of the replicas does not answer"];
@@ -13,6 +16,31 @@ const EXPECTED: &[&str] = &["node is silent", "fencing a silent broker", "a majo
 fn records(name: &str) -> String {
     let record = |partition: i64| json!({ "key": format!("{name}{partition}"), "partition": partition, "timestamp": 10 - partition });
     json!([record(0), record(1), record(2)]).to_string()
+}
+
+/// A node that was starting answered a tail with 503, which ends an `EventSource` permanently.
+#[test]
+fn a_node_that_is_starting_lets_tails_reconnect_and_limits_strangers() {
+    let settings = &[("http.cors.origins", "https://shop.example")];
+    let cluster = Cluster::prepare(Setup { nodes: 3, has_network: false, disk_bytes: None, settings });
+    cluster.start_during(0, || {
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while TcpStream::connect(cluster.peer(0)).is_err() {
+            assert!(Instant::now() < deadline, "the node listens");
+            pause();
+        }
+        let http = Caller::new(cluster.http(0)).with("Last-Event-ID", "1_0_5").with("Origin", "https://shop.example");
+        http.get("/v1/tail?topic=t").fails(503, "the node is starting");
+        let mut tail = http.with("Accept", "text/event-stream").get("/v1/tail?topic=t");
+        assert_eq!((tail.status, tail.header("access-control-allow-origin")), (200, Some("https://shop.example")));
+        let block = tail.block();
+        assert_eq!([&block[0], &block[1], &block[3]], ["retry: 1000", "event: failure", "id: 1_0_5"]);
+
+        // Silent connections on the port for peers had no limit but 5 s each.
+        let mut silent: Vec<_> = (0..140).map(|_| TcpStream::connect(cluster.peer(0)).expect("connects")).collect();
+        silent[0].set_read_timeout(Some(Duration::from_secs(4))).expect("a deadline");
+        assert_eq!(silent[0].read(&mut [0]).expect("the oldest makes room"), 0);
+    });
 }
 
 #[test]
@@ -43,6 +71,11 @@ fn a_user_reaches_all_partitions_through_one_node_with_tls_also_while_another_is
     assert_eq!(http.get("/v1/topics/single/search?from=earliest&text=a1").found().keys(), "a1");
     let mut lines = std::iter::from_fn(|| cluster.process(2).wait_for_log("User:orders", Duration::from_secs(20)));
     assert!(lines.any(|line| line.contains("Produce")), "the leader's audit log names the caller");
+    let mut tail = http.get("/v1/tail?topic=single");
+    http.post("/v1/topics/single/records", &records("c")).json(200);
+    let mut keys = [(); 3].map(|()| tail.next("message")["key"].to_string());
+    keys.sort();
+    assert_eq!(keys.concat(), r#""c0""c1""c2""#);
     let ticket = http.post("/v1/tickets", r#"{"topics":["triple"]}"#).json(200);
     let mut tail =
         secure(1).get(&format!("/v1/tail?topic=triple&ticket={}", ticket["ticket"].as_str().expect("a ticket")));
@@ -56,7 +89,7 @@ fn a_user_reaches_all_partitions_through_one_node_with_tls_also_while_another_is
     assert_eq!(keys.concat(), r#""b0""b1""b2""#);
     assert_eq!(http.get("/v1/topics/triple/search").found().keys(), "b0 b1 b2");
     let found = http.get("/v1/topics/single/search").found();
-    assert_eq!((found.records.len(), found.failures.len()), (2, 1), "{found:?}");
+    assert_eq!((found.records.len(), found.failures.len()), (4, 1), "{found:?}");
     assert_eq!(found.failures[0]["error"], "LEADER_NOT_AVAILABLE");
 
     // Without a majority there is no leader, and a search still reads the local replicas.

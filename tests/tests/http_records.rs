@@ -246,6 +246,9 @@ fn filters_compare_text_keys_headers_and_fields() {
         ("where=paid != null", "b"),
     ] {
         assert_eq!(node.search(&format!("from=earliest&{filter}")), keys, "{filter}");
+        let read = node.http.get(&format!("{READ}?{filter}")).json(200);
+        assert_eq!(column(&read["records"], "key"), json!(keys.split_whitespace().collect::<Vec<_>>()), "{filter}");
+        assert_eq!(read["next"], "5");
     }
     for (comparison, reason) in [
         ("price", "write FIELD"),
@@ -254,6 +257,19 @@ fn filters_compare_text_keys_headers_and_fields() {
         ("a=1 and b=2", "repeat"),
     ] {
         node.http.get(&format!("/v1/topics/t/search?where={comparison}")).fails(400, reason);
+    }
+}
+
+/// A path of 30,000 names overflowed the stack, which ended the node.
+#[test]
+fn the_path_of_a_comparison_has_a_limit() {
+    let node = Node::start(1);
+    let nested = |depth: usize| format!(r#"{{"key":"{depth}","value":{}1{}}}"#, "[".repeat(depth), "]".repeat(depth));
+    node.http.post(WRITE, &format!("[{},{}]", nested(64), nested(30_000))).json(200);
+    let filter = |depth: usize| format!("preview=0&where={}=1", vec!["0"; depth].join("."));
+    assert_eq!(node.search(&filter(64)), "64");
+    for route in ["/v1/topics/t/search?", "/v1/tail?topic=t&", &format!("{READ}?")] {
+        node.http.get(&format!("{route}{}", filter(30_000))).fails(400, "a path has 64 names at most");
     }
 }
 

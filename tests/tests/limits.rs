@@ -2,5 +2,6 @@
 
 mod greedy;
 mod hostile;
+mod http_limits;
 mod open_files;
 mod quotas;

@@ -15,6 +15,7 @@ mod fetch;
 mod groups;
 mod http;
 mod http_access;
+mod http_bodies;
 mod http_records;
 mod idempotence;
 mod inspect;

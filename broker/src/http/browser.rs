@@ -40,11 +40,10 @@ pub(super) fn check(config: &Config, request: &Parts) -> Result<(), HttpError> {
     }
     let kind = content_type(headers);
     if !request.method.is_safe() && has_body(headers) && SIMPLE_TYPES.contains(&kind.as_str()) {
-        let error = HttpError::invalid(format!(
+        return Err(HttpError::unsupported(format!(
             "the content type {kind:?} is rejected, because any web page can send it: set Content-Type, as in \
              curl -H 'Content-Type: application/json'"
-        ));
-        return Err(HttpError { status: StatusCode::UNSUPPORTED_MEDIA_TYPE, ..error });
+        )));
     }
     Ok(())
 }
@@ -56,14 +55,13 @@ fn has_body(headers: &HeaderMap) -> bool {
 /// Answers the preflight requests of CORS, and adds the headers for browsers to all other responses. No other origin may
 /// read what it requests with the cookie.
 pub(super) async fn add_headers(State(port): State<Port>, request: Request, next: Next) -> Response {
-    let settings = port.shell().ok().map(|shell| &shell.config.http_access);
-    let is_allowed = |origin: &str| settings.is_some_and(|settings| settings.allows_origin(origin));
+    let is_allowed = |origin: &str| port.access.allows_origin(origin);
     let origin = request.headers().get(ORIGIN).filter(|origin| origin.to_str().is_ok_and(is_allowed)).cloned();
     let is_browser = header(request.headers(), &USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"));
     let mut response = if request.method() == Method::OPTIONS && origin.is_some() {
         let allowed = [
             (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST"),
-            (ACCESS_CONTROL_ALLOW_HEADERS, "Authorization, Content-Type, Last-Event-ID"),
+            (ACCESS_CONTROL_ALLOW_HEADERS, "Authorization, Content-Encoding, Content-Type, Last-Event-ID"),
             (ACCESS_CONTROL_MAX_AGE, "600"),
         ];
         (StatusCode::NO_CONTENT, allowed).into_response()

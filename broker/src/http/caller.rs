@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use axum::extract::{ConnectInfo, FromRequestParts};
+use axum::extract::FromRequestParts;
 use axum::http::header::{AUTHORIZATION, HOST};
 use axum::http::request::Parts;
 use highwater_client::Client;
@@ -12,9 +12,9 @@ use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 
+use super::connection::Remote;
 use super::error::HttpError;
 use super::extract::header;
-use super::listener::Remote;
 use super::login::{Login, Secret, login_listeners};
 use super::session::BrowserSession;
 use super::{Port, browser};
@@ -34,7 +34,7 @@ const PROXY_HEADERS: [&str; 3] = ["forwarded", "x-forwarded-for", "x-real-ip"];
 #[derive(Clone)]
 pub(crate) struct Caller {
     pub(crate) shell: Arc<Shell>,
-    port: Port,
+    pub(super) port: Port,
     pub(super) session: Arc<Session>,
     address: SocketAddr,
     pub(super) login: Option<Login>,
@@ -83,7 +83,7 @@ pub(super) fn check_for_login(shell: &Shell, request: &Parts) -> Result<SocketAd
 }
 
 fn remote(request: &Parts) -> Remote {
-    request.extensions.get::<ConnectInfo<Remote>>().expect("the server adds it to each request").0
+    *request.extensions.get::<Remote>().expect("the connection adds it to each request")
 }
 
 impl Caller {

@@ -1,6 +1,7 @@
 //! Errors of HTTP routes: a status, Kafka's name of the error, and a message for a person.
 
-use axum::http::StatusCode;
+use axum::http::header::RETRY_AFTER;
+use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use highwater_client::Kind;
 use highwater_protocol::error_code::ErrorCode;
@@ -9,7 +10,8 @@ use serde::ser::{Serialize, SerializeStruct, Serializer};
 use super::extract::Json;
 
 /// Why a request fails. As JSON it is `{"error":NAME,"message":…}`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{message}")]
 pub(crate) struct HttpError {
     pub(crate) status: StatusCode,
     pub(crate) code: ErrorCode,
@@ -25,6 +27,11 @@ impl HttpError {
     /// A mistake in the request.
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
         Self::new(ErrorCode::InvalidRequest, message)
+    }
+
+    /// A body of a type or in an encoding that the node does not read.
+    pub(super) fn unsupported(message: impl Into<String>) -> Self {
+        Self { status: StatusCode::UNSUPPORTED_MEDIA_TYPE, ..Self::invalid(message) }
     }
 
     /// A request that the rules of the HTTP port forbid.
@@ -99,6 +106,12 @@ impl Serialize for HttpError {
 
 impl IntoResponse for HttpError {
     fn into_response(self) -> Response {
-        (self.status, Json(self)).into_response()
+        let mut response = (self.status, Json(&self)).into_response();
+        if self.status == StatusCode::TOO_MANY_REQUESTS {
+            response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+        }
+        // For layers that send it in another form.
+        response.extensions_mut().insert(self);
+        response
     }
 }

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
-use axum::http::HeaderName;
-use axum::http::header::CONTENT_TYPE;
+use axum::extract::Request;
+use axum::http::header::{ACCEPT, CONNECTION, CONTENT_TYPE};
+use axum::http::{HeaderMap, HeaderName, StatusCode};
+use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use serde_json::Value;
@@ -14,8 +16,38 @@ use tokio::sync::mpsc;
 
 use super::caller::Caller;
 use super::error::HttpError;
+use super::extract::header;
+use super::memory::{HttpMemory, MemoryShare};
 use crate::limits::{EVENT_BYTES, EVENT_KEEPALIVE};
 use crate::server::memory::{MemoryBudget, Permit};
+
+pub(super) const TAIL: &str = "/v1/tail";
+pub(super) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
+const EVENT_STREAM: &str = "text/event-stream";
+/// How long an `EventSource` should wait before it tries again.
+const RETRY_MS: u32 = 1000;
+
+/// Whether a request comes from an `EventSource`, or from a library like it.
+pub(super) fn is_event_source(headers: &HeaderMap) -> bool {
+    header(headers, &ACCEPT).is_some_and(|types| types.to_lowercase().contains(EVENT_STREAM))
+}
+
+/// Sends an error that may pass as the only event of a tail, because any status but 200 ends an `EventSource` permanently.
+pub(super) async fn let_tails_reconnect(request: Request, next: Next) -> Response {
+    if request.uri().path() != TAIL || !is_event_source(request.headers()) {
+        return next.run(request).await;
+    }
+    let last_id = header(request.headers(), &LAST_EVENT_ID).map(str::to_owned);
+    let response = next.run(request).await;
+    let may_pass = |error: &&HttpError| error.status.is_server_error() || error.status == StatusCode::TOO_MANY_REQUESTS;
+    let Some(error) = response.extensions().get::<HttpError>().filter(may_pass) else { return response };
+
+    let mut events = Events(format!("retry: {RETRY_MS}\n").into_bytes());
+    events.named("failure", &serde_json::json!(error));
+    // By the standard, an event without an id on a new connection makes the reader forget its id.
+    last_id.iter().for_each(|id| events.id(id));
+    ([(CONTENT_TYPE, EVENT_STREAM), (CONNECTION, "close")], events.0).into_response()
+}
 
 /// Events that are sent together.
 #[derive(Default)]
@@ -34,8 +66,11 @@ impl Events {
         self.0.extend(format!("event: {name}\ndata: {data}\n\n").bytes());
     }
 
-    /// Adds a block without data. It fires no event, but a browser sends its id when it reconnects.
+    /// Gives the last event an id, which a reader sends when it reconnects. Without an event, the id is a block of its own, which
+    /// some libraries ignore.
     pub(super) fn id(&mut self, id: &str) {
+        // The empty line that ends the last event.
+        self.0.pop();
         self.0.extend(format!("id: {id}\n\n").bytes());
     }
 
@@ -49,10 +84,23 @@ pub(super) struct EventStream {
     /// Limited by `room`.
     queue: mpsc::UnboundedSender<(Bytes, Option<Permit>)>,
     room: Arc<MemoryBudget>,
+    memory: Arc<HttpMemory>,
+}
+
+/// Events that count as memory of the node until they are written.
+struct CountedEvents {
+    events: Events,
+    _memory: MemoryShare,
+}
+
+impl AsRef<[u8]> for CountedEvents {
+    fn as_ref(&self) -> &[u8] {
+        &self.events.0
+    }
 }
 
 impl EventStream {
-    pub(super) fn open() -> (Self, Response) {
+    pub(super) fn open(caller: &Caller) -> (Self, Response) {
         let (queue, queued) = mpsc::unbounded_channel::<(Bytes, _)>();
         let body = futures_util::stream::unfold(queued, async |mut queued| {
             let bytes = match tokio::time::timeout(EVENT_KEEPALIVE, queued.recv()).await {
@@ -62,20 +110,29 @@ impl EventStream {
             Some((Ok::<_, Infallible>(bytes), queued))
         });
         // Without the second header, nginx holds events back.
-        let headers = [(CONTENT_TYPE, "text/event-stream"), (HeaderName::from_static("x-accel-buffering"), "no")];
-        (Self { queue, room: MemoryBudget::new(EVENT_BYTES) }, (headers, Body::from_stream(body)).into_response())
+        let headers = [(CONTENT_TYPE, EVENT_STREAM), (HeaderName::from_static("x-accel-buffering"), "no")];
+        let stream = Self { queue, room: MemoryBudget::new(EVENT_BYTES), memory: Arc::clone(&caller.port.memory) };
+        (stream, (headers, Body::from_stream(body)).into_response())
     }
 
-    /// Takes the events, and queues them as soon as the reader has left room for them. Returns how long that took.
-    pub(super) async fn send(&self, events: &mut Events) -> Duration {
+    /// Takes the events, and queues them as soon as the node has memory and the reader has left room for them. Returns how long it
+    /// waited for the reader.
+    pub(super) async fn send(&self, events: &mut Events) -> Result<Duration, HttpError> {
+        let mut events = std::mem::take(events);
         if events.len() == 0 {
-            return Duration::ZERO;
+            return Ok(Duration::ZERO);
         }
+        events.0.shrink_to_fit();
+        let mut memory = self.memory.share();
+        memory.grow_to(events.len()).await?;
+        // A few events may have got no memory. Nothing else waits in the queue with them.
+        let needed = if memory.try_grow_to(events.len()) { events.len() } else { EVENT_BYTES };
+
         let started = Instant::now();
-        let room = self.room.take(events.len()).await;
+        let room = self.room.take(needed).await;
         // `run` notices if the reader has left.
-        drop(self.queue.send((std::mem::take(&mut events.0).into(), room)));
-        started.elapsed()
+        drop(self.queue.send((Bytes::from_owner(CountedEvents { events, _memory: memory }), room)));
+        Ok(started.elapsed())
     }
 
     /// Runs the work that writes to this stream, until the reader leaves or its login ends. An error is the last event.

@@ -1,12 +1,11 @@
-//! The query and the body of a request. Unlike axum's own extractors, these fail with an [`HttpError`] and keep to the node's
-//! memory budget.
+//! The query and the body of a request. Unlike axum's own extractors, these fail with an [`HttpError`].
 
+use std::error::Error;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
-use std::sync::Arc;
 
-use axum::body::{Body, HttpBody};
+use axum::body::Body;
 use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::request::Parts;
@@ -18,13 +17,11 @@ use http_body_util::BodyExt;
 use percent_encoding::percent_decode_str;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::time::timeout;
 
 use super::Port;
+use super::body::too_large;
 use super::error::HttpError;
-use crate::limits::{HTTP_JSON_BYTES, MEMORY_WAIT, READ_STALL};
-use crate::server::memory::{MemoryBudget, Permit};
-use crate::shell::Shell;
+use crate::limits::{HTTP_JSON_BYTES, HTTP_JSON_ITEMS, HTTP_PARAMETERS};
 
 /// Returns a header, if it is text.
 pub(super) fn header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
@@ -42,11 +39,18 @@ pub(crate) struct Query(Vec<(String, String)>);
 
 impl Query {
     pub(super) fn of(parts: &Parts) -> Result<Self, HttpError> {
+        Self::decode(parts.uri.query().unwrap_or_default())
+    }
+
+    pub(super) fn decode(query: &str) -> Result<Self, HttpError> {
         let decode = |text: &str| match percent_decode_str(&text.replace('+', " ")).decode_utf8() {
             Ok(decoded) => Ok(decoded.into_owned()),
             Err(_) => Err(HttpError::invalid(format!("{text} in the query is not UTF-8"))),
         };
-        let pairs = parts.uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty());
+        let pairs = query.split('&').filter(|pair| !pair.is_empty());
+        if pairs.clone().count() > HTTP_PARAMETERS {
+            return Err(HttpError::invalid(format!("the query has more than {HTTP_PARAMETERS} parameters")));
+        }
         let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
         pairs.map(|(name, value)| Ok((decode(name)?, decode(value)?))).collect::<Result<_, _>>().map(Self)
     }
@@ -114,65 +118,58 @@ impl FromRequestParts<Port> for Query {
     }
 }
 
-/// Reads a body piece by piece. What it has read counts towards `queued.max.request.bytes` until it is dropped.
-pub(super) struct BodyReader {
-    body: Body,
-    limit: usize,
-    read: usize,
-    budget: Arc<MemoryBudget>,
-    memory: Option<Permit>,
+/// Returns the next piece of a body, or nothing at its end.
+pub(super) async fn next_piece(body: &mut Body) -> Result<Option<Bytes>, HttpError> {
+    let Some(frame) = body.frame().await else { return Ok(None) };
+    let frame = frame.map_err(|error| {
+        let mut causes = std::iter::successors(error.source(), |cause| (*cause).source());
+        let ours = causes.find_map(|cause| cause.downcast_ref::<HttpError>()).cloned();
+        ours.unwrap_or_else(|| HttpError::invalid(format!("cannot read the body: {error}")))
+    })?;
+    Ok(Some(frame.into_data().unwrap_or_default()))
 }
 
-impl BodyReader {
-    pub(super) fn new(shell: &Shell, body: Body, limit: usize) -> Self {
-        Self { body, limit, read: 0, budget: Arc::clone(&shell.memory), memory: None }
-    }
-
-    /// Returns the next piece, or nothing at the end.
-    pub(super) async fn next(&mut self) -> Result<Option<Bytes>, HttpError> {
-        self.check_size(usize::try_from(self.body.size_hint().lower()).unwrap_or(usize::MAX))?;
-        let stalled = |_| HttpError::invalid(format!("the body stopped arriving for {} s", READ_STALL.as_secs()));
-        let Some(frame) = timeout(READ_STALL, self.body.frame()).await.map_err(stalled)? else { return Ok(None) };
-        let frame = frame.map_err(|error| HttpError::invalid(format!("cannot read the body: {error}")))?;
-        let piece = frame.into_data().unwrap_or_default();
-        self.check_size(piece.len())?;
-        self.read += piece.len();
-        if !self.memory.as_ref().is_some_and(|held| held.covers(self.read)) {
-            let missing = self.read.min(self.budget.total_bytes()) - self.memory.as_ref().map_or(0, Permit::bytes);
-            let more = timeout(MEMORY_WAIT, self.budget.take(missing)).await.ok().flatten();
-            let more = more.ok_or_else(|| HttpError::busy("queued.max.request.bytes is used up: try again"))?;
-            self.memory = Some(match self.memory.take() {
-                Some(held) => held.merge(more),
-                None => more,
-            });
+/// Returns a whole body of at most `limit` bytes.
+pub(super) async fn whole_body(mut body: Body, limit: usize) -> Result<Bytes, HttpError> {
+    let mut all = Vec::new();
+    while let Some(piece) = next_piece(&mut body).await? {
+        if all.len() + piece.len() > limit {
+            return Err(too_large(limit));
         }
-        Ok(Some(piece))
+        // This takes over the memory of a decompressed body.
+        if all.is_empty() { all = piece.into() } else { all.extend_from_slice(&piece) }
     }
-
-    /// Returns all that is left.
-    pub(super) async fn rest(&mut self) -> Result<Vec<u8>, HttpError> {
-        let mut all = Vec::new();
-        while let Some(piece) = self.next().await? {
-            all.extend_from_slice(&piece);
-        }
-        Ok(all)
-    }
-
-    fn check_size(&self, more: usize) -> Result<(), HttpError> {
-        if self.read.saturating_add(more) <= self.limit {
-            return Ok(());
-        }
-        Err(HttpError::new(ErrorCode::MessageTooLarge, format!("the body exceeds the limit of {} bytes", self.limit)))
-    }
+    Ok(all.into())
 }
 
-/// Returns JSON as text, without a byte order mark.
-pub(super) fn json_text(bytes: &[u8]) -> Result<&str, HttpError> {
-    if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, _, ..] | [_, 0, ..]) {
-        return Err(HttpError::invalid("the body is UTF-16: send JSON as UTF-8"));
+/// The charset that `Content-Type` names, if it is not UTF-8.
+pub(super) struct Charset(Option<String>);
+
+impl Charset {
+    pub(super) fn of(headers: &HeaderMap) -> Self {
+        let whole = header(headers, &CONTENT_TYPE).unwrap_or_default().to_lowercase();
+        let mut parameters = whole.split(';').filter_map(|parameter| parameter.split_once('='));
+        let named = parameters.find(|(name, _)| name.trim() == "charset");
+        let named = named.map(|(_, value)| value.trim().trim_matches(['"', '\'']));
+        Self(named.filter(|name| !["", "utf-8", "utf8", "utf-8-sig"].contains(name)).map(str::to_owned))
     }
-    let text = str::from_utf8(bytes).map_err(|why| HttpError::invalid(format!("the body is not UTF-8: {why}")))?;
-    Ok(text.trim_start_matches('\u{feff}'))
+
+    /// Returns JSON as text, without a byte order mark. Some libraries name ISO-8859-1 for every body, which is harmless for ASCII.
+    pub(super) fn json_text<'a>(&self, bytes: &'a [u8]) -> Result<&'a str, HttpError> {
+        match (bytes, &self.0) {
+            ([0x1f, 0x8b, ..], _) => Err(HttpError::invalid("the body is gzip: set Content-Encoding: gzip")),
+            ([0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, _, ..] | [_, 0, ..], _) => {
+                Err(HttpError::invalid("the body is UTF-16 or UTF-32: send JSON as UTF-8"))
+            }
+            (_, Some(name)) if !bytes.is_ascii() => Err(HttpError::unsupported(format!(
+                "Content-Type has charset={name}: send JSON as UTF-8, with charset=utf-8"
+            ))),
+            _ => match str::from_utf8(bytes) {
+                Ok(text) => Ok(text.trim_start_matches('\u{feff}')),
+                Err(why) => Err(HttpError::invalid(format!("the body is not UTF-8: {why}"))),
+            },
+        }
+    }
 }
 
 /// A body in JSON, of a request or of a response.
@@ -181,9 +178,15 @@ pub(crate) struct Json<T>(pub(crate) T);
 impl<T: DeserializeOwned> FromRequest<Port> for Json<T> {
     type Rejection = HttpError;
 
-    async fn from_request(request: Request, port: &Port) -> Result<Self, HttpError> {
-        let bytes = BodyReader::new(port.shell()?, request.into_body(), HTTP_JSON_BYTES).rest().await?;
-        let parsed = serde_json::from_str(json_text(&bytes)?);
+    async fn from_request(request: Request, _: &Port) -> Result<Self, HttpError> {
+        let charset = Charset::of(request.headers());
+        let bytes = whole_body(request.into_body(), HTTP_JSON_BYTES).await?;
+        // Each item needs many times its size once it is parsed.
+        if memchr::memchr3_iter(b',', b'[', b'{', &bytes).count() > HTTP_JSON_ITEMS {
+            let message = format!("the body has more than {HTTP_JSON_ITEMS} commas and opening brackets");
+            return Err(HttpError::new(ErrorCode::MessageTooLarge, message));
+        }
+        let parsed = serde_json::from_str(charset.json_text(&bytes)?);
         parsed.map(Self).map_err(|why| HttpError::invalid(format!("the JSON of the body is wrong: {why}")))
     }
 }

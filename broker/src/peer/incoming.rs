@@ -14,12 +14,16 @@ use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_nod
 use super::tls::{PeerStream, Protocol};
 use super::{PeerPort, ServingNode, rpc};
 use crate::actions::Actions;
+use crate::budget::{PortKind, Socket};
+use crate::limits::{HANDSHAKE_GRACE, SILENCE_GRACE};
 use crate::server::handshake::TLS_HANDSHAKE;
 
 /// Minimum buffer space for a read.
 const READ_BYTES: usize = 256 * 1024;
 /// Backlog of connections for the gRPC server.
 const RPC_BACKLOG: usize = 16;
+/// How HTTP/2 begins.
+const GRPC_PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// Time limit for the handshake.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval between checks for the first bytes of a connection.
@@ -33,7 +37,8 @@ pub(super) async fn listen(socket: TcpListener, port: PeerPort) {
     loop {
         match socket.accept().await {
             Ok((stream, _)) => {
-                connections.spawn(serve_connection(stream, port.clone(), requests.clone()));
+                let stranger = port.budget.socket(PortKind::Peers).await;
+                connections.spawn(serve_connection(stream, stranger, port.clone(), requests.clone()));
                 while connections.try_join_next().is_some() {}
             }
             Err(error) => {
@@ -48,29 +53,47 @@ pub(super) async fn listen(socket: TcpListener, port: PeerPort) {
     }
 }
 
-/// Finds out the protocol of a connection, and serves it as a stream of frames or as gRPC.
-async fn serve_connection(stream: TcpStream, port: PeerPort, requests: mpsc::Sender<io::Result<PeerStream>>) {
+/// Finds out the protocol of a connection, and serves it as a stream of frames or as gRPC. It counts as a stranger, whose place a
+/// new connection may take, until its handshake has arrived.
+async fn serve_connection(
+    stream: TcpStream,
+    stranger: Socket,
+    port: PeerPort,
+    requests: mpsc::Sender<io::Result<PeerStream>>,
+) {
     let from = stream.peer_addr().map(|address| address.to_string()).unwrap_or_default();
-    let ended = match tokio::time::timeout(HELLO_TIMEOUT, accept(stream, &port)).await {
-        Ok(Ok((stream, Protocol::Frames))) => receive_frames(stream, &port).await,
+    stranger.yield_after(SILENCE_GRACE);
+    let ended = match handshake_step(&stranger, accept(stream, &stranger, &port)).await {
+        Ok((stream, Protocol::Frames)) => receive_frames(stream, stranger, &port).await,
         // `listen` notices if the gRPC server has ended.
-        Ok(Ok((stream, Protocol::Grpc))) => return drop(requests.send(Ok(stream)).await),
-        Ok(Err(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
+        Ok((stream, Protocol::Grpc)) => return drop(requests.send(Ok(stream)).await),
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
             tracing::warn!(from, reason = %error, "rejected a connection on the port for other nodes");
             return;
         }
-        Ok(Err(error)) => Err(error),
-        Err(_) => Err(io::ErrorKind::TimedOut.into()),
+        Err(error) => Err(error),
     };
     if let Err(error) = ended {
         tracing::debug!(from, %error, "connection of another node ended");
     }
 }
 
+/// Runs a step of the handshake, unless it takes too long or a new connection needs the place of this one.
+async fn handshake_step<T>(stranger: &Socket, step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    tokio::select! {
+        biased;
+        done = tokio::time::timeout(HELLO_TIMEOUT, step) => done?,
+        () = stranger.displaced() => Err(io::Error::other("a new connection needs its place")),
+    }
+}
+
 /// Checks the first bytes of a connection, and makes the TLS handshake if the other node starts one.
-async fn accept(stream: TcpStream, port: &PeerPort) -> io::Result<(PeerStream, Protocol)> {
+async fn accept(stream: TcpStream, stranger: &Socket, port: &PeerPort) -> io::Result<(PeerStream, Protocol)> {
     super::set_socket_options(&stream)?;
-    let first = first_bytes(&stream).await?;
+    let first = first_bytes::<{ MAGIC.len() }>(&stream).await?;
+    if first == *MAGIC || first[0] == TLS_HANDSHAKE {
+        stranger.yield_after(HANDSHAKE_GRACE);
+    }
     let protocol = if first == *MAGIC { Protocol::Frames } else { Protocol::Grpc };
     match &port.tls {
         Some(tls) if first[0] == TLS_HANDSHAKE => tls.accept(stream).await,
@@ -82,13 +105,18 @@ async fn accept(stream: TcpStream, port: &PeerPort) -> io::Result<(PeerStream, P
             }
             Err(io::Error::new(io::ErrorKind::PermissionDenied, rejection))
         }
+        // The gRPC server would wait for the rest without a time limit.
+        _ if protocol == Protocol::Grpc && GRPC_PREFACE.starts_with(&first) => {
+            first_bytes::<{ GRPC_PREFACE.len() }>(&stream).await?;
+            Ok((PeerStream::plain(stream), protocol))
+        }
         _ => Ok((PeerStream::plain(stream), protocol)),
     }
 }
 
 /// Returns the first bytes of a connection without consuming them.
-async fn first_bytes(stream: &TcpStream) -> io::Result<[u8; MAGIC.len()]> {
-    let mut first = [0; MAGIC.len()];
+async fn first_bytes<const COUNT: usize>(stream: &TcpStream) -> io::Result<[u8; COUNT]> {
+    let mut first = [0; COUNT];
     loop {
         match stream.peek(&mut first).await? {
             0 => return Err(io::ErrorKind::UnexpectedEof.into()),
@@ -98,9 +126,10 @@ async fn first_bytes(stream: &TcpStream) -> io::Result<[u8; MAGIC.len()]> {
     }
 }
 
-async fn receive_frames(mut stream: PeerStream, port: &PeerPort) -> io::Result<()> {
-    stream.read_exact(&mut [0; MAGIC.len()]).await?;
-    let hello: Hello = tokio::time::timeout(HELLO_TIMEOUT, read_message(&mut stream)).await??;
+async fn receive_frames(mut stream: PeerStream, stranger: Socket, port: &PeerPort) -> io::Result<()> {
+    handshake_step(&stranger, stream.read_exact(&mut [0; MAGIC.len()])).await?;
+    let hello: Hello = handshake_step(&stranger, read_message(&mut stream)).await?;
+    drop(stranger);
     // Until this node has started, the connection just ends, and the other node retries.
     let Some(served) = port.serving_node() else { return Ok(()) };
     let refusal = hello.rejection(port, &served, &stream.sender).unwrap_or_default();

@@ -30,6 +30,7 @@ use tokio::time::Instant;
 use self::connections::Connections;
 use self::rpc::PeerClients;
 use self::tls::PeerTls;
+use crate::budget::Budget;
 use crate::config::PeerAddress;
 use crate::threads::{Clocks, Notifiers};
 
@@ -74,6 +75,7 @@ pub(crate) struct PeerPort {
     own: i32,
     peers: Arc<PeerClients>,
     tls: Option<PeerTls>,
+    budget: Arc<Budget>,
     /// Serves tunnels, once the node is ready.
     delegate: Arc<std::sync::OnceLock<crate::server::delegated::Delegate>>,
 }
@@ -84,12 +86,13 @@ pub(crate) fn connect_alone(served: ServingNode) -> JoinHandle<()> {
 }
 
 impl PeerPort {
-    pub(crate) fn new(own: i32, tls: Option<PeerTls>) -> Self {
+    pub(crate) fn new(own: i32, tls: Option<PeerTls>, budget: Arc<Budget>) -> Self {
         Self {
             state: Arc::default(),
             own,
             peers: Arc::new(PeerClients::new(tls.clone())),
             tls,
+            budget,
             delegate: Arc::default(),
         }
     }

@@ -61,6 +61,12 @@ impl PeerPort {
         if caller.session().is_anonymous() && config.identifies_clients() && !config.security.reports_only {
             return write_message(&mut stream, &answer("it needs a login: use the HTTP port of that node")).await;
         }
+        let _counted = match self.budget.tunnel().await {
+            Ok(counted) => counted,
+            Err(reason) => {
+                return write_message(&mut stream, &answer(&format!("too many connections: {reason}"))).await;
+            }
+        };
         write_message(&mut stream, &answer("")).await?;
         delegate.clone().serve(Box::new(stream), caller).await;
         Ok(())

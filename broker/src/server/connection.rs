@@ -293,7 +293,7 @@ impl Connection {
     /// responses would wait, too, and keep their own memory. A small request that is a connection's only one is in its
     /// buffer already, and needs no memory: so clients that fill the memory with large requests block nobody else.
     async fn memory_for(&mut self, bytes: usize) -> Result<Option<Permit>, CloseReason> {
-        if let Some(memory) = self.shell.memory.try_take(bytes) {
+        if let Some(memory) = self.shell.budget.memory.try_take(bytes) {
             return Ok(Some(memory));
         }
         self.lacks_memory = !self.pending.is_empty();
@@ -301,7 +301,7 @@ impl Connection {
             return Ok(None);
         }
         self.actions.run(&self.shell.notifiers);
-        let taken = tokio::time::timeout(MEMORY_WAIT, self.shell.memory.take(bytes)).await;
+        let taken = tokio::time::timeout(MEMORY_WAIT, self.shell.budget.memory.take(bytes)).await;
         taken.map_err(|_| CloseReason::NoMemory)
     }
 
@@ -313,8 +313,8 @@ impl Connection {
         }
         let wanted = self.read.len().saturating_mul(2);
         let held = self.buffer_memory.as_ref().map_or(0, Permit::bytes);
-        if held < wanted && held < self.shell.memory.total_bytes() {
-            let more = wanted.min(self.shell.memory.total_bytes()) - held;
+        if held < wanted && held < self.shell.budget.memory.total_bytes() {
+            let more = wanted.min(self.shell.budget.memory.total_bytes()) - held;
             if let Some(more) = self.memory_for(more).await? {
                 self.buffer_memory = Some(match self.buffer_memory.take() {
                     Some(held) => held.merge(more),
@@ -513,9 +513,9 @@ impl Connection {
             return self.last_input + IDLE_BUFFER;
         }
         if !self.pending.is_empty() {
-            return Instant::now() + self.shell.config.max_idle;
+            return Instant::now() + self.shell.budget.max_idle;
         }
-        let idle = self.last_input + self.shell.config.max_idle;
+        let idle = self.last_input + self.shell.budget.max_idle;
         self.progress.map_or(idle, |progress| idle.min(progress.since + READ_STALL))
     }
 
@@ -535,7 +535,7 @@ impl Connection {
             return Err(self.reason_to_close());
         }
         if self.read.is_empty() {
-            Err(CloseReason::Idle(self.shell.config.max_idle.as_secs()))
+            Err(CloseReason::Idle(self.shell.budget.max_idle.as_secs()))
         } else {
             Err(CloseReason::Slow)
         }

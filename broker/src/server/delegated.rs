@@ -58,6 +58,12 @@ impl Delegate {
             return Ok(Box::new(near));
         }
         let peers = peers.ok_or_else(|| io::Error::other("it is not in this cluster"))?;
+        let counted = self
+            .shell
+            .budget
+            .tunnel()
+            .await
+            .map_err(|reason| io::Error::other(format!("too many connections: {reason}")))?;
         let mut tunnel = tokio::select! {
             biased;
             () = self.silent(node_id) => return Err(io::Error::other("it is silent")),
@@ -70,6 +76,7 @@ impl Delegate {
                 _ = tokio::io::copy_bidirectional_with_sizes(&mut far, &mut tunnel, bytes, bytes) => {}
                 () = self.silent(node_id) => {}
             }
+            drop((tunnel, counted));
         });
         Ok(Box::new(near))
     }

@@ -12,8 +12,10 @@ use tokio::sync::watch;
 
 use super::handshake::{self, Entrance};
 use super::{connection, neighbour};
+use crate::budget::{Claim, ConnectionLimit, PortKind, Socket};
 use crate::limits::LISTEN_BACKLOG;
 use crate::meters::BURST;
+use crate::metrics::Metrics;
 use crate::shell::{Client, Shell};
 
 /// Counts the connections of all listeners.
@@ -34,7 +36,7 @@ pub(crate) async fn accept(
         };
         match accepted {
             Ok((stream, address)) => {
-                let taken = ConnectionSlot::take(&shell, address.ip());
+                let taken = ConnectionSlot::take(&shell, address.ip()).await;
                 let (slot, wait) = match taken.and_then(|slot| Ok((slot, time_to_wait(&shell, address.ip())?))) {
                     Ok(taken) => taken,
                     Err(reason) => {
@@ -78,21 +80,6 @@ pub(super) fn new_client(shell: &Shell, address: SocketAddr, listener: usize) ->
     Client { address, connection, listener, reached_at: None, has_fetched: false }
 }
 
-/// The limit that a new connection would exceed.
-#[derive(Debug, thiserror::Error)]
-enum ConnectionLimit {
-    #[error("{0} are open, the limit set by max.connections")]
-    Total(usize),
-    #[error("{0} are open from this address, the limit set by max.connections.per.ip")]
-    PerAddress(usize),
-    #[error(
-        "{open} are open, and the rest of the {limit} open files (ulimit -n) is reserved for logs; raise that limit"
-    )]
-    OpenFiles { open: usize, limit: usize },
-    #[error("the address opens more than the {0} a second of its quota, connection_creation_rate")]
-    Rate(f64),
-}
-
 /// Charges an address for a new connection. Returns how long that has to wait, so that the address keeps to its quota.
 fn time_to_wait(shell: &Shell, address: IpAddr) -> Result<Duration, ConnectionLimit> {
     let image = shell.image();
@@ -112,51 +99,28 @@ fn time_to_wait(shell: &Shell, address: IpAddr) -> Result<Duration, ConnectionLi
 
 /// Counts one open connection, until it is dropped.
 struct ConnectionSlot {
-    shell: Arc<Shell>,
-    address: IpAddr,
+    metrics: Arc<Metrics>,
+    _counted: (Claim, Socket),
 }
 
 impl ConnectionSlot {
-    fn take(shell: &Arc<Shell>, address: IpAddr) -> Result<Self, ConnectionLimit> {
-        let address = counted_as(address);
-        let limit = |name| shell.setting(name).trim().parse().unwrap_or(usize::MAX);
-        let (total_limit, address_limit) = (limit("max.connections"), limit("max.connections.per.ip"));
-        // Hold the lock while counting, so that two listeners cannot both accept the last connection.
-        let mut per_address = shell.per_address.lock();
-        let open = usize::try_from(shell.metrics.connections.load(Ordering::Relaxed)).unwrap_or(0);
-        if open >= total_limit {
-            return Err(ConnectionLimit::Total(open));
-        }
-        if open >= shell.descriptors.connections() {
-            return Err(ConnectionLimit::OpenFiles { open, limit: shell.descriptors.limit() });
-        }
-        let count = per_address.entry(address).or_default();
-        if *count >= address_limit {
-            return Err(ConnectionLimit::PerAddress(*count));
-        }
-        *count += 1;
-        shell.node.store().limit_open_files(shell.descriptors.segment_files(open + 1));
+    async fn take(shell: &Shell, address: IpAddr) -> Result<Self, ConnectionLimit> {
+        let claim = shell.budget.claim(PortKind::Kafka, shell, address)?;
+        let socket = shell.budget.socket(PortKind::Kafka).await;
         shell.metrics.connections.fetch_add(1, Ordering::Relaxed);
-        Ok(Self { shell: Arc::clone(shell), address })
+        Ok(Self { metrics: Arc::clone(&shell.metrics), _counted: (claim, socket) })
     }
 }
 
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
-        self.shell.metrics.connections.fetch_sub(1, Ordering::Relaxed);
-        let mut per_address = self.shell.per_address.lock();
-        if let Some(count) = per_address.get_mut(&self.address) {
-            *count -= 1;
-            if *count == 0 {
-                per_address.remove(&self.address);
-            }
-        }
+        self.metrics.connections.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
 /// Returns the address that a connection is counted for. An IPv6 host can use any address of its /64 network, and an
 /// IPv4 host may appear in either notation.
-pub(super) fn counted_as(address: IpAddr) -> IpAddr {
+pub(crate) fn counted_as(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(v6) => Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64).into(),
         v4 => v4,

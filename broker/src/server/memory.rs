@@ -32,6 +32,11 @@ impl MemoryBudget {
         self.all * UNIT
     }
 
+    /// Returns how much is free now.
+    pub(crate) fn free_bytes(&self) -> usize {
+        self.units.available_permits() * UNIT
+    }
+
     /// Waits until this much memory is free, and takes it. Requests above the budget take all of it.
     pub(crate) async fn take(&self, bytes: usize) -> Option<Permit> {
         let units = Arc::clone(&self.units).acquire_many_owned(self.units_for(bytes)).await.ok()?;

@@ -23,7 +23,7 @@ const OPERATORS: [(&str, &[Option<Ordering>]); 7] = [
 const OPERATOR_SIGNS: [char; 4] = ['=', '!', '<', '>'];
 
 /// A field, an operator and a literal.
-pub(super) struct Comparison {
+pub(in crate::http) struct Comparison {
     path: String,
     accepts: &'static [Option<Ordering>],
     literal: Literal,
@@ -77,7 +77,7 @@ impl Literal {
 
 impl Comparison {
     /// Whether a value is JSON, has the field, and the comparison holds.
-    pub(super) fn matches(&self, value: &[u8]) -> bool {
+    pub(in crate::http) fn matches(&self, value: &[u8]) -> bool {
         let json = str::from_utf8(value).unwrap_or_default().trim_start_matches('\u{feff}');
         let Some(field) = find(json, &self.path) else { return false };
         let text = field.starts_with('"').then(|| serde_json::from_str::<String>(field).ok()).flatten();

@@ -10,7 +10,7 @@ use std::str::FromStr;
 use super::reader::TopicPartition;
 
 /// An offset for each of some partitions.
-pub(super) struct Cursor(BTreeMap<(u32, i32), i64>);
+pub(in crate::http) struct Cursor(BTreeMap<(u32, i32), i64>);
 
 impl Cursor {
     pub(super) fn of<'a>(offsets: impl Iterator<Item = (&'a TopicPartition, i64)>) -> Self {

@@ -1,4 +1,4 @@
-//! Which records a search or a tail returns.
+//! Which records a read, a search or a tail returns.
 
 use highwater_protocol::records::record::{Header, Record};
 use memchr::memmem::Finder;
@@ -12,7 +12,7 @@ pub(super) const PARAMETERS: &[&str] = &["text", "key", "header", "where"];
 
 /// Conditions that must all hold.
 #[derive(Default)]
-pub(super) struct Filter {
+pub(in crate::http) struct Filter {
     conditions: Vec<Condition>,
     /// Bytes that every matching record contains.
     needles: Vec<Finder<'static>>,
@@ -26,7 +26,7 @@ enum Condition {
 }
 
 impl Filter {
-    pub(super) fn of(query: &Query) -> Result<Self, HttpError> {
+    pub(in crate::http) fn of(query: &Query) -> Result<Self, HttpError> {
         let mut filter = Self::default();
         // An empty field of a form is no condition.
         let given =
@@ -35,7 +35,7 @@ impl Filter {
             if filter.conditions.len() == FILTERS {
                 return Err(HttpError::invalid(format!("more than {FILTERS} filters")));
             }
-            filter.add(name, text).map_err(|why| HttpError::invalid(format!("{name}={text}: {why}")))?;
+            filter.add(name, text).map_err(|why| HttpError::invalid(format!("{name}={text:.200}: {why}")))?;
         }
         Ok(filter)
     }
@@ -57,11 +57,11 @@ impl Filter {
     }
 
     /// Whether one of these encoded records may match. This is much faster than decoding them.
-    pub(super) fn may_match(&self, records: &[u8]) -> bool {
+    pub(in crate::http) fn may_match(&self, records: &[u8]) -> bool {
         self.needles.iter().all(|needle| needle.find(records).is_some())
     }
 
-    pub(super) fn matches(&self, record: &Record) -> bool {
+    pub(in crate::http) fn matches(&self, record: &Record) -> bool {
         let Record { key, value, headers, .. } = record;
         self.conditions.iter().all(|condition| match condition {
             Condition::Text(text) => {

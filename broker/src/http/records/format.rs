@@ -15,7 +15,7 @@ pub(super) const PARAMETERS: &[&str] = &["as", "preview"];
 
 /// How a reader wants values.
 #[derive(Clone, Copy)]
-pub(super) struct Format {
+pub(in crate::http) struct Format {
     /// A value that does not fit it gets the next one.
     encoding: Encoding,
     /// Longer values are cut to this many bytes.
@@ -30,7 +30,7 @@ enum Encoding {
 }
 
 impl Format {
-    pub(super) fn of(query: &Query) -> Result<Self, HttpError> {
+    pub(in crate::http) fn of(query: &Query) -> Result<Self, HttpError> {
         let encodings = [("json", Encoding::Json), ("text", Encoding::Text), ("base64", Encoding::Base64)];
         let encoding = query.choose("as", &encodings)?.unwrap_or(Encoding::Json);
         Ok(Self { encoding, preview: query.number("preview")?.unwrap_or(usize::MAX) })
@@ -83,8 +83,17 @@ impl Serialize for Formatted<'_> {
             Some(value) => self.format.write_value(value, &mut object)?,
             None => object.serialize_entry("value", &())?,
         }
-        object.serialize_entry("headers", &headers.iter().map(header).collect::<Vec<_>>())?;
+        object.serialize_entry("headers", &Headers(headers))?;
         object.end()
+    }
+}
+
+/// Writes one header at a time: as a [`Value`], each needs a hundred times its size.
+struct Headers<'a>(&'a [Header]);
+
+impl Serialize for Headers<'_> {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_seq(self.0.iter().map(header))
     }
 }
 

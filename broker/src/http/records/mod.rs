@@ -3,11 +3,12 @@
 //! All of them use Kafka's requests, as the caller. The one exception is a search, which reads the local replica if there is
 //! one, and checks rights and quotas itself.
 
-mod comparison;
-mod cursor;
-mod filter;
-mod format;
-mod position;
+pub(super) mod comparison;
+pub(super) mod cursor;
+pub(super) mod filter;
+pub(super) mod format;
+pub(super) mod given;
+pub(super) mod position;
 mod produce;
 mod read;
 mod reader;
@@ -32,6 +33,7 @@ use self::reader::Chunk;
 use super::Port;
 use super::caller::Caller;
 use super::error::HttpError;
+use super::events::TAIL;
 use crate::heavy_tasks::HeavyTasks;
 use crate::limits::{SEARCHES, SMALL_BYTES, TAILS};
 
@@ -84,7 +86,7 @@ pub(super) fn router() -> Router<Port> {
         .route("/v1/topics/{topic}/partitions/{partition}/records", get(read::records))
         .route("/v1/topics/{topic}/partitions/{partition}/records/{offset}/value", get(read::value))
         .route("/v1/topics/{topic}/search", get(search::search))
-        .route("/v1/tail", get(tail::tail))
+        .route(TAIL, get(tail::tail))
 }
 
 /// Finds a topic. Only a caller with the right learns whether it exists.

@@ -1,10 +1,14 @@
 //! The parameter `from`: a point between two records of a partition.
 
+use std::ops::Range;
 use std::str::FromStr;
+
+/// As seconds, these are the years 2001 to 2286. As milliseconds, they are a few weeks of 1970, which no caller means.
+pub(super) const TIMES_IN_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
 /// Where reading begins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Position {
+pub(in crate::http) enum Position {
     Earliest,
     Latest,
     Offset(i64),
@@ -28,6 +32,9 @@ impl FromStr for Position {
             (_, Some(("@", ms))) => number(ms).map(Self::Time),
             _ => number(text).map(Self::Offset).or_else(|| Some(Self::Time(time()?.as_millisecond().max(0)))),
         };
+        if text.starts_with('@') && matches!(parsed, Some(Self::Time(time)) if TIMES_IN_SECONDS.contains(&time)) {
+            return Err("this looks like seconds: write milliseconds since 1970");
+        }
         parsed.ok_or("write earliest, latest, an offset, -COUNT, @MILLISECONDS or a time such as 2026-12-25T18:00:00Z")
     }
 }

@@ -1,6 +1,7 @@
 //! Reads the records of one partition from a position, or one whole value. The node keeps no state between requests.
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Path, State};
@@ -10,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::Instant;
 
-use super::filter::Filter;
+use super::filter::{self, Filter};
 use super::format::{self, Format};
 use super::position::Position;
 use super::reader::{self, Located, Reader, TopicPartition};
@@ -19,7 +20,10 @@ use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
 use crate::http::ticket::ReadingCaller;
-use crate::limits::{HTTP_BODY_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_WAIT, HTTP_READ_WAIT_MS, HTTP_RECORDS};
+use crate::limits::{
+    HTTP_BODY_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_WAIT, HTTP_READ_WAIT_MS, HTTP_RECORDS,
+    HTTP_SCAN_BYTES,
+};
 
 const DEFAULT_MAX: usize = 100;
 
@@ -30,50 +34,65 @@ pub(super) async fn records(
     Path((topic, partition)): Path<(String, String)>,
     query: Query,
 ) -> Result<Response, HttpError> {
-    query.allow(&[&["from", "max", "wait_ms"], format::PARAMETERS, reader::PARAMETERS])?;
+    query.allow(&[&["from", "max", "wait_ms"], filter::PARAMETERS, format::PARAMETERS, reader::PARAMETERS])?;
     let (format, from) = (Format::of(&query)?, query.parse("from")?.unwrap_or(Position::Earliest));
     let max = query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX);
     let deadline = Instant::now() + Duration::from_millis(query.within("wait_ms", 0..=HTTP_READ_WAIT_MS)?.unwrap_or(0));
+    let filter = Arc::new(Filter::of(&query)?);
     let reader = Reader::new(caller, &query).await?;
     let partition = find_partition(&reader, &topic, &partition)?;
     let located = reader.locate(std::slice::from_ref(&partition), from, HTTP_LEADER_WAIT).await.remove(0);
     let Located { offset: mut next, mut log } = located?;
-    let mut found: Vec<Vec<u8>> = Vec::new();
+    let (mut body, mut count, mut scanned_bytes) = (b"{\"records\":[".to_vec(), 0, 0);
+    let mut memory = port.memory.share();
     loop {
-        let wait = if found.is_empty() { deadline.saturating_duration_since(Instant::now()) } else { Duration::ZERO };
+        // An answer may end after any record, so only the first chunk waits for memory.
+        let needed = body.len() + HTTP_CHUNK_BYTES;
+        if count > 0 && !(port.memory.is_plentiful() && memory.try_grow_to(needed)) {
+            break;
+        }
+        if next < log.end {
+            memory.grow_to(needed).await?;
+        }
+        let wait = if count == 0 { deadline.saturating_duration_since(Instant::now()) } else { Duration::ZERO };
         let chunk = tokio::select! {
             fetched = reader.fetch_one(&partition, next, wait.min(HTTP_FETCH_WAIT)) => fetched,
             () = reader.caller.ended() => Err(reader.caller.why_ended()),
         };
         let chunk = chunk.map_err(|error| explain(error, &partition, next, &log))?;
         log.end = chunk.end;
-        let (partition, max) = (partition.clone(), max - found.len());
-        let mut room = HTTP_BODY_BYTES.saturating_sub(found.iter().map(Vec::len).sum());
+        let (partition, filter) = (partition.clone(), Arc::clone(&filter));
+        let room = if port.memory.is_plentiful() { HTTP_BODY_BYTES } else { needed.min(HTTP_BODY_BYTES) };
         let decode = move |chunk| {
-            let (filter, mut more) = (&Filter::default(), Vec::new());
-            let scan =
-                Scan { partition: &partition, range: next..i64::MAX, direction: Direction::Forward, filter, max };
+            let (range, direction) = (next..i64::MAX, Direction::Forward);
+            let scan = Scan { partition: &partition, range, direction, filter: &filter, max: max - count };
             let scanned = scan.run(chunk, |record| {
-                let json = format.json(&partition, &record);
-                room = room.saturating_sub(json.len());
-                more.push(json);
-                room > 0
+                body.extend((count > 0).then_some(b','));
+                body.extend(format.json(&partition, &record));
+                count += 1;
+                body.len() < room
             });
-            (room == 0 || more.len() == max, more, scanned)
+            (body, count, scanned)
         };
-        let (is_full, more, scanned) = port.records.decode(chunk, decode).await?;
+        let scanned;
+        (body, count, scanned) = port.records.decode(chunk, decode).await?;
         match scanned.failure {
-            Some(failure) if found.is_empty() => return Err(failure),
+            Some(failure) if count == 0 => return Err(failure),
             Some(_) => break,
             None => next = scanned.position,
         }
-        found.extend(more);
-        if is_full || next >= log.end && (!found.is_empty() || Instant::now() >= deadline) {
+        scanned_bytes += scanned.bytes;
+        let is_full = count == max || body.len() >= room || scanned_bytes >= HTTP_SCAN_BYTES;
+        if is_full || next >= log.end && (count > 0 || Instant::now() >= deadline) {
             break;
         }
+        // A read that waits for records holds no memory.
+        if count == 0 {
+            memory = port.memory.share();
+        }
     }
-    let rest = format!("],\"next\":\"{next}\",\"start\":\"{}\",\"end\":\"{}\"}}\n", log.start, log.end);
-    let body = [b"{\"records\":[".as_slice(), &found.join(&b','), rest.as_bytes()].concat();
+    body.extend(format!("],\"next\":\"{next}\",\"start\":\"{}\",\"end\":\"{}\"}}\n", log.start, log.end).bytes());
+    body.shrink_to_fit();
     Ok(([(CONTENT_TYPE, "application/json")], body).into_response())
 }
 
@@ -89,6 +108,7 @@ pub(super) async fn value(
     let partition = find_partition(&reader, &topic, &partition)?;
     let missing = HttpError::new(ErrorCode::ResourceNotFound, format!("{partition} has no record at offset {offset}"));
     let Ok(offset) = offset.parse::<i64>() else { return Err(missing) };
+    let _memory = port.memory.take(HTTP_CHUNK_BYTES).await?;
     let chunk = match reader.fetch_one(&partition, offset, Duration::ZERO).await {
         Err(error) if error.code == ErrorCode::OffsetOutOfRange => return Err(missing),
         fetched => fetched?,
@@ -102,7 +122,8 @@ pub(super) async fn value(
     };
     let headers = [(CONTENT_TYPE, "application/octet-stream".to_owned()), (CONTENT_DISPOSITION, disposition)];
     Ok(match port.records.decode(chunk, decode).await??.value {
-        Some(value) => (headers, value).into_response(),
+        // A copy, because the value would keep its whole batch in memory.
+        Some(value) => (headers, value.to_vec()).into_response(),
         None => StatusCode::NO_CONTENT.into_response(),
     })
 }

@@ -11,7 +11,7 @@ use highwater_protocol::records::record::{Record, records};
 use super::filter::Filter;
 use super::reader::{Chunk, TopicPartition};
 use crate::http::error::HttpError;
-use crate::limits::HTTP_INFLATED_BYTES;
+use crate::limits::{HTTP_BATCH_HEADERS, HTTP_INFLATED_BYTES};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Direction {
@@ -87,10 +87,12 @@ impl Scan<'_> {
         if !self.filter.may_match(&encoded) {
             return Ok(matches);
         }
+        // `records` decompresses the batch again.
+        drop(encoded);
         // A producer can write any offsets into its records. Wrong ones must not move a reader back.
         let mut wanted =
             self.range.start.max(batch.header.base_offset)..self.range.end.min(batch.header.next_offset().0);
-        for record in records(batch, HTTP_INFLATED_BYTES)? {
+        for record in records(batch, HTTP_INFLATED_BYTES)?.with_header_limit(HTTP_BATCH_HEADERS) {
             let record = record?;
             if !wanted.contains(&record.offset) || !self.filter.matches(&record) {
                 continue;

@@ -71,7 +71,7 @@ pub(super) async fn search(
     };
     let busy = || HttpError::busy(format!("this node runs {SEARCHES} searches, its limit: try again"));
     let slot = Arc::clone(&port.records.searches).try_acquire_owned().map_err(|_| busy())?;
-    let ((stream, response), runtime) = (EventStream::open(), tokio::runtime::Handle::current());
+    let ((stream, response), runtime) = (EventStream::open(&search.reader.caller), tokio::runtime::Handle::current());
     let run = move || {
         // This thread only. Without it, the search is merely less polite.
         let _ = rustix::process::setpriority_process(None, NICENESS);
@@ -166,7 +166,7 @@ impl Search {
     async fn send(&mut self, stream: &EventStream) -> Result<(), HttpError> {
         let sent = tokio::time::timeout(WRITE_STALL, stream.send(&mut self.events)).await;
         let stalled = format!("the caller read nothing for {} s", WRITE_STALL.as_secs());
-        sent.map(drop).map_err(|_| HttpError::new(ErrorCode::RequestTimedOut, stalled))
+        sent.map_err(|_| HttpError::new(ErrorCode::RequestTimedOut, stalled))?.map(drop)
     }
 
     /// Returns the partition whose next match, or else whose next record, is the first in time.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
-use axum::http::{HeaderMap, HeaderName};
+use axum::http::HeaderMap;
 use axum::response::Response;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -23,7 +23,7 @@ use super::scan::{Direction, Scan};
 use super::{Records, no_topic};
 use crate::http::Port;
 use crate::http::error::HttpError;
-use crate::http::events::{EventStream, Events};
+use crate::http::events::{EventStream, Events, LAST_EVENT_ID};
 use crate::http::extract::{Query, header};
 use crate::http::ticket::ReadingCaller;
 use crate::limits::{
@@ -31,7 +31,6 @@ use crate::limits::{
     TAILS,
 };
 
-const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 /// In a cursor, the offset of a partition whose start is not known yet.
 const UNKNOWN: i64 = -1;
 
@@ -65,7 +64,7 @@ pub(super) async fn tail(
     let slot = Arc::clone(&port.records.tails).try_acquire_owned().map_err(|_| busy())?;
     // A caller that writes a record after it has seen the response finds it in the stream.
     tail.locate(HTTP_LEADER_WAIT).await?;
-    let (stream, response) = EventStream::open();
+    let (stream, response) = EventStream::open(&tail.reader.caller);
     tokio::spawn(async move {
         stream.run(&tail.reader.caller.clone(), tail.run(&stream)).await;
         drop(slot);
@@ -141,7 +140,7 @@ impl Tail {
         for round in 0_usize.. {
             self.follow_topics()?;
             self.locate(Duration::ZERO).await?;
-            self.send(stream).await;
+            self.send(stream).await?;
             for (leader, mut places) in self.by_leader()?.into_iter().filter(|(leader, _)| asked.insert(*leader)) {
                 // The first partitions may fill a response, so they take turns.
                 let turn = round % places.len();
@@ -160,7 +159,7 @@ impl Tail {
                     for ((at, chunk), (_, from)) in places.into_iter().zip(chunks).zip(wanted) {
                         self.take(at, from, chunk).await?;
                         if self.events.len() >= EVENT_BYTES / 2 {
-                            self.send(stream).await;
+                            self.send(stream).await?;
                         }
                     }
                 }
@@ -252,7 +251,7 @@ impl Tail {
     }
 
     /// Sends the events with the new id. If the reader is too slow, all partitions skip to their ends.
-    async fn send(&mut self, stream: &EventStream) {
+    async fn send(&mut self, stream: &EventStream) -> Result<(), HttpError> {
         if std::mem::take(&mut self.has_moved) {
             let offsets = self.partitions.iter().map(|one| (&one.partition, one.next.unwrap_or(UNKNOWN)));
             self.events.id(&Cursor::of(offsets).to_string());
@@ -260,7 +259,7 @@ impl Tail {
         if !self.partitions.iter().any(|one| one.is_behind) {
             self.waited = Duration::ZERO;
         }
-        self.waited += stream.send(&mut self.events).await;
+        self.waited += stream.send(&mut self.events).await?;
         if self.waited > TAIL_PATIENCE && !self.is_lossless {
             self.waited = Duration::ZERO;
             self.partitions
@@ -268,6 +267,7 @@ impl Tail {
                 .filter(|one| one.seek.is_none())
                 .for_each(|one| one.seek = Some(Position::Latest));
         }
+        Ok(())
     }
 }
 

@@ -1,0 +1,208 @@
+//! What an HTTP connection is doing, and how long it may take for that.
+
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use highwater_client::embedded::Duplex;
+use parking_lot::Mutex;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout_at};
+
+use super::Port;
+use super::memory::MemoryShare;
+use crate::budget::{Claim, Socket};
+use crate::limits::{HANDSHAKE_TIME, LINGER_TIME, SHORTAGE_CHECK, SHORTAGE_STALL, SILENCE_GRACE, WRITE_STALL};
+
+/// The activity of one connection.
+pub(super) struct Activity {
+    pub(super) socket: Socket,
+    max_idle: Duration,
+    progress: Mutex<Progress>,
+    /// A time limit may have moved closer.
+    changed: Notify,
+}
+
+struct Progress {
+    /// Requests whose answers are not written yet.
+    exchanges: usize,
+    /// When the head of the next request has to be complete, if there is no exchange.
+    deadline: Instant,
+    /// Whether no byte of the next request has arrived.
+    is_idle: bool,
+    /// Since when the caller has taken no byte of its answer.
+    stalled: Option<Instant>,
+    /// Whether the last answer is a stream, whose reader may pause.
+    is_stream: bool,
+}
+
+impl Activity {
+    pub(super) fn new(socket: Socket, max_idle: Duration) -> Arc<Self> {
+        let deadline = Instant::now() + HANDSHAKE_TIME.min(max_idle);
+        let progress = Progress { exchanges: 0, deadline, is_idle: false, stalled: None, is_stream: false };
+        Arc::new(Self { socket, max_idle, progress: Mutex::new(progress), changed: Notify::new() })
+    }
+
+    /// Completes when the connection has exceeded a time limit, and says which.
+    pub(super) async fn overdue(&self, port: &Port) -> &'static str {
+        loop {
+            match self.next_check(port) {
+                Ok(Some(time)) => drop(timeout_at(time, self.changed.notified()).await),
+                Ok(None) => self.changed.notified().await,
+                Err(reason) => return reason,
+            }
+        }
+    }
+
+    fn next_check(&self, port: &Port) -> Result<Option<Instant>, &'static str> {
+        let (progress, now) = (self.progress.lock(), Instant::now());
+        if let Some(since) = progress.stalled {
+            let patience = if port.memory.is_short() || port.probe_memory.is_short() {
+                SHORTAGE_STALL
+            } else if progress.is_stream {
+                self.max_idle
+            } else {
+                WRITE_STALL
+            };
+            let is_overdue = now >= since + patience;
+            return if is_overdue {
+                Err("the caller does not read its answer")
+            } else {
+                Ok(Some(now + SHORTAGE_CHECK))
+            };
+        }
+        match progress.exchanges {
+            0 if now >= progress.deadline => Err("no complete request arrived in time"),
+            0 => Ok(Some(progress.deadline)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Gives the caller time to finish a request that has been answered already.
+    pub(super) fn linger(&self) {
+        let mut progress = self.progress.lock();
+        (progress.deadline, progress.is_idle) = (Instant::now() + LINGER_TIME, false);
+    }
+
+    fn note_read(&self) {
+        let mut progress = self.progress.lock();
+        if std::mem::take(&mut progress.is_idle) {
+            progress.deadline = Instant::now() + HANDSHAKE_TIME;
+            self.changed.notify_one();
+        }
+    }
+
+    fn note_write<T>(&self, outcome: Poll<T>) -> Poll<T> {
+        let mut progress = self.progress.lock();
+        if outcome.is_ready() {
+            progress.stalled = None;
+        } else if progress.stalled.is_none() {
+            progress.stalled = Some(Instant::now());
+            self.changed.notify_one();
+        }
+        outcome
+    }
+}
+
+/// One request, from its head to the last byte of its answer. Each request has it as an extension. Dropping it returns what the
+/// request has of the node's budget, and starts the idle time.
+pub(super) struct Exchange {
+    activity: Arc<Activity>,
+    claim: Mutex<Option<Claim>>,
+    memory: Mutex<Option<MemoryShare>>,
+}
+
+impl Exchange {
+    pub(super) fn begin(activity: &Arc<Activity>) -> Arc<Self> {
+        let mut progress = activity.progress.lock();
+        progress.exchanges += 1;
+        progress.is_idle = false;
+        Arc::new(Self { activity: Arc::clone(activity), claim: Mutex::new(None), memory: Mutex::new(None) })
+    }
+
+    /// Keeps new connections from taking the place of this one.
+    pub(super) fn keep_open(&self, claim: Claim) {
+        self.activity.socket.keep();
+        *self.claim.lock() = Some(claim);
+    }
+
+    /// The same for some time, for a request without a claim.
+    pub(super) fn keep_open_for(&self, time: Duration) {
+        self.activity.socket.yield_after(time);
+    }
+
+    /// Keeps the memory of the answer.
+    pub(super) fn hold(&self, memory: MemoryShare) {
+        *self.memory.lock() = Some(memory);
+    }
+
+    /// Notes that the answer begins.
+    pub(super) fn answer(&self, is_stream: bool) {
+        self.activity.progress.lock().is_stream = is_stream;
+    }
+}
+
+impl Drop for Exchange {
+    fn drop(&mut self) {
+        let Activity { socket, max_idle, progress, changed } = &*self.activity;
+        let mut progress = progress.lock();
+        progress.exchanges -= 1;
+        if progress.exchanges == 0 {
+            (progress.deadline, progress.is_idle) = (Instant::now() + *max_idle, true);
+            socket.yield_after(SILENCE_GRACE);
+            changed.notify_one();
+        }
+    }
+}
+
+/// A stream that reports its progress.
+pub(super) struct WatchedStream {
+    stream: Box<dyn Duplex>,
+    activity: Arc<Activity>,
+}
+
+impl WatchedStream {
+    pub(super) fn new(stream: Box<dyn Duplex>, activity: Arc<Activity>) -> Self {
+        Self { stream, activity }
+    }
+}
+
+impl AsyncRead for WatchedStream {
+    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let read = ready!(Pin::new(&mut self.stream).poll_read(context, into));
+        self.activity.note_read();
+        Poll::Ready(read)
+    }
+}
+
+impl AsyncWrite for WatchedStream {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        let written = Pin::new(&mut self.stream).poll_write(context, bytes);
+        self.activity.note_write(written)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        slices: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let written = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
+        self.activity.note_write(written)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.stream.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let flushed = Pin::new(&mut self.stream).poll_flush(context);
+        self.activity.note_write(flushed)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
+    }
+}

@@ -1,0 +1,204 @@
+//! The body of a request, as every route gets it: decompressed, limited in size and time, and counted as memory of the node.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use axum::body::{Body, HttpBody};
+use axum::extract::Request;
+use axum::http::HeaderMap;
+use axum::http::header::{CONTENT_ENCODING, TRANSFER_ENCODING};
+use bytes::Bytes;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::batch::RecordsError;
+use highwater_protocol::records::compression::{Compression, decompress};
+use http_body_util::BodyExt;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, timeout};
+
+use super::Port;
+use super::error::HttpError;
+use super::memory::MemoryShare;
+use crate::limits::{HTTP_BODY_BYTES, READ_BYTES, READ_STALL, READ_STALL_BYTES, SHORTAGE_CHECK, SHORTAGE_STALL};
+
+/// What a route has read of a body. The memory for it is free again when this and the body are dropped.
+pub(super) struct Intake {
+    memory: Mutex<MemoryShare>,
+    is_complete: AtomicBool,
+}
+
+impl Intake {
+    /// Whether the whole body has arrived.
+    pub(super) fn is_complete(&self) -> bool {
+        self.is_complete.load(Ordering::Relaxed)
+    }
+}
+
+/// Replaces the body of a request by one that keeps the limits. Its errors are [`HttpError`]s.
+pub(super) fn limit(request: Request, port: &Port) -> (Request, Arc<Intake>) {
+    let is_empty = request.body().is_end_stream();
+    let intake = Arc::new(Intake { memory: Mutex::new(port.memory.share()), is_complete: AtomicBool::new(is_empty) });
+    if is_empty {
+        return (request, intake);
+    }
+    let encoding = encoding(request.headers());
+    let request = request.map(|body| {
+        let arrival = Arrival {
+            body,
+            encoding,
+            port: port.clone(),
+            intake: Arc::clone(&intake),
+            bytes: 0,
+            waited: Duration::ZERO,
+            progress: Mark::default(),
+            large_progress: Mark::default(),
+        };
+        Body::from_stream(futures_util::stream::try_unfold(arrival, async |mut arrival| {
+            Ok::<_, HttpError>(arrival.next().await?.map(|piece| (piece, arrival)))
+        }))
+    });
+    (request, intake)
+}
+
+/// Returns the error for a body above a limit.
+pub(super) fn too_large(limit: usize) -> HttpError {
+    HttpError::new(ErrorCode::MessageTooLarge, format!("the body exceeds the limit of {limit} bytes"))
+}
+
+/// Returns how a body is compressed.
+pub(super) fn encoding(headers: &HeaderMap) -> Result<Compression, HttpError> {
+    let codings = |name, plain: &str| {
+        let lines = headers.get_all(name).iter().map(|line| String::from_utf8_lossy(line.as_bytes()).to_lowercase());
+        let all = lines.collect::<Vec<_>>().join(",");
+        all.split(',').map(str::trim).filter(|one| !["", plain].contains(one)).collect::<Vec<_>>().join(", ")
+    };
+    let transfer = codings(TRANSFER_ENCODING, "chunked");
+    if !transfer.is_empty() {
+        return Err(HttpError::unsupported(format!(
+            "Transfer-Encoding {transfer} is not supported: use Content-Encoding"
+        )));
+    }
+    match codings(CONTENT_ENCODING, "identity").as_str() {
+        // Some programs name their charset here. That compresses nothing.
+        "" | "utf-8" | "utf8" => Ok(Compression::None),
+        "gzip" | "x-gzip" => Ok(Compression::Gzip),
+        "zstd" => Ok(Compression::Zstd),
+        other => {
+            Err(HttpError::unsupported(format!("Content-Encoding {other} is not supported: use gzip, zstd or none")))
+        }
+    }
+}
+
+/// Decompresses a whole body.
+pub(super) fn inflate(codec: Compression, packed: &Bytes, limit: usize) -> Result<Bytes, HttpError> {
+    decompress(codec, packed, limit).map_err(|error| match error {
+        RecordsError::TooLarge(_) => {
+            let error = too_large(limit);
+            HttpError { message: format!("{} after decompression", error.message), ..error }
+        }
+        error => HttpError::invalid(format!("the body is not {}, as Content-Encoding says: {error}", codec.name())),
+    })
+}
+
+/// A body that is arriving.
+struct Arrival {
+    body: Body,
+    encoding: Result<Compression, HttpError>,
+    port: Port,
+    intake: Arc<Intake>,
+    bytes: usize,
+    /// How long the node has waited for them. The caller cannot send while the route is busy.
+    waited: Duration,
+    /// When the caller last made enough progress.
+    progress: Mark,
+    /// The same for the speed that it needs while other requests wait for its memory.
+    large_progress: Mark,
+}
+
+/// A moment in the arrival of a body.
+#[derive(Default)]
+struct Mark {
+    waited: Duration,
+    bytes: usize,
+}
+
+impl Arrival {
+    /// Returns the next piece, or nothing at the end. A compressed body is one piece.
+    async fn next(&mut self) -> Result<Option<Bytes>, HttpError> {
+        let codec = self.encoding.clone()?;
+        if self.intake.is_complete() {
+            return Ok(None);
+        }
+        if codec == Compression::None {
+            return self.receive().await;
+        }
+        let mut packed = Vec::new();
+        while let Some(piece) = self.receive().await? {
+            packed.extend_from_slice(&piece);
+        }
+        self.inflate(codec, packed.into()).await.map(Some)
+    }
+
+    async fn inflate(&mut self, codec: Compression, packed: Bytes) -> Result<Bytes, HttpError> {
+        match inflate(codec, &packed, READ_BYTES) {
+            Err(error) if error.code == ErrorCode::MessageTooLarge => {}
+            small => return small,
+        }
+        // A few bytes may stand for the largest body.
+        let mut reserved = std::mem::replace(&mut *self.intake.memory.lock().await, self.port.memory.share());
+        reserved.grow_to(self.bytes + HTTP_BODY_BYTES).await?;
+        let inflated = self.port.shell()?.heavy.run(0, move || inflate(codec, &packed, HTTP_BODY_BYTES)).await;
+        let failed = || HttpError::new(ErrorCode::UnknownServerError, "failed to decompress: see the node's log");
+        let inflated = inflated.ok_or_else(failed)??;
+        drop(reserved);
+        self.intake.memory.lock().await.grow_to(inflated.len()).await?;
+        Ok(inflated)
+    }
+
+    /// Returns the next bytes as the caller has sent them.
+    async fn receive(&mut self) -> Result<Option<Bytes>, HttpError> {
+        self.check_size(usize::try_from(self.body.size_hint().lower()).unwrap_or(usize::MAX))?;
+        let mut waited_since = Instant::now();
+        let frame = loop {
+            let arrived = timeout(SHORTAGE_CHECK, self.body.frame()).await;
+            self.waited += std::mem::replace(&mut waited_since, Instant::now()).elapsed();
+            self.check_speed()?;
+            if let Ok(frame) = arrived {
+                break frame;
+            }
+        };
+        let Some(frame) = frame else {
+            self.intake.is_complete.store(true, Ordering::Relaxed);
+            return Ok(None);
+        };
+        let frame = frame.map_err(|error| HttpError::invalid(format!("cannot read the body: {error}")))?;
+        let piece = frame.into_data().unwrap_or_default();
+        self.check_size(piece.len())?;
+
+        self.bytes += piece.len();
+        // A caller may write one short line at a time.
+        if self.bytes >= self.progress.bytes + READ_STALL_BYTES || piece.contains(&b'\n') {
+            self.progress = Mark { waited: self.waited, bytes: self.bytes };
+        }
+        if self.bytes >= self.large_progress.bytes + READ_BYTES {
+            self.large_progress = Mark { waited: self.waited, bytes: self.bytes };
+        }
+        self.intake.memory.lock().await.grow_to(self.bytes).await?;
+        Ok(Some(piece))
+    }
+
+    fn check_size(&self, more: usize) -> Result<(), HttpError> {
+        if self.bytes.saturating_add(more) <= HTTP_BODY_BYTES { Ok(()) } else { Err(too_large(HTTP_BODY_BYTES)) }
+    }
+
+    fn check_speed(&self) -> Result<(), HttpError> {
+        if self.waited - self.progress.waited >= READ_STALL {
+            return Err(HttpError::invalid(format!("the body stopped arriving for {} s", READ_STALL.as_secs())));
+        }
+        let is_slow = self.waited - self.large_progress.waited >= SHORTAGE_STALL;
+        if is_slow && self.bytes > READ_BYTES && self.port.memory.is_short() {
+            return Err(HttpError::busy("the body arrives slowly, and other requests need its memory: try again"));
+        }
+        Ok(())
+    }
+}

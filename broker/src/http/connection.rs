@@ -1,0 +1,179 @@
+//! One HTTP connection, with or without TLS. Its first byte tells which it is: probes and Prometheus need no certificate of the CA.
+
+use std::convert::Infallible;
+use std::io;
+use std::net::SocketAddr;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use axum::Router;
+use axum::body::{Body, HttpBody};
+use bytes::Bytes;
+use highwater_client::embedded::Duplex;
+use hyper::body::{Frame, Incoming, SizeHint};
+use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
+use hyper_util::rt::TokioIo;
+use hyper_util::service::TowerToHyperService;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsAcceptor;
+
+use super::Port;
+use super::activity::{Activity, Exchange, WatchedStream};
+use super::admission::closing;
+use crate::budget::Socket;
+use crate::limits::{HANDSHAKE_GRACE, HTTP_HEAD_BYTES, LINGER_PAUSE, LINGER_TIME, READ_BYTES, SILENCE_GRACE};
+use crate::server::certificate::Certificate;
+use crate::server::handshake::TLS_HANDSHAKE;
+
+/// The other end of a connection. Each request has it as an extension.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Remote {
+    pub(super) address: SocketAddr,
+    pub(super) is_tls: bool,
+}
+
+/// Serves a connection until the caller closes it, it exceeds a time limit, or a new one needs its place.
+pub(super) async fn serve(
+    stream: TcpStream,
+    address: SocketAddr,
+    socket: Socket,
+    certificate: Option<Arc<Certificate>>,
+    router: Router,
+    port: Port,
+) {
+    socket.yield_after(SILENCE_GRACE);
+    let activity = Activity::new(socket, port.budget.max_idle);
+    let served = async {
+        let (stream, is_tls) = prepare(stream, certificate, &activity.socket).await?;
+        let mut stream = WatchedStream::new(stream, Arc::clone(&activity));
+        let answered = answer_requests(&mut stream, Remote { address, is_tls }, &activity, router, &port).await;
+        // The answer is sent, so it does not matter how this ends.
+        drop(timeout(LINGER_TIME, linger(stream, &activity)).await);
+        answered.map_err(io::Error::other)
+    };
+    let ended = tokio::select! {
+        biased;
+        ended = served => ended,
+        reason = activity.overdue(&port) => Err(io::Error::other(reason)),
+        () = activity.socket.displaced() => Err(io::Error::other("a new connection needs its place")),
+    };
+    if let Err(reason) = ended {
+        tracing::debug!(client = %address, %reason, "HTTP connection closed");
+    }
+}
+
+/// Makes the TLS handshake if the caller starts one. Returns the stream, and whether it has TLS.
+async fn prepare(
+    stream: TcpStream,
+    certificate: Option<Arc<Certificate>>,
+    socket: &Socket,
+) -> io::Result<(Box<dyn Duplex>, bool)> {
+    let mut first = [0];
+    stream.peek(&mut first).await?;
+    match certificate {
+        Some(certificate) if first == [TLS_HANDSHAKE] => {
+            socket.yield_after(HANDSHAKE_GRACE);
+            Ok((Box::new(TlsAcceptor::from(certificate.current()).accept(stream).await?), true))
+        }
+        _ => Ok((Box::new(stream), false)),
+    }
+}
+
+async fn answer_requests(
+    stream: &mut WatchedStream,
+    remote: Remote,
+    activity: &Arc<Activity>,
+    router: Router,
+    port: &Port,
+) -> hyper::Result<()> {
+    let (router, activity) = (TowerToHyperService::new(router), Arc::clone(activity));
+    let service = service_fn(move |mut request: hyper::Request<Incoming>| {
+        let exchange = Exchange::begin(&activity);
+        request.extensions_mut().insert(remote);
+        request.extensions_mut().insert(Arc::clone(&exchange));
+        let response = router.call(request);
+        async move {
+            let response = response.await?;
+            let response = if port.budget.is_crowded() { closing(response) } else { response };
+            Ok::<_, Infallible>(response.map(|body| AnswerBody::new(body, exchange)))
+        }
+    });
+    // Without `writev`, hyper would copy each answer into a buffer that no budget counts.
+    let connection = http1::Builder::new()
+        .max_buf_size(HTTP_HEAD_BYTES)
+        .writev(true)
+        .serve_connection(TokioIo::new(stream), service);
+    let (mut connection, mut stopping) = (pin!(connection), port.stopping.clone());
+    tokio::select! {
+        ended = connection.as_mut() => return ended,
+        _ = stopping.changed() => {}
+    }
+    connection.as_mut().graceful_shutdown();
+    connection.await
+}
+
+/// Discards what the caller still sends. Closing a socket with unread bytes resets it, and a caller that sends its whole request
+/// before it reads would never see why that was rejected.
+async fn linger(mut stream: WatchedStream, activity: &Activity) -> io::Result<()> {
+    activity.linger();
+    stream.shutdown().await?;
+    let mut discarded = Vec::new();
+    while timeout(LINGER_PAUSE, stream.read_buf(&mut discarded)).await?? > 0 {
+        if discarded.capacity() < READ_BYTES {
+            activity.socket.yield_after(HANDSHAKE_GRACE);
+            discarded.reserve(READ_BYTES);
+        }
+        discarded.clear();
+    }
+    Ok(())
+}
+
+/// The body of an answer. Its exchange lasts until the last of its bytes is written.
+struct AnswerBody {
+    body: Body,
+    exchange: Arc<Exchange>,
+}
+
+struct AnswerPiece {
+    bytes: Bytes,
+    _exchange: Arc<Exchange>,
+}
+
+impl AnswerBody {
+    fn new(body: Body, exchange: Arc<Exchange>) -> Self {
+        exchange.answer(body.size_hint().exact().is_none());
+        Self { body, exchange }
+    }
+}
+
+impl AsRef<[u8]> for AnswerPiece {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+impl HttpBody for AnswerBody {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
+        let piece = |bytes| Bytes::from_owner(AnswerPiece { bytes, _exchange: Arc::clone(&self.exchange) });
+        Poll::Ready(frame.map(|frame| frame.map(|frame| frame.map_data(piece))))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
