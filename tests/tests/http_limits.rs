@@ -58,6 +58,12 @@ impl Node {
             assert_eq!(http::get(self.process.http(), path).expect("answers").0, 200, "{path}");
         }
     }
+
+    fn request_bytes(&self) -> u64 {
+        let page = http::get(self.process.http(), "/metrics").expect("answers").1;
+        let value = page.lines().find_map(|line| line.strip_prefix("highwater_request_bytes_total "));
+        value.and_then(|value| value.parse().ok()).expect("a metric")
+    }
 }
 
 /// With a limit of 256 files, 300 idle connections ended the node, because its journal got no file.
@@ -170,4 +176,19 @@ fn a_rejected_request_gets_its_answer_after_it_is_sent_whole() {
         node.send(request.as_bytes()).read_to_string(&mut answer).expect("an answer");
         assert!(answer.starts_with(&format!("HTTP/1.1 {status} ")), "{answer}");
     }
+}
+
+/// For each record, a tail fetched all its partitions and sent all their offsets.
+#[test]
+fn a_record_in_a_tail_costs_nothing_for_idle_partitions() {
+    const RECORDS: i32 = 10;
+    let mut node = Node::start(&[], &[], 200);
+    let mut tail = node.http.get(TAIL);
+    let before = node.request_bytes();
+    for partition in 0..RECORDS {
+        node.write(partition * 7, "v");
+        assert_eq!(tail.next("message")["partition"], partition * 7);
+    }
+    let bytes = (node.request_bytes() - before) / u64::from(RECORDS.unsigned_abs());
+    assert!(bytes < 1000, "{bytes} bytes of requests for each record");
 }

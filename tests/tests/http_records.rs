@@ -388,6 +388,30 @@ fn a_tail_follows_topics_and_continues_after_its_last_id() {
     assert!(node.process.stop().success(), "a tail does not hold up a stop");
 }
 
+/// The id came in blocks without data. Libraries that ignore those reconnected without it, and lost records.
+#[test]
+fn an_event_source_gets_each_id_with_an_event() {
+    let mut node = Node::start(1);
+    let path = "/v1/tail?topic=t&where=a=1&where=b=2";
+    let mut tail = node.http.with("Accept", "text/event-stream").get(path);
+    let mut check = |first: &str, offset: i64| {
+        let block = tail.block();
+        let has_id =
+            block.last().is_some_and(|line| line.starts_with("id: ") && line.ends_with(&format!("_0_{offset}")));
+        assert!(
+            has_id && block[0].starts_with(first) && block.iter().any(|line| line.starts_with("data: ")),
+            "{block:?}"
+        );
+    };
+    check("event: position", 0);
+    node.write(0, Compression::None, [0], r#"{"a":1,"b":2}"#);
+    check("data: {\"topic\"", 1);
+    node.write(0, Compression::None, [1], r#"{"a":1,"b":3}"#);
+    check("event: position", 2);
+    // Other callers may take every line of data for a record.
+    assert!(matches!(&node.http.get(path).block()[..], [line] if line.starts_with("id: ")));
+}
+
 #[test]
 fn a_slow_reader_of_a_tail_gets_a_gap_unless_it_wants_all() {
     const RECORDS: i64 = 24;

@@ -12,7 +12,7 @@ use highwater_client::Client;
 use highwater_client::embedded::{AbortedTransactions, BrokerConnection};
 use highwater_core::controller::image::Topic;
 use highwater_core::controller::security::quotas::QuotaKey;
-use highwater_node::Partition;
+use highwater_node::{FetchWaiter, Partition};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
@@ -144,7 +144,8 @@ pub(super) struct Reader {
     ticket: Option<Vec<String>>,
     reads_committed: bool,
     client: Client,
-    connections: Mutex<BTreeMap<i32, Arc<BrokerConnection>>>,
+    /// By node, and by whether requests wait for records there, which holds up later ones.
+    connections: Mutex<BTreeMap<(i32, bool), Arc<BrokerConnection>>>,
 }
 
 impl Reader {
@@ -227,7 +228,7 @@ impl Reader {
         };
         let (isolation_level, topics) = (i8::from(self.reads_committed), led.iter().map(topic).collect());
         let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics, ..Default::default() };
-        let response = match self.call(leader, &request, LIST_OFFSETS).await {
+        let response = match self.call(leader, false, &request, LIST_OFFSETS).await {
             Ok(response) => response,
             Err(error) => return vec![Err(error); led.len()],
         };
@@ -266,7 +267,7 @@ impl Reader {
             ..FetchRequest::default()
         };
         let response = loop {
-            match self.call(leader, &request, FETCH).await {
+            match self.call(leader, !wait.is_zero(), &request, FETCH).await {
                 // The caller is over its quota. The leader reads the next request when that has passed.
                 Ok(response) if response.responses.is_empty() && response.throttle_time_ms > 0 => {}
                 Ok(response) => break response,
@@ -308,15 +309,21 @@ impl Reader {
         }
     }
 
-    async fn call<R: Request + Sync>(&self, node_id: i32, request: &R, version: i16) -> Result<R::Response, HttpError> {
-        let open = self.connections.lock().get(&node_id).cloned();
+    async fn call<R: Request + Sync>(
+        &self,
+        node_id: i32,
+        waits: bool,
+        request: &R,
+        version: i16,
+    ) -> Result<R::Response, HttpError> {
+        let open = self.connections.lock().get(&(node_id, waits)).cloned();
         let connection = match open {
             Some(open) => open,
             None => Arc::new(BrokerConnection::open(&self.client, node_id).await?),
         };
-        self.connections.lock().insert(node_id, Arc::clone(&connection));
+        self.connections.lock().insert((node_id, waits), Arc::clone(&connection));
         let response = connection.call(request, version).await;
-        Ok(response.inspect_err(|_| drop(self.connections.lock().remove(&node_id)))?)
+        Ok(response.inspect_err(|_| drop(self.connections.lock().remove(&(node_id, waits))))?)
     }
 
     /// Like [`Self::locate`], with what this node's replica knows to be committed. Waits for the disk.
@@ -347,6 +354,25 @@ impl Reader {
         self.keep_to_quota(bytes.len()).await;
         let batches = std::iter::from_fn(|| Batch::split_off(&mut bytes).ok()).collect();
         Some(Chunk::new(batches, aborted.into_iter().map(aborted_transaction).collect(), from.0, log.end))
+    }
+
+    /// Returns the end of what may be read in this node's replica.
+    pub(super) fn end_here(&self, one: &TopicPartition) -> Option<i64> {
+        self.replica(one).map(|(_, log)| log.end)
+    }
+
+    /// Returns a future that completes when this node's replica no longer ends at `end`, or stops serving. It never completes for a
+    /// replica that is deleted.
+    pub(super) fn change_here(&self, one: &TopicPartition, end: i64) -> impl Future<Output = ()> + use<> {
+        let waiter = FetchWaiter::new(1, self.reads_committed);
+        self.replica(one).iter().for_each(|(replica, _)| replica.waiters().register(&waiter));
+        // Records may have arrived before the waiter was registered.
+        let has_changed = self.end_here(one) != Some(end);
+        async move {
+            if !has_changed {
+                waiter.arrived().await;
+            }
+        }
     }
 
     /// Returns this node's replica, and the offsets that may be read of it.

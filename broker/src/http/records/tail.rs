@@ -1,15 +1,21 @@
-//! Follows topics, and streams their new records. It keeps one Fetch waiting at each leader.
+//! Follows topics, and streams their new records.
+//!
+//! A tail learns from this node's replicas which partitions have new records, and fetches only those from their leaders, so idle
+//! partitions cost nothing. For partitions without a replica here, it keeps one Fetch waiting at each leader.
+//!
+//! Invariant: each partition is in exactly one of `unplaced`, `paused`, `queued`, `watched` and the running fetches.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
-use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use highwater_core::controller::image::Topic;
+use futures_util::{FutureExt, StreamExt};
+use highwater_core::controller::image::{Image, Topic};
 use highwater_protocol::error_code::ErrorCode;
 use serde_json::json;
 use tokio::time::Instant;
@@ -23,16 +29,23 @@ use super::scan::{Direction, Scan};
 use super::{Records, no_topic};
 use crate::http::Port;
 use crate::http::error::HttpError;
-use crate::http::events::{EventStream, Events, LAST_EVENT_ID};
+use crate::http::events::{EventStream, Events, LAST_EVENT_ID, is_event_source};
 use crate::http::extract::{Query, header};
 use crate::http::ticket::ReadingCaller;
 use crate::limits::{
-    EVENT_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_PARTITIONS, TAIL_PATIENCE,
-    TAILS,
+    EVENT_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT, HTTP_RECORDS, TAIL_PARTITIONS,
+    TAIL_PATIENCE, TAILS,
 };
 
 /// In a cursor, the offset of a partition whose start is not known yet.
 const UNKNOWN: i64 = -1;
+/// An id is as long as the list of partitions. One is sent after a record for every so many partitions, or after some time.
+const PARTITIONS_PER_RECORD: i64 = 16;
+const ID_DELAY: Duration = Duration::from_secs(1);
+/// How often the leaders are asked about watched partitions, because a follower may lag or be deleted.
+const WATCH_CHECK: Duration = Duration::from_secs(5);
+/// A Fetch that waits costs work for each of its partitions. So it starts after a pause of 1 ms for this many.
+const PARTITIONS_PER_PAUSE_MS: u64 = 20;
 
 /// `GET /v1/tail`
 pub(super) async fn tail(
@@ -47,17 +60,30 @@ pub(super) async fn tail(
     let names = query.all("topic").flat_map(|list| list.split(',')).map(str::trim).filter(|name| !name.is_empty());
     let topics = names.collect::<BTreeSet<_>>().into_iter().map(|name| reader.topic(name));
     let topics = topics.collect::<Result<Vec<_>, _>>()?;
+    let (filter, format) = (Arc::new(Filter::of(&query)?), Format::of(&query)?);
+    let (partitions, now) = (partitions(&topics, &query, &headers)?, Instant::now());
     let mut tail = Tail {
         records: Arc::clone(&port.records),
         reader,
-        filter: Arc::new(Filter::of(&query)?),
-        format: Format::of(&query)?,
+        filter,
+        format,
+        is_event_source: is_event_source(&headers),
         is_lossless: query.choose("lossless", &[("true", true), ("false", false)])?.unwrap_or(false),
         has_all_partitions: query.all("partition").all(|list| list.trim().is_empty()),
-        partitions: partitions(&topics, &query, &headers)?,
         topics,
+        image: Weak::new(),
+        unplaced: (0..partitions.len()).collect(),
+        partitions,
+        paused: Vec::new(),
+        pause_end: now,
+        queued: BTreeMap::new(),
+        watched: BTreeSet::new(),
+        watches: FuturesUnordered::new(),
+        watch_check: now + WATCH_CHECK,
+        behind: BTreeSet::new(),
         events: Events::default(),
-        has_moved: true,
+        id_due: Some(now),
+        offsets_since_id: 0,
         waited: Duration::ZERO,
     };
     let busy = || HttpError::busy(format!("this node has {TAILS} tails, its limit: use another node"));
@@ -105,16 +131,45 @@ struct Tail {
     filter: Arc<Filter>,
     format: Format,
     is_lossless: bool,
+    is_event_source: bool,
     topics: Vec<Arc<Topic>>,
+    /// The image in which the topics and the caller's rights were last checked.
+    image: Weak<Image>,
     has_all_partitions: bool,
+    /// The other fields name partitions by their index in this list.
     partitions: Vec<PartitionTail>,
+    /// Partitions whose next step is not decided.
+    unplaced: Vec<usize>,
+    /// Partitions that are tried again at `pause_end`.
+    paused: Vec<usize>,
+    pause_end: Instant,
+    /// Partitions for the next Fetch of each lane.
+    queued: BTreeMap<Lane, Vec<usize>>,
+    /// Partitions that wait for records in this node's replica. Each has a future in `watches`.
+    watched: BTreeSet<usize>,
+    watches: FuturesUnordered<BoxFuture<'static, usize>>,
+    watch_check: Instant,
+    /// Partitions whose leaders have more records.
+    behind: BTreeSet<usize>,
     /// Not sent yet.
     events: Events,
-    /// Whether the reader lacks the newest id.
-    has_moved: bool,
+    /// When the reader has to get the newest id, if it lacks it.
+    id_due: Option<Instant>,
+    offsets_since_id: i64,
     /// How long the reader has held this tail up since it last had all records.
     waited: Duration,
 }
+
+/// A connection to a leader. Each has at most one running Fetch.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Lane {
+    leader: i32,
+    /// Whether its fetches wait for records.
+    waits: bool,
+}
+
+/// The result of a Fetch: for each partition its index, the offset that was asked for, and the answer.
+type Fetched = (Lane, Vec<(usize, i64, Result<Chunk, HttpError>)>);
 
 struct PartitionTail {
     partition: TopicPartition,
@@ -122,8 +177,10 @@ struct PartitionTail {
     next: Option<i64>,
     /// A position that has to be looked up before the next Fetch.
     seek: Option<Position>,
-    is_fetching: bool,
-    is_behind: bool,
+    /// Whether the leader has to confirm what this node's replica says.
+    is_doubted: bool,
+    /// Whether the last Fetch brought nothing.
+    got_nothing: bool,
     failure: Option<Failure>,
 }
 
@@ -136,46 +193,146 @@ struct Failure {
 
 impl Tail {
     async fn run(&mut self, stream: &EventStream) -> Result<(), HttpError> {
-        let (mut fetches, mut asked) = (FuturesUnordered::new(), BTreeSet::new());
+        let (mut fetches, mut running) = (FuturesUnordered::new(), BTreeSet::new());
         for round in 0_usize.. {
             self.follow_topics()?;
+            self.end_waits();
             self.locate(Duration::ZERO).await?;
-            self.send(stream).await?;
-            for (leader, mut places) in self.by_leader()?.into_iter().filter(|(leader, _)| asked.insert(*leader)) {
-                // The first partitions may fill a response, so they take turns.
-                let turn = round % places.len();
-                places.rotate_left(turn);
-                let wanted: Vec<_> = places.iter().map(|at| self.partitions[*at].start_fetch()).collect();
-                let reader = Arc::clone(&self.reader);
-                fetches.push(async move {
-                    let chunks = reader.fetch(leader, &wanted, HTTP_FETCH_WAIT).await;
-                    (leader, places, chunks, wanted)
-                });
+            for at in std::mem::take(&mut self.unplaced) {
+                self.place(at)?;
             }
-            let has_trouble = self.partitions.iter().any(|one| one.failure.is_some() || one.seek.is_some());
+            self.send(stream).await?;
+            let due: Vec<_> = self.queued.extract_if(.., |lane, _| running.insert(*lane)).collect();
+            if !due.is_empty() && (round == 0 || !self.behind.is_empty()) {
+                // A tail that may get many records waits for memory before it has them. `send` fails if there is none.
+                drop(self.reader.caller.port.memory.take(HTTP_CHUNK_BYTES).await);
+            }
+            fetches.extend(due.into_iter().map(|(lane, places)| self.fetch(lane, places, round)));
+
+            let deadline = self.deadline();
             tokio::select! {
-                Some((leader, places, chunks, wanted)) = fetches.next() => {
-                    asked.remove(&leader);
-                    for ((at, chunk), (_, from)) in places.into_iter().zip(chunks).zip(wanted) {
+                Some((lane, answers)) = fetches.next() => {
+                    running.remove(&lane);
+                    for (at, from, chunk) in answers {
                         self.take(at, from, chunk).await?;
                         if self.events.len() >= EVENT_BYTES / 2 {
                             self.send(stream).await?;
                         }
                     }
                 }
-                () = tokio::time::sleep(if has_trouble { HTTP_LEADER_RETRY } else { HTTP_FETCH_WAIT }) => {}
+                Some(at) = self.watches.next() => {
+                    self.wake(at);
+                    while let Some(Some(at)) = self.watches.next().now_or_never() {
+                        self.wake(at);
+                    }
+                }
+                () = tokio::time::sleep_until(deadline) => {}
             }
         }
         Ok(())
     }
 
+    /// Returns when there is work even if no record arrives.
+    fn deadline(&self) -> Instant {
+        let next_look = Instant::now() + if self.unplaced.is_empty() { HTTP_FETCH_WAIT } else { Duration::ZERO };
+        let pause_end = (!self.paused.is_empty()).then_some(self.pause_end);
+        pause_end.into_iter().chain(self.id_due).fold(next_look, Instant::min)
+    }
+
+    /// Takes up the partitions that have waited long enough.
+    fn end_waits(&mut self) {
+        let (now, before) = (Instant::now(), self.unplaced.len());
+        if now >= self.pause_end {
+            self.unplaced.append(&mut self.paused);
+        }
+        if now >= self.watch_check {
+            self.watch_check = now + WATCH_CHECK;
+            self.stop_watching();
+        }
+        self.unplaced[before..].iter().for_each(|at| self.partitions[*at].is_doubted = true);
+    }
+
+    fn stop_watching(&mut self) {
+        self.watches.clear();
+        self.unplaced.extend(std::mem::take(&mut self.watched));
+    }
+
+    fn wake(&mut self, at: usize) {
+        self.watched.remove(&at);
+        self.partitions[at].got_nothing = false;
+        self.unplaced.push(at);
+    }
+
+    /// Decides the next step of a partition.
+    fn place(&mut self, at: usize) -> Result<(), HttpError> {
+        let one = &mut self.partitions[at];
+        let leader = match self.reader.leader(&one.partition) {
+            _ if !one.is_due() || one.seek.is_some() => None,
+            Ok(leader) => Some(leader),
+            Err(error) => one.note(Err(error), &mut self.events)?,
+        };
+        let (Some(leader), Some(next)) = (leader, one.next) else {
+            self.pause(at);
+            return Ok(());
+        };
+        let Some(end) = self.reader.end_here(&one.partition) else {
+            self.queued.entry(Lane { leader, waits: true }).or_default().push(at);
+            return Ok(());
+        };
+
+        let is_certain = end == next && leader == self.reader.caller.shell.node.identity().node_id;
+        let is_doubted = std::mem::take(&mut one.is_doubted) && !is_certain || one.failure.is_some();
+        if is_doubted || self.behind.contains(&at) || end > next && !one.got_nothing {
+            self.queued.entry(Lane { leader, waits: false }).or_default().push(at);
+        } else if end == next {
+            self.watched.insert(at);
+            self.watches.push(self.reader.change_here(&one.partition, end).map(move |()| at).boxed());
+        } else {
+            // The replica and its leader disagree, usually for a moment.
+            self.pause(at);
+        }
+        Ok(())
+    }
+
+    fn pause(&mut self, at: usize) {
+        if self.paused.is_empty() {
+            self.pause_end = Instant::now() + HTTP_LEADER_RETRY;
+        }
+        self.paused.push(at);
+    }
+
+    fn fetch(&self, lane: Lane, mut places: Vec<usize>, round: usize) -> impl Future<Output = Fetched> + use<> {
+        // The first partitions may fill a response, so they take turns.
+        let turn = round % places.len();
+        places.rotate_left(turn);
+        let start = |one: &PartitionTail| (one.partition.clone(), one.next.unwrap_or_default());
+        let wanted: Vec<_> = places.iter().map(|at| start(&self.partitions[*at])).collect();
+        let wait = if lane.waits { HTTP_FETCH_WAIT } else { Duration::ZERO };
+        let is_idle = lane.waits && !places.iter().any(|at| self.behind.contains(at));
+        let pause_ms = if is_idle { places.len() as u64 / PARTITIONS_PER_PAUSE_MS } else { 0 };
+        let reader = Arc::clone(&self.reader);
+        async move {
+            if pause_ms > 0 {
+                tokio::time::sleep(Duration::from_millis(pause_ms)).await;
+            }
+            let chunks = reader.fetch(lane.leader, &wanted, wait).await;
+            let answers = places.into_iter().zip(wanted).zip(chunks).map(|((at, (_, from)), chunk)| (at, from, chunk));
+            (lane, answers.collect())
+        }
+    }
+
     /// Adds new partitions. Fails if a topic is deleted, or the caller has lost its right.
     fn follow_topics(&mut self) -> Result<(), HttpError> {
+        let image = Arc::downgrade(&self.reader.caller.shell.image());
+        if std::mem::replace(&mut self.image, image).ptr_eq(&self.image) {
+            return Ok(());
+        }
         for known in &mut self.topics {
             let topic = Some(self.reader.topic(&known.name)?).filter(|topic| topic.id == known.id);
             let topic = topic.ok_or_else(|| no_topic(&known.name))?;
             for added in topic.partitions.iter().skip(known.partitions.len()).filter(|_| self.has_all_partitions) {
                 let partition = TopicPartition { topic: Arc::clone(&topic), index: added.index };
+                self.unplaced.push(self.partitions.len());
                 self.partitions.push(PartitionTail::new(Position::Earliest, partition));
             }
             *known = topic;
@@ -186,7 +343,7 @@ impl Tail {
     /// Looks up the positions that partitions have to go to.
     async fn locate(&mut self, patience: Duration) -> Result<(), HttpError> {
         let mut seeks: BTreeMap<Position, Vec<usize>> = BTreeMap::new();
-        for (at, one) in self.partitions.iter().enumerate().filter(|(_, one)| one.is_due()) {
+        for (at, one) in self.unplaced.iter().map(|at| (*at, &self.partitions[*at])).filter(|(_, one)| one.is_due()) {
             // An offset only needs the start and the end of the log, so all of them share a request.
             let shared = |seek| if let Position::Offset(_) = seek { Position::Earliest } else { seek };
             one.seek.into_iter().for_each(|seek| seeks.entry(shared(seek)).or_default().push(at));
@@ -197,30 +354,17 @@ impl Tail {
                 let one = &mut self.partitions[at];
                 if let Some(located) = one.note(located, &mut self.events)? {
                     one.arrive(located, &mut self.events);
-                    self.has_moved = true;
+                    self.id_due = Some(Instant::now());
                 }
             }
         }
         Ok(())
     }
 
-    /// Returns the partitions that can be fetched now, for each leader.
-    fn by_leader(&mut self) -> Result<BTreeMap<i32, Vec<usize>>, HttpError> {
-        let mut by_leader: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
-        let is_ready = |one: &PartitionTail| one.is_due() && one.seek.is_none() && !one.is_fetching;
-        for (at, one) in self.partitions.iter_mut().enumerate().filter(|(_, one)| is_ready(one)) {
-            match self.reader.leader(&one.partition) {
-                Ok(leader) => by_leader.entry(leader).or_default().push(at),
-                Err(error) => _ = one.note::<()>(Err(error), &mut self.events)?,
-            }
-        }
-        Ok(by_leader)
-    }
-
     /// Turns what was fetched from an offset into events.
     async fn take(&mut self, at: usize, from: i64, fetched: Result<Chunk, HttpError>) -> Result<(), HttpError> {
+        self.unplaced.push(at);
         let one = &mut self.partitions[at];
-        one.is_fetching = false;
         if one.next != Some(from) || one.seek.is_some() {
             return Ok(());
         }
@@ -245,29 +389,46 @@ impl Tail {
             };
             (self.events, next) = self.records.decode(chunk, decode).await?;
         }
-        (one.next, one.is_behind) = (Some(next), next < end);
-        self.has_moved |= next != from;
+        (one.next, one.got_nothing) = (Some(next), next == from);
+        _ = if next < end { self.behind.insert(at) } else { self.behind.remove(&at) };
+        if next != from {
+            self.offsets_since_id = self.offsets_since_id.saturating_add(next - from);
+            self.id_due.get_or_insert_with(|| Instant::now() + ID_DELAY);
+        }
         Ok(())
     }
 
-    /// Sends the events with the new id. If the reader is too slow, all partitions skip to their ends.
+    /// Sends the events. If the reader is too slow, all partitions skip to their ends.
     async fn send(&mut self, stream: &EventStream) -> Result<(), HttpError> {
-        if std::mem::take(&mut self.has_moved) {
-            let offsets = self.partitions.iter().map(|one| (&one.partition, one.next.unwrap_or(UNKNOWN)));
-            self.events.id(&Cursor::of(offsets).to_string());
-        }
-        if !self.partitions.iter().any(|one| one.is_behind) {
+        self.add_id();
+        if self.behind.is_empty() {
             self.waited = Duration::ZERO;
         }
         self.waited += stream.send(&mut self.events).await?;
         if self.waited > TAIL_PATIENCE && !self.is_lossless {
             self.waited = Duration::ZERO;
-            self.partitions
-                .iter_mut()
-                .filter(|one| one.seek.is_none())
-                .for_each(|one| one.seek = Some(Position::Latest));
+            for one in &mut self.partitions {
+                one.seek.get_or_insert(Position::Latest);
+            }
+            self.stop_watching();
+            self.unplaced.extend(std::mem::take(&mut self.queued).into_values().flatten());
         }
         Ok(())
+    }
+
+    /// Adds the position in all partitions to the events, if that is due.
+    fn add_id(&mut self) {
+        let count = i64::try_from(self.partitions.len()).unwrap_or(i64::MAX);
+        let is_paid_for = self.offsets_since_id.saturating_mul(PARTITIONS_PER_RECORD) >= count;
+        if !self.id_due.is_some_and(|due| is_paid_for || due <= Instant::now()) {
+            return;
+        }
+        (self.id_due, self.offsets_since_id) = (None, 0);
+        if self.events.len() == 0 && self.is_event_source {
+            self.events.named("position", &json!({}));
+        }
+        let offsets = self.partitions.iter().map(|one| (&one.partition, one.next.unwrap_or(UNKNOWN)));
+        self.events.id(&Cursor::of(offsets).to_string());
     }
 }
 
@@ -275,16 +436,11 @@ impl PartitionTail {
     fn new(start: Position, partition: TopicPartition) -> Self {
         let next = if let Position::Offset(offset) = start { Some(offset) } else { None };
         let seek = next.is_none().then_some(start);
-        Self { partition, next, seek, is_fetching: false, is_behind: false, failure: None }
+        Self { partition, next, seek, is_doubted: false, got_nothing: false, failure: None }
     }
 
     fn is_due(&self) -> bool {
         self.failure.as_ref().is_none_or(|failure| failure.last.elapsed() >= HTTP_LEADER_RETRY)
-    }
-
-    fn start_fetch(&mut self) -> (TopicPartition, i64) {
-        self.is_fetching = true;
-        (self.partition.clone(), self.next.unwrap_or_default())
     }
 
     /// Continues at the position that was looked up, and reports the offsets that this skips.
