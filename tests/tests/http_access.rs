@@ -57,6 +57,21 @@ fn without_logins_other_hosts_get_what_http_open_says() {
     }
 }
 
+/// Behind a proxy on the same host that adds none of three headers, every caller could do everything.
+#[test]
+fn callers_behind_a_local_proxy_are_not_trusted() {
+    let (_process, local, _dir) = start(&[], &[]);
+    for header in ["X-Forwarded-Proto", "X-Forwarded-Host", "Via", "CF-Connecting-IP", "True-Client-IP"] {
+        local.with(header, "x").get(READ).fails(403, "behind a proxy");
+    }
+    for (open, reading) in [("none", 403), ("read", 200)] {
+        let (_process, local, _dir) = start(&["HIGHWATER_HTTP__TRUST_LOCAL=False"], &[("http.open", open)]);
+        local.get(READ).json(reading);
+        local.post(WRITE, "{}").fails(403, "http.trust.local=false");
+        local.get("/readyz").bytes(200);
+    }
+}
+
 #[test]
 fn pages_of_other_sites_get_nothing_unless_they_are_listed() {
     let origins = "HIGHWATER_HTTP__CORS_ORIGINS=https://Shop.example:443/, http://localhost:3000";

@@ -1,15 +1,18 @@
-//! `http.open`, `http.hosts` and `http.cors.origins`: who may use the routes of the HTTP port that show or change data.
+//! `http.open`, `http.trust.local`, `http.hosts` and `http.cors.origins`: who may use the routes of the HTTP port that show or change data.
 
 use super::{ClientAuth, Config, ConfigError, KafkaListener, RawConfig, address, host_name};
 
 pub(super) const OPEN: &str = "http.open";
 pub(super) const HOSTS: &str = "http.hosts";
 pub(super) const ORIGINS: &str = "http.cors.origins";
+pub(super) const TRUST_LOCAL: &str = "http.trust.local";
 
 /// Settings of the HTTP port.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HttpSettings {
     pub(crate) open: HttpOpen,
+    /// Whether callers on this host may do everything. If not, they count as callers on other hosts.
+    pub(crate) trusts_local: bool,
     /// Further names of this node, in lower case, or `*`.
     hosts: Vec<String>,
     /// Origins of other sites whose pages may send requests, in lower case, or `*`.
@@ -40,9 +43,19 @@ impl HttpSettings {
             "all" => HttpOpen::All,
             other => return Err(wrong(OPEN, other, "none, read or all")),
         };
+        let trusts_local = match value(TRUST_LOCAL).as_str() {
+            "" | "true" => true,
+            "false" => false,
+            other => return Err(wrong(TRUST_LOCAL, other, "true or false")),
+        };
         let mut hosts = list(HOSTS, |host| Some(address::split(host)?.0), "host names, as in kafka.example")?;
         hosts.push(host_name().to_lowercase());
-        Ok(Self { open, hosts, origins: list(ORIGINS, origin, "* or origins, as in https://shop.example:8443")? })
+        Ok(Self {
+            open,
+            trusts_local,
+            hosts,
+            origins: list(ORIGINS, origin, "* or origins, as in https://shop.example:8443")?,
+        })
     }
 
     /// Whether pages of this origin may send requests.

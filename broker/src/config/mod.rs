@@ -61,6 +61,7 @@ const KEYS: &[&str] = &[
     http::HOSTS,
     http::OPEN,
     http::ORIGINS,
+    http::TRUST_LOCAL,
     "node.id",
     "node.dir",
     "node.volumes",

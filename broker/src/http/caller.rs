@@ -28,7 +28,9 @@ use crate::shell::Shell;
 /// The client id of all callers, in quotas and in the audit log.
 pub(super) const CLIENT_ID: &str = "http";
 /// Headers that a proxy adds. Its address says nothing about the caller.
-const PROXY_HEADERS: [&str; 3] = ["forwarded", "x-forwarded-for", "x-real-ip"];
+const PROXY_HEADERS: [&str; 2] = ["via", "x-envoy-external-address"];
+/// Parts of the names of more such headers, as in `X-Forwarded-Proto` and `CF-Connecting-IP`.
+const PROXY_HEADER_PARTS: [&str; 4] = ["forwarded", "real-ip", "client-ip", "connecting-ip"];
 
 /// A caller that may use the HTTP port with the method of its request.
 #[derive(Clone)]
@@ -86,6 +88,11 @@ fn remote(request: &Parts) -> Remote {
     *request.extensions.get::<Remote>().expect("the connection adds it to each request")
 }
 
+fn is_proxied(request: &Parts) -> bool {
+    let mut names = request.headers.keys().map(|name| name.as_str());
+    names.any(|name| PROXY_HEADERS.contains(&name) || PROXY_HEADER_PARTS.iter().any(|part| name.contains(part)))
+}
+
 impl Caller {
     pub(super) fn new(port: &Port, address: SocketAddr, login: Option<Login>) -> Result<Self, HttpError> {
         let mut session = Session::anonymous(address.ip());
@@ -108,13 +115,17 @@ impl Caller {
     /// Admits a caller to a node without logins.
     fn anonymous(port: &Port, request: &Parts) -> Result<Self, HttpError> {
         let address = remote(request).address;
-        let is_local = address.ip().to_canonical().is_loopback()
-            && !PROXY_HEADERS.iter().any(|name| request.headers.contains_key(*name));
-        match if is_local { HttpOpen::All } else { port.shell()?.config.http_access.open } {
+        let is_local = address.ip().to_canonical().is_loopback() && !is_proxied(request);
+        let trusts_local = port.access.trusts_local;
+        match if is_local && trusts_local { HttpOpen::All } else { port.access.open } {
             HttpOpen::All => Self::new(port, address, None),
             HttpOpen::Read if request.method.is_safe() => {
                 Ok(Self { may_change: false, ..Self::new(port, address, None)? })
             }
+            HttpOpen::Read | HttpOpen::None if !trusts_local => Err(HttpError::forbidden(
+                "this node has no logins, and http.trust.local=false: callers may do only what http.open allows \
+                 (HIGHWATER_HTTP__OPEN=read or HIGHWATER_HTTP__OPEN=all)",
+            )),
             HttpOpen::Read => Err(HttpError::forbidden(
                 "callers on other hosts may only read: start the node with http.open=all (HIGHWATER_HTTP__OPEN=all)",
             )),
