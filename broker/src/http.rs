@@ -14,6 +14,7 @@ mod console;
 mod error;
 mod events;
 mod extract;
+pub mod fuzzing;
 mod listener;
 mod login;
 mod memory;

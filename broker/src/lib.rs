@@ -38,4 +38,6 @@ mod traffic;
 mod transaction_metrics;
 mod two_replicas;
 
+#[doc(hidden)]
+pub use http::fuzzing as http_fuzzing;
 pub use start::{Running, StartError, start};

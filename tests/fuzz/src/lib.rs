@@ -7,6 +7,7 @@
 
 pub mod batches;
 mod corpus;
+pub mod http;
 pub mod inflate;
 pub mod jaas;
 pub mod journal;
@@ -34,7 +35,7 @@ pub struct Target {
 }
 
 /// All of them.
-pub const TARGETS: [Target; 10] = [
+pub const TARGETS: [Target; 11] = [
     Target { name: "requests", run: requests::run, seeds: seeds::requests },
     Target { name: "responses", run: responses::run, seeds: seeds::responses },
     Target { name: "batches", run: batches::run, seeds: seeds::batches },
@@ -45,4 +46,5 @@ pub const TARGETS: [Target; 10] = [
     Target { name: "text", run: text::run, seeds: text::seeds },
     Target { name: "properties", run: properties::run, seeds: properties::seeds },
     Target { name: "jaas", run: jaas::run, seeds: jaas::seeds },
+    Target { name: "http", run: http::run, seeds: http::seeds },
 ];

@@ -30,4 +30,4 @@ macro_rules! replays {
     )*};
 }
 
-replays! { requests responses batches inflate journal segment machines text properties jaas }
+replays! { requests responses batches inflate journal segment machines text properties jaas http }

@@ -1,0 +1,70 @@
+//! The parsers of HTTP input without a node, for `tests/fuzz`. Each function returns whether its input is accepted.
+
+use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
+use axum::http::{HeaderMap, HeaderValue};
+use bytes::Bytes;
+use highwater_protocol::records::record::Record;
+
+use super::body::{encoding, inflate};
+use super::error::HttpError;
+use super::extract::{Charset, Query};
+use super::login::Secret;
+use super::records::comparison::Comparison;
+use super::records::cursor::Cursor;
+use super::records::filter::Filter;
+use super::records::format::Format;
+use super::records::given::{self, BodyType};
+use super::records::position::Position;
+
+/// Parses the query of a read, and applies its filters to a record.
+pub fn query(text: &str, record: &Record) -> bool {
+    let parse = || {
+        let query = Query::decode(text)?;
+        Format::of(&query)?;
+        query.parse::<Position>("from")?;
+        query.parse::<Cursor>("cursor")?;
+        Ok::<_, HttpError>(Filter::of(&query)?.matches(record))
+    };
+    parse().is_ok()
+}
+
+/// Parses a `where`, and returns whether a value matches it.
+pub fn comparison(text: &str, value: &[u8]) -> Option<bool> {
+    Some(text.parse::<Comparison>().ok()?.matches(value))
+}
+
+/// Parses a `from`.
+pub fn position(text: &str) -> bool {
+    text.parse::<Position>().is_ok()
+}
+
+/// Parses a cursor, and returns it as a tail would send it.
+pub fn cursor(text: &str) -> Option<String> {
+    Some(text.parse::<Cursor>().ok()?.to_string())
+}
+
+/// Parses the header `Authorization`.
+pub fn authorization(header: &[u8]) -> bool {
+    Secret::parse(header).is_ok()
+}
+
+/// Parses the body of a write, which may have `limit` bytes after decompression.
+pub fn body(content_type: &[u8], content_encoding: &[u8], body: &Bytes, limit: usize) -> bool {
+    let mut headers = HeaderMap::new();
+    for (name, value) in [(CONTENT_TYPE, content_type), (CONTENT_ENCODING, content_encoding)] {
+        let Ok(value) = HeaderValue::from_bytes(value) else { return false };
+        headers.insert(name, value);
+    }
+    let parse = || {
+        let (body, charset) = (inflate(encoding(&headers)?, body, limit)?, Charset::of(&headers));
+        match BodyType::of(&headers)? {
+            BodyType::Json => given::parse_all("t", charset.json_text(&body)?)?.try_for_each(|record| record.map(drop)),
+            BodyType::Lines => body.split(|byte| *byte == b'\n').try_for_each(|line| {
+                let text = charset.json_text(line)?.trim();
+                if text.is_empty() { Ok(()) } else { given::parse("t", text).map(drop) }
+            }),
+            BodyType::Value => Ok(()),
+        }
+    };
+    parse().is_ok()
+}
