@@ -21,6 +21,7 @@ mod http;
 pub mod inspect;
 mod lag;
 mod limits;
+pub mod log_fields;
 pub mod log_levels;
 mod meters;
 mod metrics;

@@ -13,6 +13,7 @@ use highwater::config::{Config, ConfigError, RawConfig};
 use highwater::events::{self, NodeRuntime};
 use highwater::health::{self, HealthError, Probe};
 use highwater::inspect::{self, InspectArguments};
+use highwater::log_fields::EscapedFields;
 use highwater::recover_cluster::{self, RecoverArguments};
 use highwater::{Running, StartError, log_levels, start};
 use tokio::signal::unix::{SignalKind, signal};
@@ -311,6 +312,7 @@ fn log_to_stderr(level: &str, is_json: bool) {
     let lines = if is_json {
         lines.json().boxed()
     } else {
+        let lines = lines.fmt_fields(EscapedFields);
         lines.with_ansi(std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none()).boxed()
     };
     let is_first =

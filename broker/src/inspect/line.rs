@@ -35,17 +35,14 @@ impl Line {
         let mut text = format!("{}{}", "  ".repeat(self.depth), self.kind);
         for (name, value) in self.fields.iter().filter(|(_, value)| !value.is_null()) {
             match value {
-                Value::String(value) => text.push_str(&format!(" {name}: {}", printable(value))),
+                Value::String(value) => {
+                    text.push_str(&format!(" {name}: {}", highwater_text::terminal::escaped(value)))
+                }
                 value => text.push_str(&format!(" {name}: {value}")),
             }
         }
         text
     }
-}
-
-/// Escapes control characters, which could change the terminal.
-fn printable(text: &str) -> String {
-    text.chars().flat_map(|c| if c.is_control() { c.escape_default().collect() } else { vec![c] }).collect()
 }
 
 impl Serialize for Line {

@@ -9,6 +9,7 @@ pub(crate) fn destruction(what: &str, yes: bool) -> Result<(), Failure> {
     if yes {
         return Ok(());
     }
+    let what = crate::output::escaped(what);
     if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
         return Err(Failure::Usage(format!("add --yes to {what} without a confirmation prompt")));
     }

@@ -61,17 +61,20 @@ impl From<std::io::Error> for Failure {
 impl From<highwater_client::Error> for Failure {
     fn from(error: highwater_client::Error) -> Self {
         use highwater_client::{ErrorCode, Kind};
+        let text = crate::output::escaped(&error.to_string());
         match error.kind() {
-            Kind::Config => Self::Usage(error.to_string()),
-            Kind::TimedOut => Self::TimedOut(error.to_string()),
+            Kind::Config => Self::Usage(text),
+            Kind::TimedOut => Self::TimedOut(text),
             Kind::Broker(
                 ErrorCode::UnknownTopicOrPartition
                 | ErrorCode::UnknownTopicId
                 | ErrorCode::GroupIdNotFound
                 | ErrorCode::TransactionalIdNotFound
                 | ErrorCode::ResourceNotFound,
-            ) => Self::NotFound(error.to_string()),
-            _ => Self::Error(error.to_string()),
+            ) => Self::NotFound(text),
+            // It has a line for each broker.
+            Kind::Connect => Self::Error(error.to_string()),
+            _ => Self::Error(text),
         }
     }
 }

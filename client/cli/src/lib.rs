@@ -2,6 +2,13 @@
 
 #![forbid(unsafe_code)]
 
+/// Replaces the standard macro in this crate, so that no message has a control character other than the line feed.
+macro_rules! eprintln {
+    ($($part:tt)*) => {
+        std::eprintln!("{}", $crate::output::escaped_lines(&format!($($part)*)))
+    };
+}
+
 mod acl;
 mod apply;
 mod bench;

@@ -2,19 +2,20 @@
 
 use std::io::{IsTerminal, Write};
 
+pub(crate) use highwater_text::terminal::{escaped, escaped_lines};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::Value;
 
 use crate::failure::Failure;
 
-/// Writes one line of data.
+/// Writes lines of text, without control characters. A name in them needs [`escaped`], or it could add a line.
 pub(crate) fn line(text: &str) -> Result<(), Failure> {
-    let mut bytes = text.as_bytes().to_vec();
+    let mut bytes = escaped_lines(text).into_bytes();
     bytes.push(b'\n');
     write(&bytes)
 }
 
-/// Writes and flushes data.
+/// Writes and flushes data as it is: records, and files for other programs.
 pub(crate) fn write(bytes: &[u8]) -> Result<(), Failure> {
     let mut out = std::io::stdout().lock();
     out.write_all(bytes)?;
@@ -85,11 +86,6 @@ pub(crate) fn count(number: impl TryInto<u64>, noun: &str) -> String {
 /// Formats a number, or a dash if there is none.
 pub(crate) fn or_dash(number: Option<i64>) -> String {
     number.map_or_else(|| "-".to_owned(), |number| number.to_string())
-}
-
-/// Escapes control characters. Clients choose the names of groups and transactions, which must not control a terminal.
-pub(crate) fn escaped(text: &str) -> String {
-    text.chars().map(|one| if one.is_control() { one.escape_default().to_string() } else { one.to_string() }).collect()
 }
 
 fn columns(names: &[&str], rows: &[Vec<String>]) -> String {

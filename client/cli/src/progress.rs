@@ -52,7 +52,8 @@ impl Progress {
 
     /// Prints a message in place of the line, which follows again below it.
     pub(crate) fn say(&self, message: &str) {
-        eprintln!("{}{message}", if self.done.is_some() { CLEAR } else { "" });
+        eprint!("{}", if self.done.is_some() { CLEAR } else { "" });
+        eprintln!("{message}");
     }
 }
 

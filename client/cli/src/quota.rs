@@ -163,7 +163,7 @@ async fn alter(
 ) -> Result<(), Failure> {
     connect.client().await?.admin().alter_quota(entity, limits).await?;
     let object = json!({ "entity": entity, "limits": limits, "result": "changed" });
-    output::changed(is_json, &object, &format!("changed the quota of {}", entity_text(entity)))
+    output::changed(is_json, &object, &format!("changed the quota of {}", output::escaped(&entity_text(entity))))
 }
 
 async fn list(arguments: ListArguments) -> Result<(), Failure> {

@@ -74,7 +74,7 @@ pub(super) async fn create(arguments: ChangeArguments, permission: Permission) -
         for (operation, resource) in pairs {
             let decision = decide(&admin, user, arguments.host, operation, resource).await;
             if let Some(decision) = decision.ok().filter(Decision::is_forbidden) {
-                eprintln!("still {}", decision.explain(user, operation, resource));
+                eprintln!("still {}", crate::output::escaped(&decision.explain(user, operation, resource)));
             }
         }
     }

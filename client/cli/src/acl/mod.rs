@@ -87,6 +87,6 @@ async fn mention_unknown_user(admin: &Admin, user: &str) {
     let changed = |name: &str| strsim::osa_distance(&name.to_lowercase(), &user.to_lowercase());
     let nearest = users.iter().map(|known| (changed(&known.name), &known.name)).min();
     if let Some((_, name)) = nearest.filter(|(changed, _)| *changed <= SLIP.min(user.chars().count() / 3)) {
-        eprintln!("no user {user} has a password here: did you mean {name}?");
+        eprintln!("no user {user} has a password here: did you mean {}?", crate::output::escaped(name));
     }
 }

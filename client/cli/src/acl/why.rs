@@ -38,7 +38,7 @@ pub(super) async fn run(arguments: WhyArguments) -> Result<(), Failure> {
                 "allowed": decision.is_allowed(), "acl": decision.0.as_ref().map(super::object),
             }))?;
         } else {
-            output::line(&decision.explain(&arguments.access.user, operation, resource))?;
+            output::line(&output::escaped(&decision.explain(&arguments.access.user, operation, resource)))?;
         }
     }
     super::mention_unknown_user(&admin, &arguments.access.user).await;

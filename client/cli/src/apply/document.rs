@@ -146,5 +146,5 @@ impl<'a> Entry<'a> {
 
 /// Returns a text in quotes, as TOML reads it in keys and values. Its escapes include those of JSON.
 pub(super) fn quoted(text: &str) -> String {
-    serde_json::Value::from(text).to_string().replace('\u{7f}', "\\u007f")
+    output::escaped(&serde_json::Value::from(text).to_string())
 }

@@ -36,7 +36,7 @@ pub(super) async fn until(
                 let progress = estimate.progress(&nodes.moves, answered);
                 let Some(text) = left(&nodes, progress).await else { break Ok(nodes) };
                 if !clear.is_empty() {
-                    eprint!("{clear}{text}");
+                    eprint!("{clear}{}", crate::output::escaped(&text));
                 } else if written.is_none_or(|at| at.elapsed() >= LINE_INTERVAL) {
                     written = Some(answered);
                     eprintln!("{text}");

@@ -31,7 +31,7 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     for group in &arguments.groups {
         client.admin().delete_group(group).await?;
         let object = json!({ "group": group, "result": "deleted" });
-        output::changed(arguments.json, &object, &format!("deleted group {group}"))?;
+        output::changed(arguments.json, &object, &format!("deleted group {}", output::escaped(group)))?;
     }
     Ok(())
 }

@@ -44,14 +44,14 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     }
     let protocol = if group.protocol.is_empty() { String::new() } else { format!(", {}", group.protocol) };
     let epochs = group.epochs.map(|(epoch, assigned)| format!(", epoch {epoch}, assigned {assigned}"));
-    output::line(&format!(
+    output::line(&output::escaped(&format!(
         "{}: {}, {}{protocol}{}, coordinated by broker {}",
         group.group,
         group.state,
         group.kind,
         epochs.unwrap_or_default(),
         group.coordinator
-    ))?;
+    )))?;
     let rows: Vec<_> = group
         .members
         .into_iter()

@@ -133,7 +133,7 @@ pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
     if arguments.dry_run {
         return Ok(());
     }
-    confirm::destruction(&format!("set these offsets of group {}", arguments.group), arguments.yes)?;
+    confirm::destruction(&format!("set these offsets of group {}", output::escaped(&arguments.group)), arguments.yes)?;
     admin.alter_group_offsets(&arguments.group, &after).await?;
     eprintln!("set the offsets of group {}", arguments.group);
     Ok(())

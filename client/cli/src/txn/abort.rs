@@ -36,5 +36,5 @@ pub(super) async fn run(arguments: AbortArguments) -> Result<(), Failure> {
     } else {
         ("unchanged", format!("{id} has no open transaction; nothing was changed"))
     };
-    output::changed(arguments.json, &json!({ "id": id, "result": result }), &sentence)
+    output::changed(arguments.json, &json!({ "id": id, "result": result }), &output::escaped(&sentence))
 }

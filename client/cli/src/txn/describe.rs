@@ -37,10 +37,10 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
         }));
     }
     let age = open_ms.map(|age| format!(" for {}", seconds(age))).unwrap_or_default();
-    output::line(&format!(
+    output::line(&output::escaped(&format!(
         "{id}: {state}{age}, timeout {timeout:?}, producer {producer_id}, epoch {producer_epoch}, \
          coordinated by broker {coordinator}"
-    ))?;
+    )))?;
     let rows: Vec<_> = partitions.into_iter().map(|(topic, numbers)| vec![topic, output::numbers(&numbers)]).collect();
     output::table(&["TOPIC", "PARTITIONS"], &rows)
 }

@@ -32,7 +32,7 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
     for user in &arguments.users {
         client.admin().delete_user(user).await?;
         let object = json!({ "user": user, "result": "deleted" });
-        output::changed(arguments.json, &object, &format!("deleted user {user}"))?;
+        output::changed(arguments.json, &object, &format!("deleted user {}", output::escaped(user)))?;
         mention_acls(&client, user).await;
     }
     Ok(())

@@ -91,9 +91,11 @@ impl NewPassword {
             }
             return output::object(&object);
         }
-        eprintln!("{result} {user}");
+        eprintln!("{result} {}", output::escaped(user));
         match self.show {
-            Some(style) => output::line(&style.settings(connect, client, user, password, strongest)),
+            Some(style) => {
+                output::write((style.settings(connect, client, user, password, strongest) + "\n").as_bytes())
+            }
             None if is_new => output::line(password),
             None => Ok(()),
         }
