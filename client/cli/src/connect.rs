@@ -180,14 +180,18 @@ impl Connect {
         Ok(builder)
     }
 
-    /// Applies the properties of consumers.
-    pub(crate) fn consumer(&self, mut builder: ConsumerBuilder) -> Result<ConsumerBuilder, Failure> {
-        for (key, value) in self.properties()?.all() {
-            if is_in(ConsumerBuilder::properties(), key) {
-                builder = builder.set(key, value).map_err(usage)?;
-            }
-        }
-        Ok(builder)
+    /// Applies the properties of consumers: those of the file, then the command's own flags, then those of `-X`.
+    pub(crate) fn consumer(
+        &self,
+        builder: ConsumerBuilder,
+        flags: impl FnOnce(ConsumerBuilder) -> ConsumerBuilder,
+    ) -> Result<ConsumerBuilder, Failure> {
+        let set = |builder: ConsumerBuilder, properties: &[(String, String)]| {
+            let mut properties = properties.iter().filter(|(key, _)| is_in(ConsumerBuilder::properties(), key));
+            properties.try_fold(builder, |builder, (key, value)| builder.set(key, value)).map_err(usage)
+        };
+        let ClientProperties { of_file, of_flags } = self.properties()?;
+        set(flags(set(builder, of_file)?), of_flags)
     }
 
     /// Returns the value of a property, if it is set.

@@ -85,7 +85,7 @@ async fn measure(arguments: &E2eArguments) -> Result<(), Failure> {
     // Reader and writer have their own connections, so that a waiting fetch does not delay writes.
     let (writer, reader) = (arguments.connect.client().await?, arguments.connect.client().await?);
     let consumer = reader.consumer().topic(&arguments.topic).start_from(StartFrom::Latest);
-    let consumer = arguments.connect.consumer(consumer)?.build().await?;
+    let consumer = arguments.connect.consumer(consumer, std::convert::identity)?.build().await?;
     let producer = arguments.connect.producer(writer.producer())?.acks(match arguments.acks {
         0 => Acks::None,
         1 => Acks::Leader,

@@ -107,16 +107,27 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
         Protocol::Classic => GroupProtocol::Classic,
         Protocol::Consumer => GroupProtocol::Consumer,
     };
-    let mut builder = client.consumer().group(group).protocol(protocol).start_from(start);
+    let mut builder = client.consumer().protocol(protocol).start_from(start);
     if membership.regex {
         builder = builder.pattern(arguments.topics.join("|"));
     } else {
         builder = arguments.topics.iter().fold(builder, |builder, topic| builder.topic(topic));
     }
-    if let Some(id) = &membership.instance_id {
-        builder = builder.instance_id(id);
-    }
-    Ok(arguments.connect.consumer(builder)?.isolation(arguments.isolation()?).build().await?)
+
+    // Flags win over a file, but their defaults do not.
+    let flags = |mut builder: highwater_client::ConsumerBuilder| {
+        if let Some(id) = &membership.instance_id {
+            builder = builder.instance_id(id);
+        }
+        if membership.protocol != Protocol::default() {
+            builder = builder.protocol(protocol);
+        }
+        if matches!(start, StartFrom::Latest) {
+            builder = builder.start_from(start);
+        }
+        builder.group(group)
+    };
+    Ok(arguments.connect.consumer(builder, flags)?.isolation(arguments.isolation()?).build().await?)
 }
 
 /// Signals that end a member after it has committed and left its group.

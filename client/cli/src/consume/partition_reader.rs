@@ -132,7 +132,13 @@ impl<'a> Reader<'a> {
             let builder = builder.assign(&topic, [partition]);
             builder.start_partition_from(topic, partition, StartFrom::Offset(offset))
         });
-        Ok(self.arguments.connect.consumer(builder)?.isolation(self.arguments.isolation()?).build().await?)
+        Ok(self
+            .arguments
+            .connect
+            .consumer(builder, std::convert::identity)?
+            .isolation(self.arguments.isolation()?)
+            .build()
+            .await?)
     }
 
     /// Gives each partition without an end the one that it has now.

@@ -32,6 +32,8 @@ pub(crate) fn new_user(name: &str) -> Result<String, String> {
 /// Runs `user create`.
 pub(super) async fn run(arguments: CreateArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
+    // Standard input and pipes can be read only once.
+    let of_file = arguments.password.new_password_file.as_deref().map(crate::password::read).transpose()?;
     for user in &arguments.users {
         match client.admin().describe_user(user).await {
             Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => {}
@@ -41,7 +43,7 @@ pub(super) async fn run(arguments: CreateArguments) -> Result<(), Failure> {
                 return Err(Failure::error(format!("user {user} exists: {change}")));
             }
         }
-        let password = arguments.password.choose()?;
+        let password = of_file.clone().map_or_else(crate::password::generate, Ok)?;
         client.admin().set_password(user, &password, &arguments.password.mechanisms()).await?;
         arguments.password.print(&arguments.connect, &client, user, &password, "created")?;
     }
