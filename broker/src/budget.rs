@@ -9,6 +9,7 @@ use std::pin::pin;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use highwater_core::config::address_limits;
 use highwater_node::Node;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -158,9 +159,11 @@ impl Budget {
         shell: &Shell,
         address: IpAddr,
     ) -> Result<Claim, ConnectionLimit> {
+        let own_limit = address_limits::limit_of(&shell.setting(address_limits::ADDRESS_LIMITS), address);
         let address = counted_as(address);
         let limit = |name| shell.setting(name).trim().parse().unwrap_or(usize::MAX);
-        let (total_limit, address_limit) = (limit("max.connections"), limit("max.connections.per.ip"));
+        let (total_limit, address_limit) =
+            (limit("max.connections"), own_limit.unwrap_or_else(|| limit("max.connections.per.ip")));
 
         let mut usage = self.usage.lock();
         let from_address = usage.per_address.get(&address).copied().unwrap_or(0);

@@ -81,7 +81,10 @@ impl KafkaOnlySettings {
         self.unknown.iter().find_map(|written| {
             let name = written.to_lowercase().replace('_', ".");
             let name = name.trim_start_matches("kafka.").trim_start_matches("cfg.");
-            let meant = PROTECTING.into_iter().find(|known| strsim::damerau_levenshtein(name, known) <= 2)?;
+            let of_listener = name.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.'));
+            let name = of_listener.map(|(_, name)| name).filter(|name| !PROTECTING.contains(name)).unwrap_or(name);
+            let is_near = |known: &&str| name.len() <= known.len() + 2 && strsim::damerau_levenshtein(name, known) <= 2;
+            let meant = PROTECTING.into_iter().find(is_near)?;
             Some((written.as_str(), meant))
         })
     }

@@ -300,11 +300,21 @@ fn protocol(given: &RawConfig, name: &str) -> Option<String> {
 
 /// Returns the listener whose certificate the nodes present to each other, if one of Kafka's settings says that they use TLS.
 pub(super) fn with_tls_for_peers(given: &RawConfig) -> Option<String> {
+    of_peers(given, |protocol| protocol.ends_with(SSL))
+}
+
+/// Whether one of Kafka's settings says that nodes log in to each other without TLS.
+pub(super) fn has_login_for_peers(given: &RawConfig) -> bool {
+    of_peers(given, |protocol| protocol == SASL_PLAINTEXT).is_some()
+}
+
+/// Returns the first listener for controllers or other brokers that has such a protocol.
+fn of_peers(given: &RawConfig, is_wanted: fn(&str) -> bool) -> Option<String> {
     let set = |key: &str| given.kafka.get(key).map(|name| name.trim()).filter(|name| !name.is_empty());
     let of_controllers = set("controller.listener.names").unwrap_or(CONTROLLER).split(',').map(str::trim);
     let of_brokers = set("inter.broker.listener.name").or_else(|| set("security.inter.broker.protocol"));
     let mut names = of_controllers.chain(of_brokers).map(str::to_ascii_uppercase);
-    names.find(|name| protocol(given, name).is_some_and(|protocol| protocol.ends_with(SSL)))
+    names.find(|name| protocol(given, name).is_some_and(|protocol| is_wanted(&protocol)))
 }
 
 fn is_for_peers(given: &RawConfig, name: &str) -> bool {

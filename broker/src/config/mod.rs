@@ -24,6 +24,7 @@ mod suggestion;
 mod tls;
 mod tokens;
 mod volumes;
+mod without_effect;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -322,6 +323,7 @@ impl Config {
         check_roles(&setting("process.roles"))?;
         let NodeAddresses { node_id, nodes, peer, future_peer, listeners } =
             node_addresses(&given, id.filter(|id| *id >= 0))?;
+        without_effect::check(&given, &listeners)?;
         let (dir, unused_volume) = data_dir(&given);
         let request_memory_bytes =
             if number("queued.max.request.bytes") < 0 { 256 << 20 } else { size("queued.max.request.bytes") };
@@ -364,6 +366,7 @@ impl Config {
     /// Logs settings that have no effect, or one that cannot be meant.
     pub fn log_warnings(&self) {
         self.foreign.log();
+        self.log_settings_without_effect();
         self.security.log_warnings(&self.listeners);
         self.log_unused_listeners();
         self.log_http_warnings();

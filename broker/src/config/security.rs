@@ -9,7 +9,7 @@ use highwater_text::providers::has_placeholder;
 
 use super::of_listener::OfListener;
 use super::tokens::{TokenSettings, tokens};
-use super::{ConfigError, KafkaListener, RawConfig};
+use super::{ClientAuth, ConfigError, KafkaListener, RawConfig, TlsSettings};
 
 /// How the names of Apache Kafka's own classes begin. Highwater does the same without them.
 const KAFKAS_CLASSES: &[&str] = &["org.apache.kafka.", "kafka.security."];
@@ -126,12 +126,18 @@ impl SecuritySettings {
         })
     }
 
+    /// Returns the listeners whose clients are administrators if they have no certificate.
+    pub(crate) fn open_listeners<'a>(&self, listeners: &'a [KafkaListener]) -> impl Iterator<Item = &'a KafkaListener> {
+        let is_open = self.has_acls && self.super_users.contains(ANONYMOUS);
+        let needs_certificate = |tls: &TlsSettings| tls.client_auth == ClientAuth::Required;
+        listeners
+            .iter()
+            .filter(move |one| is_open && one.login.is_none() && !one.tls.as_ref().is_some_and(needs_certificate))
+    }
+
     /// Logs what makes ACLs pointless.
     pub(super) fn log_warnings(&self, listeners: &[KafkaListener]) {
-        if !self.has_acls || !self.super_users.contains(ANONYMOUS) {
-            return;
-        }
-        for listener in listeners.iter().filter(|one| one.login.is_none()) {
+        for listener in self.open_listeners(listeners) {
             tracing::warn!(
                 listener = listener.name,
                 address = listener.bind,

@@ -62,6 +62,11 @@ fn a_start_that_fails_names_the_cause_and_no_secret() {
         ("a.properties", "ssl.key.password=s3cret\\user\n".to_owned(), "line 1: \\u needs four"),
         ("a.properties", format!("{login}{PLAIN} user_a=my s3cret;"), "option 2 of"),
         ("a.properties", format!("{login}{PLAIN} user_a=\"${{s3cret:a}}\";"), "config.providers lists no provider"),
+        ("a.properties", "create.topic.policy.class.name=a.B".to_owned(), "a.B cannot be loaded"),
+        ("a.properties", "principal.builder.class=a.B".to_owned(), "a.B cannot be loaded"),
+        ("a.properties", "max.connections.per.ip.overrides=host:0".to_owned(), "host names are not supported"),
+        ("a.properties", "listener.name.a.ssl.client.auht=required".to_owned(), "did you mean ssl.client.auth?"),
+        ("a.toml", "tls.dir = 'tls'\nkafka.ssl.client.auth = 'required'".to_owned(), "where a password is enough"),
         ("a.properties", "#".repeat(5 << 20), "larger than the limit of 4 MiB"),
     ] {
         let mut command = Command::new("timeout");
@@ -105,4 +110,37 @@ fn arguments_that_would_be_ignored_or_misread_are_rejected() {
 
     let help = finish(spawn_with(&["topics", "--help"], &[("HIGHWATER_BOOTSTRAP", "kafka://a:s3cret@b")]), b"");
     assert!(help.text().contains("HIGHWATER_BOOTSTRAP") && !help.text().contains("s3cret"), "{}", help.text());
+}
+
+/// `--group` joined the group that the file names, and moved its offsets.
+#[test]
+fn flags_win_over_the_file() {
+    let broker = TestBroker::with_settings(&[("group.initial.rebalance.delay.ms", "0")]);
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = save(dir.path(), "client.properties", "group.id=production\n");
+    broker.ok(&["produce", "t", "--create"], "a\n");
+    broker.ok(&["consume", "t", "-n", "1", "--group", "mine", "--command-config", &file], "");
+    let groups = broker.ok(&["group", "list"], "");
+    assert!(groups.text().contains("mine") && !groups.text().contains("production"), "{}", groups.text());
+}
+
+/// The second user got what was left of standard input.
+#[test]
+fn one_new_password_serves_several_users() {
+    let broker = TestBroker::new();
+    broker.ok(&["user", "create", "a", "b", "--new-password-file", "-", "--mechanism", "SCRAM-SHA-256"], "secret\n");
+    assert_eq!(broker.ok(&["user", "list", "--json"], "").objects().len(), 2);
+}
+
+/// An address with the limit 0 could connect.
+#[test]
+fn an_address_may_have_a_limit_of_its_own() {
+    const LIMITS: &str = "max.connections.per.ip.overrides";
+    let closed = TestBroker::with_settings(&[(LIMITS, "[::1]:5, 127.0.0.1:0")]);
+    assert_ne!(closed.run(&["topics"], "").code, OK);
+
+    let open = TestBroker::with_settings(&[("max.connections.per.ip", "0"), (LIMITS, "127.0.0.1:50")]);
+    open.ok(&["topics"], "");
+    let locked = open.run(&["cluster", "config", "--set", &format!("{LIMITS}=127.0.0.1:0")], "");
+    assert!(locked.code != OK && locked.stderr.contains("from a loopback address"), "{}", locked.stderr);
 }

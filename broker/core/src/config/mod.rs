@@ -1,5 +1,6 @@
 //! Settings by their Kafka names: which exist, which values are valid, and which source wins.
 
+pub mod address_limits;
 pub mod cleaner;
 pub mod describe;
 pub mod group;
@@ -7,6 +8,8 @@ pub mod table;
 pub mod topic;
 
 use std::collections::BTreeMap;
+
+use self::address_limits::{ADDRESS_LIMITS, address_limits};
 
 /// Setting names with their values, as they were set.
 pub type Settings = BTreeMap<String, String>;
@@ -111,6 +114,9 @@ pub fn check(def: &ConfigDef, value: &str) -> Result<(), String> {
         }
         _ if def.name.ends_with(".replication.throttled.replicas") && !is_replica_list(value) => {
             wrong("Value must be *, or a comma-separated list of partition:broker")
+        }
+        _ if def.name == ADDRESS_LIMITS && address_limits(value).any(|item| item.is_none()) => {
+            wrong("Value must be a comma-separated list of IP_ADDRESS:COUNT; host names are not supported")
         }
         _ if def.name == "remote.storage.enable" && value.trim().eq_ignore_ascii_case("true") => {
             wrong("tiered storage is not supported yet")

@@ -16,6 +16,7 @@ use super::deletion::check_protection;
 use super::image::{Image, ResourceType};
 use super::topics::{check_topic_name, duplicates};
 use super::{Rejection, Reply, error_fields};
+use crate::config::address_limits::{ADDRESS_LIMITS, address_limits};
 use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, table};
 
 /// Length limit of a value.
@@ -249,6 +250,17 @@ fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), R
             let why = "no client could connect to change it again";
             Err((code, format!("{name} must be at least {LEAST_CONNECTIONS} while brokers run: with {value}, {why}")))
         }
+        (ResourceType::Broker, ADDRESS_LIMITS)
+            if address_limits(value)
+                .flatten()
+                .any(|(address, limit)| address.is_loopback() && limit < LEAST_CONNECTIONS as usize) =>
+        {
+            let why = "so that a client on the broker's host can change it again";
+            Err((
+                code,
+                format!("{ADDRESS_LIMITS} must allow {LEAST_CONNECTIONS} connections from a loopback address, {why}"),
+            ))
+        }
         (ResourceType::Group, name) => check_group_value(name, value),
         (ResourceType::ClientMetrics, "interval.ms")
             if !value.trim().parse::<i64>().is_ok_and(|ms| (100..=3_600_000).contains(&ms)) =>
@@ -308,7 +320,9 @@ fn has_balanced_brackets(pattern: &str) -> bool {
 
 /// Whether a setting opens ports, reads files or names addresses. Only a node's own configuration may do that.
 fn belongs_to_node(name: &str) -> bool {
-    ["ssl.", "sasl.", "listener.name.", "audit.", "tls."].iter().any(|start| name.starts_with(start))
+    ["ssl.", "sasl.", "listener.name.", "audit.", "tls.", "http.", "security.admin", "config.providers"]
+        .iter()
+        .any(|start| name.starts_with(start))
         || ["listeners", "listener.security.protocol.map", "principal.builder.class"].contains(&name)
 }
 

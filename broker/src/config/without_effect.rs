@@ -1,0 +1,63 @@
+//! Kafka's settings that would have no effect here. Those that protect something stop the start, and the log lists the others.
+
+use super::of_listener::{OfListener, find_setting};
+use super::security::is_kafkas;
+use super::{Config, ConfigError, KafkaListener, RawConfig, listeners};
+
+/// Classes that reject requests or limit clients, with what does that here.
+const PLUG_INS: [(&str, &str); 3] = [
+    ("alter.config.policy.class.name", "ACLs decide who may change settings"),
+    ("create.topic.policy.class.name", "ACLs decide who may create topics"),
+    ("client.quota.callback.class", "`highwater quota` limits clients"),
+];
+const CLIENT_AUTH: &str = "ssl.client.auth";
+
+/// Rejects settings without which the node would allow what they forbid.
+pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<(), ConfigError> {
+    let unloadable = |key: &str, class: &str, instead: &str| {
+        let reason = format!("{key} {class} cannot be loaded, because there is no JVM here; remove it: {instead}");
+        Err(ConfigError::BadValue(reason))
+    };
+    for (key, instead) in PLUG_INS {
+        if let Some(class) = given.kafka.get(key).filter(|class| !class.is_empty()) {
+            return unloadable(key, class, instead);
+        }
+    }
+
+    // The listeners of `tls.dir` take a password in place of a certificate.
+    let is_of_directory = |one: &KafkaListener| one.login.as_ref().is_some_and(|login| login.accepts_certificates);
+    let are_all_of_directory = listeners.iter().all(is_of_directory);
+    for listener in listeners {
+        let settings = OfListener::new(given, &listener.name);
+        if let Some(class) = settings.get("principal.builder.class").filter(|class| !is_kafkas(class)) {
+            return unloadable("principal.builder.class", class, "ssl.principal.mapping.rules names users");
+        }
+        let client_auth = if are_all_of_directory { settings.get(CLIENT_AUTH) } else { settings.own(CLIENT_AUTH) };
+        if is_of_directory(listener) && client_auth.is_some_and(|value| value.eq_ignore_ascii_case("required")) {
+            return Err(ConfigError::BadValue(format!(
+                "{CLIENT_AUTH}=required has no effect on the listener of tls.dir (--tls), where a password is enough: remove \
+                 it, or define the listener with listeners=SSL://HOST:PORT"
+            )));
+        }
+    }
+    Ok(())
+}
+
+impl Config {
+    /// Logs the known settings that have no effect, unless they have their default.
+    pub(super) fn log_settings_without_effect(&self) {
+        let is_ignored = |(key, value): &(&String, &String)| {
+            find_setting(key).is_some_and(|def| def.doc.starts_with("Has no effect") && def.default != Some(value))
+        };
+        let names: Vec<&str> = self.kafka_settings.iter().filter(is_ignored).map(|(key, _)| key.as_str()).collect();
+        if !names.is_empty() {
+            tracing::info!(names = %names.join(" "), "ignoring settings that have no effect in Highwater");
+        }
+    }
+
+    /// Whether the settings ask for logins between nodes without TLS. Nodes know each other only by certificates.
+    pub(crate) fn has_ignored_peer_login(&self) -> bool {
+        let given = RawConfig { kafka: self.kafka_settings.clone(), ..RawConfig::default() };
+        self.peer.is_some() && self.peer_tls.is_none() && listeners::has_login_for_peers(&given)
+    }
+}
