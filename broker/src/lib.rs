@@ -38,6 +38,7 @@ mod threads;
 mod traffic;
 mod transaction_metrics;
 mod two_replicas;
+mod warnings;
 
 #[doc(hidden)]
 pub use http::fuzzing as http_fuzzing;

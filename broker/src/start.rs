@@ -229,6 +229,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     listeners.push(tokio::spawn(announce_changes(Arc::clone(&shell))));
     listeners.push(first_users::create(&shell).await);
     first_topics::create(&shell).await;
+    crate::warnings::log_unenforced(&shell);
     let notifiers = Arc::clone(&shell.notifiers);
     listeners.push(tokio::spawn(async move { notifiers.fetch_wakeups.run().await }));
     listeners.push(tokio::spawn(certificates.clone().reload_when_changed()));

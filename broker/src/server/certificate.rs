@@ -46,6 +46,8 @@ struct Credentials {
 struct LastReading {
     files: Result<CertificateFiles, String>,
     is_settled: bool,
+    /// Why they are not used, once that has been logged.
+    problem: Option<String>,
 }
 
 /// A certificate with its key, from the settings of a listener or of the port for other nodes.
@@ -87,6 +89,11 @@ impl Certificates {
 
     pub(crate) fn get(&self, settings: &TlsSettings) -> Option<Arc<Certificate>> {
         self.0.iter().find(|one| one.settings == *settings).cloned()
+    }
+
+    /// Returns why new files are not used, for each certificate that has such files.
+    pub(crate) fn unusable(&self) -> impl Iterator<Item = String> {
+        self.0.iter().filter_map(|one| one.last.lock().problem.clone())
     }
 
     pub(crate) fn write_metrics(&self, page: &mut Page) {
@@ -148,7 +155,7 @@ impl Certificate {
             listeners,
             nodes,
             current: Mutex::new(Arc::new(credentials)),
-            last: Mutex::new(LastReading { files: Ok(files), is_settled: true }),
+            last: Mutex::new(LastReading { files: Ok(files), is_settled: true, problem: None }),
             failures: AtomicU64::default(),
             warned_of_expiry: Mutex::default(),
             renewals: watch::Sender::default(),
@@ -202,11 +209,11 @@ impl Certificate {
         if is_same && last.is_settled {
             return;
         }
-        *last = LastReading { files: files.clone(), is_settled: is_same };
+        *last = LastReading { files: files.clone(), is_settled: is_same, problem: last.problem.take() };
         let file = &self.settings.certificate;
         match files.and_then(|files| Credentials::new(&self.settings, &files, self.nodes.as_ref())) {
             Ok(credentials) => {
-                last.is_settled = true;
+                (last.is_settled, last.problem) = (true, None);
                 *self.current.lock() = Arc::new(credentials);
                 self.renewals.send_replace(());
                 tracing::info!(?file, "new connections get the new certificate");
@@ -215,6 +222,7 @@ impl Certificate {
             Err(_) if !is_same => {}
             Err(reason) => {
                 self.failures.fetch_add(1, Ordering::Relaxed);
+                last.problem = Some(reason.clone());
                 tracing::error!(?file, %reason, "cannot use the new certificate; the node keeps the old one");
             }
         }

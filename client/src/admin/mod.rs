@@ -17,6 +17,7 @@ mod tests;
 mod topics;
 mod transactions;
 mod users;
+mod warnings;
 
 pub use highwater_protocol::acl::{
     Acl, AclFilter, CLUSTER, EVERYONE, Operation, PatternFilter, PatternType, Permission, ResourceType, WILDCARD,

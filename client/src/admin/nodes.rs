@@ -176,7 +176,8 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn describe_nodes(&self) -> Result<Nodes> {
-        let response = self.client.call_any(&DescribeNodesRequest { include_moves: true }).await?;
+        let response =
+            self.client.call_any(&DescribeNodesRequest { include_moves: true, only_warnings: false }).await?;
         check_code(response.error_code, || "describing nodes".to_owned(), response.error_message.as_deref()).needs(
             &self.client,
             Operation::Describe,

@@ -14,6 +14,7 @@ mod test_broker;
 mod text_files;
 mod topics;
 mod transactions;
+mod warnings;
 
 use std::io::{BufRead, BufReader};
 use std::time::{Duration, Instant};

@@ -1,4 +1,5 @@
 //! DescribeNodes (key 32000): all nodes with their state and load, and the partitions that are moving, with the bytes left.
+//! With `only_warnings`, it returns the warnings of the node that answers instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,6 +24,10 @@ pub(crate) fn describe(context: &RequestContext, request: &DescribeNodesRequest)
             error_message,
             ..Default::default()
         });
+    }
+    if request.only_warnings {
+        let warnings = crate::warnings::current(&context.shell);
+        return context.respond(&DescribeNodesResponse { error_message: None, warnings, ..Default::default() });
     }
     let (shell, include_moves) = (Arc::clone(&context.shell), request.include_moves);
     context.respond_later(async move {

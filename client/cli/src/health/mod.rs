@@ -139,7 +139,9 @@ async fn details(client: &Client, broker: i32) -> (Vec<Problem>, Vec<String>) {
     let open = is_open.then(|| format!("broker {broker} rejects no client, because it has {ENFORCE}=false"));
     let expiry = client.certificate_expiry(broker).await.ok().flatten();
     let expiring = expiry.and_then(|expiry| expiring_certificate(broker, expiry, SystemTime::now()));
-    (full, open.into_iter().chain(expiring).collect())
+    // An older node asks all others before it answers, and one of them may be silent.
+    let reported = timeout(PATIENCE / 2, admin.node_warnings(broker)).await.into_iter().flatten().flatten();
+    (full, open.into_iter().chain(expiring).chain(reported).collect())
 }
 
 fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {

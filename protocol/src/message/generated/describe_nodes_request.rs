@@ -7,11 +7,12 @@ use crate::message::prelude::*;
 #[expect(missing_docs, reason = "the names are Kafka's")]
 pub struct DescribeNodesRequest {
     pub include_moves: bool,
+    pub only_warnings: bool,
 }
 
 impl Default for DescribeNodesRequest {
     fn default() -> Self {
-        Self { include_moves: Default::default() }
+        Self { include_moves: Default::default(), only_warnings: Default::default() }
     }
 }
 
@@ -23,8 +24,10 @@ impl DescribeNodesRequest {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.only_warnings = inner.bool()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -36,7 +39,17 @@ impl DescribeNodesRequest {
         let flexible = true;
         writer.bool(self.include_moves);
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(!self.only_warnings) {
+                tags.add(0, |inner| {
+                    inner.bool(self.only_warnings);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(!self.only_warnings) {
+            return Err(EncodeError::missing("only_warnings", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -48,6 +61,7 @@ impl DescribeNodesRequest {
     pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
         let mut value = Self::default();
         value.include_moves = chance.bool();
+        value.only_warnings = chance.bool();
         let _ = (&chance, version);
         value
     }

@@ -10,6 +10,7 @@ pub struct DescribeNodesResponse {
     pub error_code: i16,
     pub error_message: Option<String>,
     pub controller_id: i32,
+    pub warnings: Vec<String>,
     pub nodes: Vec<DescribedNode>,
     pub moves: Vec<DescribedMove>,
 }
@@ -21,6 +22,7 @@ impl Default for DescribeNodesResponse {
             error_code: Default::default(),
             error_message: Some(Default::default()),
             controller_id: -1,
+            warnings: Default::default(),
             nodes: Default::default(),
             moves: Default::default(),
         }
@@ -40,8 +42,10 @@ impl DescribeNodesResponse {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    1 => value.warnings = inner.array(flexible, 1, |reader| reader.string(flexible))?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -71,7 +75,20 @@ impl DescribeNodesResponse {
             element.write(writer, version)?;
         }
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.warnings.is_empty()) {
+                tags.add(1, |inner| {
+                    inner.array_length(self.warnings.len(), flexible)?;
+                    for element in &self.warnings {
+                        inner.string(element, flexible)?;
+                    }
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.warnings.is_empty()) {
+            return Err(EncodeError::missing("warnings", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -86,6 +103,7 @@ impl DescribeNodesResponse {
         value.error_code = chance.i16();
         value.error_message = chance.option(true, |chance| chance.string());
         value.controller_id = chance.i32();
+        value.warnings = chance.array(|chance| chance.string());
         value.nodes = chance.array(|chance| DescribedNode::draw(chance, version));
         value.moves = chance.array(|chance| DescribedMove::draw(chance, version));
         let _ = (&chance, version);

@@ -1,0 +1,64 @@
+//! What a node reports about itself to `cluster health`: states in which it works, but not as its operator expects.
+//!
+//! Each warning is one sentence that names the node and the way out. It is computed when it is asked for, so it ends with its cause.
+
+use crate::shell::Shell;
+
+/// Returns all warnings of this node.
+pub(crate) fn current(shell: &Shell) -> Vec<String> {
+    let config = &shell.config;
+    let mut warnings = unenforced(shell);
+
+    if !shell.image().security.acls.is_empty() {
+        warnings.extend(config.security.open_listeners(&config.listeners).map(|listener| {
+            format!(
+                "does not enforce the ACLs at its listener {}, because super.users contains User:ANONYMOUS: remove that, or \
+                 let clients of the listener log in",
+                listener.name
+            )
+        }));
+    }
+
+    warnings.extend(shell.certificates.unusable().map(|reason| {
+        format!(
+            "keeps its old certificate, and would not start with the new files ({reason}): repair them, and it reads them again"
+        )
+    }));
+    warnings.iter().map(|warning| format!("node {} {warning}", config.node_id)).collect()
+}
+
+/// Logs, once at the start, what the cluster has and this node does not enforce.
+pub(crate) fn log_unenforced(shell: &Shell) {
+    for warning in unenforced(shell) {
+        tracing::warn!("this node {warning}");
+    }
+}
+
+/// Finds what a start without `--tls`, or without the right file of settings, leaves open.
+fn unenforced(shell: &Shell) -> Vec<String> {
+    let (config, image) = (&shell.config, shell.image());
+    let mut warnings = Vec::new();
+
+    if !config.security.has_acls && !image.security.acls.is_empty() {
+        warnings.push(
+            "does not enforce the ACLs of the cluster, so every client may do everything: start it with --tls DIR, or with \
+             authorizer.class.name",
+        );
+    }
+
+    let has_users = image.security.credentials.users().next().is_some();
+    if has_users && config.listeners.iter().all(|listener| listener.login.is_none()) {
+        warnings.push(
+            "asks no client for a password, although the cluster has users: start it with --tls DIR or a SASL listener, or \
+             delete the users with `highwater user delete`",
+        );
+    }
+
+    if config.has_ignored_peer_login() {
+        warnings.push(
+            "accepts every connection on its port for other nodes, because nodes do not log in to each other with \
+             SASL_PLAINTEXT: use SSL or SASL_SSL between nodes, or PLAINTEXT on a private network",
+        );
+    }
+    warnings.into_iter().map(str::to_owned).collect()
+}

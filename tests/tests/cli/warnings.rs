@@ -1,0 +1,68 @@
+//! What nodes report about themselves to `cluster health`.
+
+use std::time::Instant;
+
+use highwater_tests::certificates::Certificates;
+use highwater_tests::process::{Process, Start, any_port, pause};
+
+use crate::test_broker::{DEADLINE, OK, finish, spawn};
+
+fn run(node: &Process, arguments: &[&str]) -> String {
+    let done = finish(spawn(arguments, &node.kafka().to_string()), b"");
+    assert_eq!(done.code, OK, "{arguments:?} says {}", done.stderr);
+    done.stderr
+}
+
+/// A start without the settings for security opened the cluster to every client, and it was healthy.
+#[test]
+fn a_node_that_enforces_neither_users_nor_acls_says_so() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let start = |settings| Process::start(&Start { dir: dir.path(), settings, kafka: any_port() });
+    let node = start(&[
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+        ("super.users", "User:ANONYMOUS"),
+    ]);
+    assert_eq!(run(&node, &["cluster", "health"]), "");
+    run(&node, &["user", "create", "orders"]);
+    run(&node, &["acl", "allow", "orders", "read", "topic:orders"]);
+    let said = run(&node, &["cluster", "health"]);
+    assert!(said.contains("node 1 does not enforce the ACLs at its listener PLAINTEXT"), "{said}");
+    node.stop();
+
+    let node = start(&[]);
+    let said = run(&node, &["cluster", "health"]);
+    for warning in ["does not enforce the ACLs of the cluster", "asks no client for a password"] {
+        assert!(said.contains(&format!("node 1 {warning}")), "{said}");
+        assert!(node.wait_for_log(warning, DEADLINE).is_some_and(|line| line.contains("WARN")), "{warning}");
+    }
+    run(&node, &["user", "delete", "orders", "--yes"]);
+    assert!(!run(&node, &["cluster", "health"]).contains("password"));
+}
+
+/// Only the log said it, and the next start failed.
+#[test]
+fn a_certificate_that_cannot_be_reloaded_is_reported_until_it_is_repaired() {
+    let (dir, certificates) = (tempfile::tempdir().expect("a directory"), Certificates::new(&["127.0.0.1".to_owned()]));
+    let tls = certificates.text("127.0.0.1");
+    let node = Process::start(&Start { dir: dir.path(), settings: &[("tls.dir", &tls)], kafka: any_port() });
+    let file = certificates.path("127.0.0.1").join("tls.crt");
+    let good = std::fs::read(&file).expect("reads");
+
+    // The command needs the files that are about to be damaged.
+    let copy = tempfile::tempdir().expect("a directory");
+    for name in ["ca.crt", "tls.crt", "tls.key"] {
+        std::fs::copy(file.with_file_name(name), copy.path().join(name)).expect("copies");
+    }
+    let health = ["cluster", "health", "--tls", copy.path().to_str().expect("text")];
+
+    for (content, is_reported) in [(&b"half a certif"[..], true), (&good, false)] {
+        std::fs::write(&file, content).expect("writes");
+        let deadline = Instant::now() + DEADLINE;
+        let line = if is_reported { "the node keeps the old one" } else { "get the new certificate" };
+        assert!(node.wait_for_log(line, DEADLINE).is_some(), "{line}");
+        while run(&node, &health).contains("node 1 keeps its old certificate") != is_reported {
+            assert!(Instant::now() < deadline, "reported: {is_reported}");
+            pause();
+        }
+    }
+}
