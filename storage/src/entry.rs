@@ -174,6 +174,11 @@ pub fn internal_frame(kind: FrameKind, id: EntryId, next_offset: Offset, payload
     frame.freeze()
 }
 
+/// Returns the offset and the CRC of a frame. They tell two entries with the same index and term apart.
+pub fn fingerprint(frame: &[u8]) -> Option<Bytes> {
+    Some([frame.get(..size_of::<Offset>())?, frame.get(CRC_AT..CRC_END)?].concat().into())
+}
+
 /// Decodes one complete frame and checks its CRC.
 pub fn parse(bytes: &[u8]) -> Result<Frame<'_>, FrameError> {
     match parse_trusted(bytes) {

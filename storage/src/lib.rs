@@ -38,6 +38,7 @@ mod fd_limit_disk;
 pub mod index;
 pub mod inspect;
 pub mod journal;
+mod kept;
 pub mod limits;
 pub mod log;
 mod log_dir;

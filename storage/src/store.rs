@@ -9,6 +9,7 @@
 //! logs/<name>.new, logs/<name>.gone         a log that is being created, or deleted
 //! logs/<name>.received                      a log that another node is sending to this one
 //! logs/<name>.7.shipment                    links to segments that are being sent to another node
+//! kept/<label>.7                            the files of a deleted log that may be the last copy of some records
 //! ```
 
 use std::collections::BTreeMap;
@@ -23,6 +24,7 @@ use crate::disk::{Disk, Space};
 use crate::error::{Context, StorageError};
 use crate::journal::record::{Boot, Change, HardState, LogChanges, LogId};
 use crate::journal::{self, Journal, LogState, ReplayedLog};
+use crate::kept;
 use crate::limits::{
     BLOCK, CROWDED_SYNCS, FIRST_JOURNAL_BYTES, FULL_JOURNAL_FILES, IDLE_SYNCS, JOURNAL_FILE_PART,
     LOGS_CREATED_TOGETHER, PARALLEL_SYNC_BYTES, SYNC_BYTES, TIMESTAMP_BYTES,
@@ -126,6 +128,8 @@ pub struct Store {
     journal: Mutex<Journal>,
     /// Held while a journal record is written and synced: one at a time.
     flushing: Mutex<()>,
+    /// The sequence number of the journal's newest durable record.
+    durable_sequence: AtomicU64,
     /// The first write or sync of the journal that failed.
     journal_failure: OnceLock<String>,
     /// Journal files that cannot be reused before further checkpoints.
@@ -175,6 +179,7 @@ impl Store {
             files,
             root: root.to_owned(),
             options,
+            durable_sequence: AtomicU64::new(journal.durable()),
             journal: Mutex::new(journal),
             flushing: Mutex::new(()),
             journal_failure: OnceLock::new(),
@@ -332,6 +337,15 @@ impl Store {
         Ok(OpenedLog { log: Log::with_new_owner(log), hard_state, unsynced_since: None, damage: None })
     }
 
+    /// Links the files of a log into `kept`, so that they outlive its deletion. Returns their folder; `None` if there are none.
+    pub fn keep_files(&self, id: LogId, label: &str) -> Result<Option<PathBuf>, StorageError> {
+        let Some(log) = self.handle(id) else { return Ok(None) };
+        // A log that cannot be synced is damaged, and its files are kept as they are.
+        drop(log.sync());
+        let _alone = log.0.rewriting.lock();
+        kept::link_all(self.disk.as_ref(), &log.0.dir, &self.root, &format!("{label}.{}", id.0))
+    }
+
     /// Deletes a log: first in the journal, then its files. Its id is never reused.
     pub fn delete_log(&self, id: LogId) -> Result<(), StorageError> {
         let Some(handle) = self.logs.write().remove(&id) else {
@@ -382,7 +396,13 @@ impl Store {
             file.sync_data().context("sync", &path)?;
         }
         self.journal.lock().synced(sequence);
+        self.durable_sequence.store(sequence, Ordering::Release);
         Ok(())
+    }
+
+    /// The sequence number of the journal's newest durable record. It only grows, also from one start to the next. Takes no lock.
+    pub fn durable_sequence(&self) -> u64 {
+        self.durable_sequence.load(Ordering::Acquire)
     }
 
     /// Returns an open log.

@@ -150,6 +150,11 @@ impl Journal {
         self.durable = self.durable.max(sequence);
     }
 
+    /// The sequence number of the newest durable record.
+    pub fn durable(&self) -> u64 {
+        self.durable
+    }
+
     /// The file that contains the newest record.
     pub fn file(&self) -> Arc<dyn DiskFile> {
         Arc::clone(&self.current.file)
