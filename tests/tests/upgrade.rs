@@ -55,6 +55,11 @@ fn a_cluster_without_a_list_of_nodes_is_upgraded() {
     upgrade("04ab41e", 3);
 }
 
+#[test]
+fn a_cluster_without_the_check_for_old_copies_is_upgraded() {
+    upgrade("44660c6", 4);
+}
+
 /// Upgrades the last release with a level of `highwater.version`. Nothing new is stored before the upgrade is finished, and no old node
 /// joins after that.
 fn upgrade(commit: &str, level: i16) {
@@ -76,8 +81,11 @@ fn upgrade(commit: &str, level: i16) {
             let error = commit_a_transaction(&cluster).expect_err("old nodes would not know that it is open");
             assert!(node < NODES - 1 || error.to_string().contains("cluster upgrade finish"), "{error}");
         }
-        let (is_drained, text) = run(&cluster, &["cluster", "drain", "1"]);
-        assert!(!is_drained && text.contains("highwater.version 4"), "{text}");
+        if level < 4 {
+            let (is_drained, text) = run(&cluster, &["cluster", "drain", "1"]);
+            assert!(!is_drained && text.contains("highwater.version 4"), "{text}");
+        }
+        assert!(!cluster.directory(node).join("progress").exists(), "old nodes would ignore a refusal in it");
         let (_, text) = run(&cluster, &["cluster", "upgrade", "status"]);
         let next = if node < NODES - 1 { "upgrade all brokers first" } else { "cluster upgrade finish" };
         assert!(text.contains(next) && text.contains(env!("CARGO_PKG_VERSION")), "{text}");
@@ -87,7 +95,7 @@ fn upgrade(commit: &str, level: i16) {
         }
     }
     let (_, text) = run(&cluster, &["cluster", "upgrade", "status", "--json"]);
-    assert!(text.contains(&format!(r#""highest":4,"level":{level}"#)), "{text}");
+    assert!(text.contains(&format!(r#""highest":5,"level":{level}"#)), "{text}");
     cluster.operate(&["cluster", "upgrade", "finish", "--yes"]);
     for change in CHANGES {
         let (is_made, text) = run(&cluster, change);
@@ -102,9 +110,10 @@ fn upgrade(commit: &str, level: i16) {
 
     // The way back is closed.
     cluster.stop(2);
+    assert!(cluster.directory(2).join("progress").exists());
     cluster.set_program(2, &previous);
     cluster.set_arguments(2, &[]);
-    cluster.start_rejected(2, "highwater.version at level 4");
+    cluster.start_rejected(2, "highwater.version at level 5");
     cluster.set_program(2, &binary());
     cluster.set_arguments(2, &WITH_ACLS);
     cluster.start_missing();

@@ -69,7 +69,7 @@ fn an_upgrade_that_is_finished_says_so() {
     assert_eq!(
         rows(&status),
         [
-            "highwater.version is at level 4; the upgrade is finished",
+            "highwater.version is at level 5; the upgrade is finished",
             "transaction.version is at level 2",
             "BROKER SUPPORTED RELEASE STATE",
             concat!("1 1-4 ", env!("CARGO_PKG_VERSION"), " alive")

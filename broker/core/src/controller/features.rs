@@ -22,10 +22,13 @@ pub(super) const TRANSACTIONS_LEVEL: i16 = 3;
 /// The level from which on the controller keeps the list of nodes, and only some of them vote. Older releases would make all of them
 /// voters again.
 pub(super) const OPERATIONS_LEVEL: i16 = 4;
+/// The level from which on nodes remember how far each other's data directories have come, and a lost partition can start empty. Older
+/// releases would start on a directory that was refused.
+pub(super) const PROGRESS_LEVEL: i16 = 5;
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=OPERATIONS_LEVEL), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=PROGRESS_LEVEL), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -80,6 +83,13 @@ impl Supported {
             return Err((ErrorCode::UnsupportedVersion, message));
         }
         Ok(())
+    }
+}
+
+impl Image {
+    /// Whether all brokers remember how far each other's data directories have come.
+    pub fn has_progress(&self) -> bool {
+        self.features.get(FORMATS).is_some_and(|level| *level >= PROGRESS_LEVEL)
     }
 }
 

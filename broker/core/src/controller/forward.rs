@@ -43,7 +43,7 @@ pub enum ForwardError {
 struct ForwardedRequest {
     #[prost(
         oneof = "RequestKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24"
     )]
     kind: Option<RequestKind>,
 }
@@ -96,6 +96,8 @@ enum RequestKind {
     CreateTransactionsTopic(()),
     #[prost(message, tag = "23")]
     Operate(ForwardedOperation),
+    #[prost(message, tag = "24")]
+    RecoverEmpty(PartitionReplica),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -133,6 +135,8 @@ struct BrokerRegistration {
     founders: Vec<u64>,
     #[prost(string, tag = "4")]
     peer_address: String,
+    #[prost(uint64, tag = "5")]
+    given_up: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -259,6 +263,7 @@ pub fn encode(request: &Request) -> Vec<u8> {
             cluster_id: registration.cluster_id.as_bytes().to_vec(),
             founders: registration.founders.clone(),
             peer_address: registration.peer_address.clone(),
+            given_up: registration.given_up,
         }),
         Request::Fence { node_id, directory_id } => {
             RequestKind::Fence(SilentBroker { node_id: *node_id, directory_id: directory_id.as_bytes().to_vec() })
@@ -276,6 +281,11 @@ pub fn encode(request: &Request) -> Vec<u8> {
             raft_id: *raft_id,
         }),
         Request::RecoverPartition { topic_id, partition, raft_id } => RequestKind::RecoverPartition(PartitionReplica {
+            topic_id: topic_id.as_bytes().to_vec(),
+            partition: *partition,
+            raft_id: *raft_id,
+        }),
+        Request::RecoverEmpty { topic_id, partition, raft_id } => RequestKind::RecoverEmpty(PartitionReplica {
             topic_id: topic_id.as_bytes().to_vec(),
             partition: *partition,
             raft_id: *raft_id,
@@ -327,6 +337,7 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
                 rack,
                 listeners,
                 peer_address: registration.peer_address,
+                given_up: registration.given_up,
                 founders,
                 supported,
             })
@@ -344,6 +355,9 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
         }
         RequestKind::RecoverPartition(PartitionReplica { topic_id, partition, raft_id }) => {
             Request::RecoverPartition { topic_id: uuid_of(&topic_id), partition, raft_id }
+        }
+        RequestKind::RecoverEmpty(PartitionReplica { topic_id, partition, raft_id }) => {
+            Request::RecoverEmpty { topic_id: uuid_of(&topic_id), partition, raft_id }
         }
         RequestKind::WithdrawReplica(WithdrawnReplica { topic_id, partition, end }) => {
             Request::WithdrawReplica { topic_id: uuid_of(&topic_id), partition, end: LogEnd::from_change(end) }
@@ -557,6 +571,7 @@ mod tests {
             listeners: (0..chance.below(3)).map(listener).collect(),
             peer_address: "here:9093".to_owned(),
             founders: numbers(chance),
+            given_up: chance.bits(),
             supported: Supported([("a".to_owned(), 0..=3), ("b".to_owned(), 2..=2)].into()),
         }
     }
@@ -590,6 +605,7 @@ mod tests {
             Request::ReplaceReplica { topic_id: uuid(chance), partition: node(chance), raft_id: chance.bits() },
             Request::WithdrawReplica { topic_id: uuid(chance), partition: node(chance), end: end(chance) },
             Request::RecoverPartition { topic_id: uuid(chance), partition: node(chance), raft_id: chance.bits() },
+            Request::RecoverEmpty { topic_id: uuid(chance), partition: node(chance), raft_id: chance.bits() },
             Request::CreateTopics { request, ids, fixed: Arc::clone(fixed) },
             Request::CreateOffsetsTopic { id: Uuid::from_u128(1), fixed: Arc::clone(fixed) },
             Request::CreateTransactionsTopic { id: Uuid::from_u128(1), fixed: Arc::clone(fixed) },

@@ -110,6 +110,15 @@ pub enum Request {
         /// Raft id of the chosen replica.
         raft_id: u64,
     },
+    /// Let a partition start again without records, because an operator says that all its replicas are lost.
+    RecoverEmpty {
+        /// Topic id.
+        topic_id: Uuid,
+        /// Partition number.
+        partition: i32,
+        /// Raft id of the replica on the node that leads first.
+        raft_id: u64,
+    },
     /// CreateTopics.
     CreateTopics {
         /// The client's request.
@@ -249,6 +258,9 @@ impl Machine for ControllerMachine {
             }
             Request::RecoverPartition { topic_id, partition, raft_id } => {
                 recovery::recover(image, topic_id, partition, raft_id)
+            }
+            Request::RecoverEmpty { topic_id, partition, raft_id } => {
+                recovery::recover_empty(image, topic_id, partition, raft_id)
             }
             Request::CreateTopics { request, ids, fixed } => {
                 creation::create(image, &request, &ids, &fixed, placement())

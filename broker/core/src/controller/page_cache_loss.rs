@@ -111,7 +111,7 @@ impl Partition {
     }
 
     /// Returns the partition with new ids for all replicas. The one with the given log is the only voter until others join.
-    fn with_sole_voter(&self, longest: &LogEnd, term: u64, next_replica: &mut u32) -> Self {
+    pub(super) fn with_sole_voter(&self, longest: &LogEnd, term: u64, next_replica: &mut u32) -> Self {
         let node_id = ReplicaId::from_raft_id(longest.raft_id).node_id;
         let replicas: Vec<ReplicaId> = self.nodes().map(|node_id| new_replica(node_id, next_replica)).collect();
         let stays = replicas.iter().find(|one| one.node_id == node_id).copied();

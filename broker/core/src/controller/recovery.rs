@@ -2,20 +2,24 @@
 //! continues as the only voter with the log that it has.
 //!
 //! The logs of all other replicas are ignored from then on, and their Raft ids are never used again. A replica that comes
-//! back later starts empty and copies the log of the chosen one.
+//! back later starts empty and copies the log of the chosen one. If no replica is left, an operator lets the partition start empty.
 
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::EntryId;
 use prost::Message;
 use uuid::Uuid;
 
 use super::change::{Change, Command, Kind};
-use super::image::{Image, Partition, ReplicaId};
+use super::image::{Image, LogEnd, Partition, ReplicaId};
 use super::placement::initial_partition;
 use super::{Rejection, Reply};
 
 /// Number of replica numbers and producer id blocks to skip, because the lost nodes may have used them without the chosen
 /// one knowing.
 const SKIPPED_IDS: u32 = 1_000_000;
+/// Number of terms that a partition skips when it starts empty. The lost replicas took their terms with them, and clients ignore a
+/// leader whose epoch is below one that they have seen.
+const SKIPPED_TERMS: u64 = 1_000_000;
 
 /// Notes that an operator has chosen a replica. It reports the end of its log next.
 pub(super) fn recover(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> (Vec<Change>, Reply) {
@@ -26,13 +30,35 @@ pub(super) fn recover(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -
     }
 }
 
+/// Makes a new, empty replica the only voter of a partition, in a term above all earlier ones.
+pub(super) fn recover_empty(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> (Vec<Change>, Reply) {
+    if !image.has_progress() {
+        let message = "this needs highwater.version 5: upgrade all nodes, and run `highwater cluster upgrade finish`";
+        return (Vec::new(), Reply::Rejected { code: ErrorCode::UnsupportedVersion, message: message.to_owned() });
+    }
+    let before = match chosen(image, topic_id, index, raft_id) {
+        Ok(partition) => partition,
+        Err((code, message)) => return (Vec::new(), Reply::Rejected { code, message }),
+    };
+
+    let reported = before.log_ends.iter().map(|end| end.known_term);
+    let known = reported.chain(before.sole_voter.map(|alone| alone.term)).fold(before.recovered_in_term, u64::max);
+    let term = known + SKIPPED_TERMS;
+
+    let mut next_replica = image.next_replica;
+    let nothing = LogEnd { raft_id, known_term: known, last: EntryId::default() };
+    let partition = Partition { recovered_in_term: term, ..before.with_sole_voter(&nothing, term, &mut next_replica) };
+    (vec![partition.changed(topic_id), Kind::NextReplica(next_replica).into()], Reply::Accepted)
+}
+
+/// A replica that is still joining may be chosen, too: it can have the log of an earlier data directory of its node.
 fn chosen(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> Result<Partition, Rejection> {
     let partition = image.partition(topic_id, index).filter(|_| !topic_id.is_nil());
     let partition =
         partition.ok_or_else(|| (ErrorCode::UnknownTopicOrPartition, "the partition does not exist".to_owned()))?;
     let node_id = ReplicaId::from_raft_id(raft_id).node_id;
-    if partition.raft_id_on(node_id) != Some(raft_id) || partition.joining.contains(&raft_id) {
-        let message = format!("broker {node_id} has no complete replica of the partition: choose another broker");
+    if partition.raft_id_on(node_id) != Some(raft_id) {
+        let message = format!("broker {node_id} has no replica of the partition: choose another broker");
         return Err((ErrorCode::EligibleLeadersNotAvailable, message));
     }
     Ok(Partition { recovers_from: raft_id, ..partition.clone() })

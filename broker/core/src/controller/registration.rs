@@ -32,6 +32,8 @@ pub struct Registration {
     /// Raft ids of the nodes that formed the cluster. Those that the first broker reports become the controller's Raft
     /// group.
     pub founders: Vec<u64>,
+    /// Raft id of the replica of the controller's log that it has given up in order to rejoin; 0 for none.
+    pub given_up: u64,
     /// The feature levels that it supports.
     pub supported: Supported,
 }
@@ -98,25 +100,21 @@ fn check(image: &Image, registration: &Registration) -> Result<(), Rejection> {
         (registration.node_id, registration.directory_id, registration.cluster_id);
     if !cluster_id.is_nil() && !image.cluster_id.is_nil() && cluster_id != image.cluster_id {
         let message = format!(
-            "the data directory of broker {node_id} belongs to cluster {cluster_id}, but this is cluster {}: list the nodes of its own cluster in cluster.nodes, or start it with an empty data directory to join this cluster",
+            "the data directory of broker {node_id} belongs to cluster {cluster_id}, but this is cluster {}: list the nodes of its own cluster in cluster.nodes, or give it another data directory to join this cluster",
             image.cluster_id
         );
         return Err((ErrorCode::InconsistentClusterId, message));
     }
     operations::check_registration(image, node_id)?;
     let known = image.brokers.get(&node_id);
-    // The replicas in this data directory were replaced or removed.
-    let is_replaced = match known {
-        Some(known) => known.directory_id != directory_id,
-        None => image.controllers.as_ref().is_some_and(|group| !group.has_replica_on(node_id)),
-    };
-    if !cluster_id.is_nil() && is_replaced {
+    let is_left_out = image.controllers.as_ref().is_some_and(|group| !group.has_replica_on(node_id));
+    // The replicas in this data directory were replaced or removed. It may still have the last copy of a partition.
+    if !cluster_id.is_nil() && known.map_or(is_left_out, |known| known.directory_id != directory_id) {
         let message = format!(
-            "the data directory {directory_id} of broker {node_id} was replaced or unregistered: start the broker with an empty data directory"
+            "the data directory {directory_id} of broker {node_id} was replaced or unregistered. If the broker has another one, start it with that. To use this one again, with its partitions, run `highwater recover-cluster --rejoin` on it, and start the broker"
         );
         return Err((ErrorCode::InconsistentClusterId, message));
     }
-    let is_left_out = image.controllers.as_ref().is_some_and(|group| !group.has_replica_on(node_id));
     if !cluster_id.is_nil() && is_left_out {
         let message = format!(
             "the cluster was recovered from another node, and broker {node_id} still has the controller's log from before that: stop it, run `highwater recover-cluster --rejoin` on its data directory, and start it again"
@@ -145,7 +143,9 @@ fn controllers(image: &Image, registration: &Registration, has_new_disk: bool, n
         return Partition::from_change(0, initial_partition(founders));
     };
     if group.has_replica_on(node_id) {
-        return if has_new_disk { group.with_replica_replaced(node_id, next_replica) } else { group.clone() };
+        // A replica that starts again with an empty log has forgotten its votes, so it needs a new id (rule 12).
+        let is_lost = has_new_disk || group.raft_id_on(node_id) == Some(registration.given_up);
+        return if is_lost { group.with_replica_replaced(node_id, next_replica) } else { group.clone() };
     }
     // Any replica that the group still has on this node belongs to a broker that was unregistered.
     let group = group.with_replica_replaced(node_id, next_replica);

@@ -174,6 +174,7 @@ impl Script for TestController {
                     listeners: vec![Listener { name: "PLAIN".to_owned(), host: format!("host{node_id}"), port: 9092 }],
                     peer_address: format!("host{node_id}:9093"),
                     supported: supported(&parts[0]),
+                    given_up: command.value("given-up").map_or(0, raft_id),
                     founders: command.value("founders").unwrap_or("1/1,2/1,3/1").split(',').map(raft_id).collect(),
                 };
                 self.decide(Request::RegisterBroker(registration))
@@ -218,6 +219,9 @@ impl Script for TestController {
             "recover" => {
                 let topic_id = self.image().topic(parts[0].name).map_or(Uuid::nil(), |topic| topic.id);
                 let raft_id = raft_id(command.value("replica").expect("a replica"));
+                if command.has("empty") {
+                    return self.decide(Request::RecoverEmpty { topic_id, partition: 0, raft_id });
+                }
                 self.decide(Request::RecoverPartition { topic_id, partition: 0, raft_id })
             }
             "offsets-topic" => {

@@ -14,8 +14,12 @@ use crate::{confirm, output};
 /// How long a broker may take to name its levels.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// What each level of `highwater.version` allows, from 2 on.
-const FEATURES: [&str; 3] =
-    ["users, ACLs and quotas", "transactions", "adding, draining, removing and balancing nodes"];
+const FEATURES: [&str; 4] = [
+    "users, ACLs and quotas",
+    "transactions",
+    "adding, draining, removing and balancing nodes",
+    "the check for old copies of data directories",
+];
 
 /// Commands for upgrades.
 #[derive(clap::Subcommand, Clone, Debug)]
