@@ -41,6 +41,8 @@ pub(crate) const LAG_WAIT: Duration = Duration::from_secs(3);
 pub(crate) const LAG_OFFSETS: usize = 1000;
 /// How often a start checks whether the node is ready, and a stop whether leadership has moved.
 pub(crate) const READY_CHECK: Duration = Duration::from_millis(5);
+/// How long a node that cannot start sends heartbeats, which tell its peers why. They repeat that in `cluster health`.
+pub(crate) const REFUSAL_NOTICE: Duration = Duration::from_millis(300);
 /// Pause between attempts to reach a controller that has no leader.
 pub(crate) const CONTROLLER_CHECK: Duration = Duration::from_millis(20);
 /// How often to check for a new image while waiting for one.

@@ -159,6 +159,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     // A single node is ready at once. In a cluster, a node waits for a controller.
     while !node.is_ready() {
         if let Some(error) = node.start_failure() {
+            tokio::time::sleep(limits::REFUSAL_NOTICE).await;
             return Err(error.into());
         }
         tokio::time::sleep(limits::READY_CHECK).await;

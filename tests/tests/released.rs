@@ -112,7 +112,7 @@ fn data_of_the_first_release_is_complete() {
     let status = || run(&process, &["cluster", "upgrade", "status", "--json"]);
     assert!(status().contains(r#""level":1"#), "it could return to the old release: {}", status());
     run(&process, &["cluster", "upgrade", "finish", "--yes"]);
-    assert!(status().contains(r#""level":4"#), "{}", status());
+    assert!(status().contains(r#""level":5"#), "{}", status());
     run(&process, &["user", "create", "orders"]);
 }
 
@@ -179,6 +179,23 @@ fn write_archive_of_level_4() {
     }
     assert!(process.stop().success());
     pack(dir.path(), "level-4");
+}
+
+/// The archive has node 2 of two, restored from an old copy and refused by node 1.
+#[test]
+fn a_refusal_of_level_5_still_holds() {
+    let dir = unpacked("level-5");
+    let data = dir.path().join("data");
+    let offline = |arguments: &[&str]| {
+        let output = Command::new(binary()).args(arguments).arg(&data).output().expect("the command runs");
+        (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    };
+    let (status, text) = offline(&["serve", "--id", "2", "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0", "--dir"]);
+    assert!(status == Some(1) && text.contains("is an old copy: node 1 has seen it"), "{status:?} {text}");
+    let is_refused = || offline(&["inspect", "--json"]).1.contains(r#""refused":"old_copy""#);
+    assert!(is_refused());
+    assert_eq!(offline(&["recover-cluster", "--rejoin", "--yes"]).0, Some(0));
+    assert!(!is_refused());
 }
 
 fn pack(dir: &Path, name: &str) {

@@ -19,6 +19,7 @@ use crate::cluster::events::ReplicaProblems;
 use crate::cluster::heartbeats::Heartbeats;
 use crate::cluster::leader_watchers::LeaderWatchers;
 use crate::cluster::leaders::Leaders;
+use crate::cluster::progress::Progress;
 use crate::limits::REPLICA_LAG_MS;
 use crate::peer::effects::Errands;
 use crate::peer::queue::PeerQueues;
@@ -35,6 +36,8 @@ pub(crate) struct OfflineReplica {
     /// Where its log ends. Set if the log is readable and the replica withdrew because it may lack acknowledged
     /// records.
     pub(crate) end: Option<LogEnd>,
+    /// Its committed entries differ from its leader's. Only an operator may replace it.
+    pub(crate) has_conflict: bool,
     /// When to report the replica to the controller next. `None` until the periodic task has seen it.
     pub(crate) report_at: Option<Monotonic>,
 }
@@ -53,6 +56,7 @@ pub(crate) struct NodeContext {
     pub(crate) peers: PeerQueues,
     pub(crate) leaders: Leaders,
     pub(crate) heartbeats: Heartbeats,
+    pub(crate) progress: Progress,
     /// A follower that lacks entries committed this many ms ago is not in sync.
     pub(crate) lag_ms: u64,
     pub(crate) requests: PeerRequests,
@@ -74,7 +78,7 @@ pub(crate) struct NodeContext {
 }
 
 impl NodeContext {
-    pub(crate) fn new(options: &NodeOptions, random: &mut dyn FnMut() -> u64) -> Arc<Self> {
+    pub(crate) fn new(options: &NodeOptions, incarnation: u64, progress: Progress, election_seed: u64) -> Arc<Self> {
         let lag_ms = options.static_config.get("replica.lag.time.max.ms").and_then(|text| text.parse().ok());
         Arc::new(Self {
             boot: options.boot,
@@ -82,10 +86,11 @@ impl NodeContext {
             deadlines: Deadlines::default(),
             cold_reads: ColdReads::default(),
             snapshots: Mutex::default(),
-            election_seed: random(),
+            election_seed,
             peers: PeerQueues::default(),
             leaders: Leaders::new(options.node_id),
-            heartbeats: Heartbeats::new(random()),
+            heartbeats: Heartbeats::new(incarnation),
+            progress,
             lag_ms: lag_ms.unwrap_or(REPLICA_LAG_MS),
             requests: PeerRequests::default(),
             errands: Errands::default(),

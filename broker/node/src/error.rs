@@ -3,6 +3,9 @@
 use highwater_protocol::ids::LeaderEpoch;
 use highwater_storage::error::StorageError;
 
+/// What to do about a node whose copy of the controller's log cannot be used.
+pub(crate) const COPY_CONTROLLER_LOG: &str = "If the cluster has other nodes, run `highwater recover-cluster --rejoin` on this data directory, and start the node: it keeps its partitions, and copies the controller's log from the others";
+
 /// Why a replica rejected a request.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Rejection {
@@ -45,6 +48,9 @@ pub enum Fatal {
         "the controller's log failed, so this node no longer learns what its cluster decides; check the disk, then restart: {0}"
     )]
     Controller(String),
+    /// The node must not run with its data directory. The message says why, and what to do.
+    #[error("{0}")]
+    Refused(String),
 }
 
 /// Why a node does not start.

@@ -54,6 +54,7 @@ pub use base::outbox::{DeferredAction, Outbox, Urgency};
 pub use cluster::formation::Formation;
 pub use cluster::identity::{IDENTITY_FILE, Identity};
 pub use cluster::leaders::Leader;
+pub use cluster::progress_file::{PROGRESS_FILE, ProgressFile};
 pub use error::{Fatal, NodeError, Rejection};
 pub use node::Node;
 pub use node::compaction::CompactionPass;
@@ -62,6 +63,7 @@ pub use node::lag::Lag;
 pub use node::peer_list::NodeAddresses;
 pub use node::producer_ids::ProducerIds;
 pub use node::recover_cluster::StoppedNode;
+pub use peer::directories::Refusal;
 pub use peer::frame as peer_frame;
 pub use peer::messages as calls;
 pub use peer::messages::{

@@ -59,6 +59,18 @@ pub const ASK_FOR_NODES_MS: u64 = 1000;
 /// it gets the segment files instead.
 pub const ABANDONED_MS: u64 = 600_000;
 
+/// How long a starting node waits for the peers that have not yet compared its data directory, counted from the last one that did.
+pub const COMPARE_WAIT_MS: u64 = 3000;
+
+/// The same for peers whose ports refuse connections.
+pub const COMPARE_DOWN_MS: u64 = 300;
+
+/// How often a node saves how far the directories of its peers have come, and its own commit indexes.
+pub const SAVE_PROGRESS_MS: u64 = 1000;
+
+/// Number of its own starts that a data directory remembers.
+pub const RUNS_KEPT: usize = 64;
+
 /// A replica that was offline for this long is replaced, if another node leads its partition.
 pub const REPLACE_AFTER_MS: u64 = 5000;
 

@@ -51,5 +51,6 @@ highwater_protocol::plantable! {
     FencedForGood: "a node that was silent for long, and is back, does not say so",
     LeaderForgotten: "a node forgets who leads a partition that it has not heard of yet",
     OldHistoryKept: "a replica that comes back after its partition was recovered without it keeps its log",
+    VotesBeforeComparing: "a starting node votes before its peers have said how far they have seen its directory come",
     GoneMadeAnew: "a start makes a replica anew that an old image names, and that is gone",
 }

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use highwater_node::{IDENTITY_FILE, Identity, NodeError, is_log_name};
+use highwater_node::{IDENTITY_FILE, Identity, NodeError, PROGRESS_FILE, ProgressFile, is_log_name};
 use highwater_protocol::ids::Offset;
 use highwater_storage::disk::Disk;
 use highwater_storage::disk::os::OsDisk;
@@ -187,7 +187,9 @@ fn inspect_log_dir(
     tally: &mut Summary,
 ) -> Result<(), InspectError> {
     let dir = fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
-    let root = dir.parent().and_then(Path::parent).filter(|root| root.join("journal").is_dir());
+    // To the journal, the logs in `kept` are deleted.
+    let logs = dir.parent().filter(|parent| parent.ends_with("logs"));
+    let root = logs.and_then(Path::parent).filter(|root| root.join("journal").is_dir());
     let is_used = root.is_some_and(|root| usage(root) != Usage::Free);
     let replay = match root {
         Some(root) => Some(journal::read(disk, &root.join("journal"), is_used).map_err(unreadable)?.replay),
@@ -334,7 +336,12 @@ impl<'a> DataDirectory<'a> {
             );
         }
         let bare = Line::new("directory", 0).with("path", root.display().to_string());
-        let line = identity(disk, root, line, tally).unwrap_or(bare);
+        let mut line = identity(disk, root, line, tally).unwrap_or(bare);
+        match ProgressFile::read(disk.as_ref(), root).map(|progress| progress.refused()) {
+            Ok(None) => {}
+            Ok(Some(refusal)) => line = line.with("refused", refusal.name()),
+            Err(error) => tally.findings.push(Finding::damage(&root.join(PROGRESS_FILE), 0, error.to_string())),
+        }
         out.line(&line);
         let dir = root.join("journal");
         let journal = match journal::read(disk, &dir, usage != Usage::Free) {

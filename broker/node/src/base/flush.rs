@@ -84,6 +84,10 @@ impl FlushQueue {
         self.bytes.load(Ordering::Acquire) > UNFLUSHED_BYTES
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.waiting.lock().is_empty()
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Acquire)
     }

@@ -40,7 +40,7 @@ pub struct Identity {
     pub cluster_id: Uuid,
     /// The nodes that founded the cluster.
     pub founders: Vec<Founder>,
-    /// The id of this node's replica in the controller's Raft group.
+    /// The id of this node's replica in the controller's Raft group. While the directory waits to rejoin, the id that it had.
     pub raft_id: u64,
 }
 
@@ -71,7 +71,7 @@ impl Identity {
             Some(found) if found.node_id == node_id => Ok(found),
             Some(found) => Err(NodeError::Identity(format!(
                 "the data directory {} belongs to node.id {}, and this node was started as node.id {node_id}: \
-                 start it with the id of its directory, or give it an empty directory",
+                 start it with the id of this directory, or with its own directory",
                 root.display(),
                 found.node_id
             ))),
@@ -123,6 +123,7 @@ impl Identity {
             cluster_id: self.cluster_id,
             peer_address: options.nodes.get(&self.node_id).cloned().unwrap_or_default(),
             founders: self.first_voters(),
+            given_up: if self.cluster_id.is_nil() { self.raft_id } else { 0 },
             ..options.registration.clone()
         }
     }

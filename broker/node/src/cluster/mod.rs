@@ -7,3 +7,5 @@ pub(crate) mod identity;
 pub(crate) mod leader_watchers;
 pub(crate) mod leaders;
 pub(crate) mod node_events;
+pub(crate) mod progress;
+pub(crate) mod progress_file;

@@ -28,7 +28,7 @@ pub(crate) fn log_node_changes(before: &Image, image: &Image) {
         match before.brokers.get(node_id) {
             None => tracing::info!(node_id, rack = broker.rack, "node joined the cluster"),
             Some(known) if known.directory_id != broker.directory_id => {
-                tracing::info!(node_id, "node joined with an empty data directory; it copies its replicas");
+                tracing::info!(node_id, "node joined with another data directory; it copies its replicas");
             }
             Some(_) => {}
         }

@@ -183,8 +183,12 @@ impl Node {
             tracing::error!(reason = message, "broker registration rejected");
             *rejection = message;
             *is_excluded = code == ErrorCode::InconsistentClusterId;
+            if *is_excluded {
+                self.context.progress.exclude();
+            }
         }
-        *reply = (!self.is_registered()).then(|| {
+        // Its partitions start once it is registered, so the comparison of directories has to come first (rule 21).
+        *reply = (self.context.progress.may_vote() && !self.is_registered()).then(|| {
             let incarnation = self.context.heartbeats.incarnation;
             let registration = self.identity.registration(&self.options, incarnation);
             self.ask_controller(Request::RegisterBroker(registration), clock, outbox)

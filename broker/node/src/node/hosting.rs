@@ -28,10 +28,11 @@ use crate::cluster::events::log_topic_changes;
 use crate::cluster::identity::Identity;
 use crate::cluster::node_events::log_node_changes;
 use crate::context::NodeContext;
-use crate::error::{NodeError, Rejection};
+use crate::error::{COPY_CONTROLLER_LOG, NodeError, Rejection};
 use crate::limits::{EARLY_MESSAGES, EARLY_PARTITIONS, REPLICA_RETRY_MS};
 use crate::node::Node;
 use crate::node::changed_topics::ChangedTopics;
+use crate::node::kept_logs::{has_records, may_be_last_copy};
 use crate::peer::frame::Hibernate;
 use crate::replica::open::{Environment, StartState, build_replica, catch_panic, first_snapshot, new_log};
 use crate::replica::page_cache_loss;
@@ -85,6 +86,8 @@ pub(crate) struct RecoveredLogs {
     pub(crate) logs: BTreeMap<String, OpenedLog>,
     /// Logs that the journal knows but that have no folder.
     pub(crate) lost: Vec<LogId>,
+    /// The directory has given up its copy of the controller's log. The cluster may never have heard of some of its topics.
+    pub(crate) has_rejoined: bool,
 }
 
 /// The replicas of this node, one map per kind of machine.
@@ -150,14 +153,15 @@ impl Hosting {
             None => {
                 return Err(NodeError::Controller {
                     reason: format!(
-                        "the directory has {others} logs, but {name} is missing: restore its folder from a backup"
+                        "the directory has {others} logs, but {name} is missing: put its folder back. {COPY_CONTROLLER_LOG}"
                     ),
                 });
             }
         };
         if let Some(damage) = &log.damage {
-            return Err(NodeError::Controller { reason: damage.to_string() });
+            return Err(NodeError::Controller { reason: format!("{damage}. {COPY_CONTROLLER_LOG}") });
         }
+        found.has_rejoined = log.log.last().index == Index(0);
         let key = ReplicaKey { topic: CONTROLLER.to_owned(), topic_id: Uuid::nil(), partition: 0 };
         let start = StartState::read(&log, context)?;
         let environment = Environment { config: Arc::default(), cluster: Arc::default() };
@@ -271,6 +275,9 @@ impl Hosting {
         if !is_of_this_start || is_applied && !reconciled.missing.is_retry_due(clock.now) {
             return Ok(());
         }
+        if !node.context.progress.begin_serving() {
+            return Ok(());
+        }
         node.update_peers(clock.now, outbox);
         node.deleted_topics.update(&image);
         let Reconciliation { image: before, found, missing } = &mut *reconciled;
@@ -315,8 +322,9 @@ impl Hosting {
         if let Some((first, _)) = orphans.first_key_value() {
             tracing::info!(count = orphans.len(), first, "deleting the logs of deleted topics");
         }
-        for orphan in orphans.into_values() {
-            orphaned = orphaned.and(node.store.delete_log(orphan.log.id()));
+        for (name, orphan) in orphans {
+            let (id, is_kept) = (orphan.log.id(), found.has_rejoined && has_records(&orphan));
+            orphaned = orphaned.and(if is_kept { node.set_log_aside(id, &name) } else { node.store.delete_log(id) });
         }
         if !found.lost.is_empty() && self.partitions().into_iter().all(|partition| partition.state().offline.is_none())
         {
@@ -453,6 +461,10 @@ impl Hosting {
                 Replica::close(&replica, Rejection::Offline { reason }, outbox);
                 stands_back.into_iter().for_each(|reason| replica.withdraw(reason, outbox));
             }
+            (None, stands_back) if node.context.progress.has_conflict(raft_id) => {
+                replica.locked_step(outbox, |replica, inner, outbox| replica.stop_for_conflict(inner, outbox));
+                stands_back.into_iter().for_each(|reason| replica.withdraw(reason, outbox));
+            }
             (None, Some(reason)) => replica.withdraw(reason, outbox),
             (None, None) if is_preferred || alone.is_some() => Replica::campaign(&replica, clock, outbox),
             (None, None) => Replica::tick(&replica, clock, outbox),
@@ -549,12 +561,17 @@ impl Hosting {
         let mut removed = Ok(());
         for (partition_id, replica) in gone {
             let goes_on = named(partition_id).is_some() && replica.has_withdrawn(&node.context);
+            let assigned = image.partition(partition_id.0, partition_id.1);
+            let is_kept = assigned.is_some_and(|assigned| may_be_last_copy(node, &replica, assigned));
             Replica::close(&replica, Rejection::Closing, outbox);
+            node.context.progress.set_conflict(replica.raft_id(), false);
             node.context.forget(replica.log_id());
             node.context.flush.purge(replica.log_id());
             if goes_on && let Some(log) = node.store.handle(replica.log_id()) {
                 let handed = node.store.reuse_log(&log).map(|log| drop(found.logs.insert(log_name(partition_id), log)));
                 removed = removed.and(handed);
+            } else if is_kept {
+                removed = removed.and(node.set_log_aside(replica.log_id(), &replica.key().to_string()));
             } else {
                 removed = removed.and(node.store.delete_log(replica.log_id()));
             }
@@ -612,15 +629,15 @@ impl EarlyMessages {
     }
 }
 
-/// Deletes a recovered log that must no longer be used, because its partition was recovered without it. The replica
+/// Removes a recovered log that must no longer be used, because its partition was recovered without it. The replica
 /// starts empty.
 fn remove_superseded_log(assignment: &Assignment<'_>, found: &mut RecoveredLogs) -> Result<(), StorageError> {
     let name = log_name(assignment.key.partition_id());
     match found.logs.get(&name) {
         Some(log) if page_cache_loss::is_superseded(log, assignment.partition, assignment.raft_id) => {
-            let id = log.log.id();
+            let (node, id, is_kept) = (assignment.node, log.log.id(), has_records(log));
             found.logs.remove(&name);
-            assignment.node.store.delete_log(id)
+            if is_kept { node.set_log_aside(id, &assignment.key.to_string()) } else { node.store.delete_log(id) }
         }
         _ => Ok(()),
     }
@@ -653,9 +670,9 @@ fn take_log(
     }
     match made.remove(&name) {
         Some(log) => Ok(new_log(log?)),
-        None => Ok(assignment
-            .node
-            .store
-            .add_missing_log(&name, "the folder of the log is gone: put it back, or delete the topic")),
+        None => Ok(assignment.node.store.add_missing_log(
+            &name,
+            "the folder of the log is gone: put it back, or see `highwater partition recover --dry-run`",
+        )),
     }
 }

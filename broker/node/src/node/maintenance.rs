@@ -18,6 +18,7 @@ impl Node {
         if self.context.flush.rejection().is_some() {
             return Ok(());
         }
+        self.maintain_progress()?;
         self.save_snapshots(outbox)?;
         for (log, error) in self.store.maintain().map_err(|error| self.context.flush.fail(error))? {
             self.log_failed(log, error, outbox);

@@ -6,9 +6,11 @@ pub(crate) mod controller_client;
 pub(crate) mod copy_rates;
 pub(crate) mod courier;
 pub(crate) mod deleted_topics;
+pub(crate) mod directory_check;
 pub(crate) mod full_disks;
 pub(crate) mod hanging;
 pub(crate) mod hosting;
+pub(crate) mod kept_logs;
 pub(crate) mod lag;
 pub(crate) mod leader_transfer;
 pub(crate) mod maintenance;
@@ -47,17 +49,19 @@ use crate::base::options::NodeOptions;
 use crate::base::outbox::Outbox;
 use crate::cluster::identity::{Identity, random_uuid};
 use crate::cluster::leaders::Leader;
+use crate::cluster::progress::Progress;
+use crate::cluster::progress_file::ProgressFile;
 use crate::context::NodeContext;
-use crate::error::{Fatal, NodeError, Rejection};
+use crate::error::{COPY_CONTROLLER_LOG, Fatal, NodeError, Rejection};
 use crate::limits::LEADER_BALANCE_MS;
 use crate::node::controller_client::RegistrationState;
 use crate::node::deleted_topics::DeletedTopics;
+use crate::node::directory_check::ProgressSaves;
 use crate::node::hanging::HangingCheck;
 use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::peer_list::PeerList;
 use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
-use crate::peer::frame::PeerMessage;
 use crate::peer::queue::PeerQueue;
 use crate::replica::Replica;
 use crate::replica::partition::Partition;
@@ -67,6 +71,7 @@ use crate::replica::status::RaftStatus;
 pub struct Node {
     pub(crate) options: NodeOptions,
     pub(crate) identity: Identity,
+    pub(crate) disk: Arc<dyn Disk>,
     pub(crate) store: Arc<Store>,
     pub(crate) context: Arc<NodeContext>,
     pub(crate) hosting: Hosting,
@@ -88,6 +93,7 @@ pub struct Node {
     producer_ids: ProducerIds,
     pub(crate) hanging: Mutex<HangingCheck>,
     pub(crate) deleted_topics: DeletedTopics,
+    pub(crate) progress_saves: ProgressSaves,
 }
 
 impl Node {
@@ -101,19 +107,27 @@ impl Node {
         mut random: Box<dyn FnMut() -> u64 + Send>,
         outbox: &mut dyn Outbox,
     ) -> Result<Arc<Self>, NodeError> {
+        let progress = ProgressFile::read(disk.as_ref(), &options.data_dir)?;
+        if let Some(refusal) = progress.refusal_message(&options.data_dir) {
+            return Err(NodeError::Identity(refusal));
+        }
         let storage = Options { is_log: is_log_name, ..options.storage.clone() };
         let opened = Store::open(Arc::clone(&disk), &options.data_dir, storage, &mut *random)?;
         for folder in &opened.unknown_dirs {
             tracing::warn!(folder, "ignoring a folder that is not a log; move it out of the data directory");
         }
         let identity = open_identity(disk.as_ref(), &options, &mut *random)?;
-        let context = NodeContext::new(&options, &mut *random);
+        let (election_seed, incarnation) = (random(), random());
+        let progress =
+            Progress::new(progress, identity.directory_id, incarnation, opened.store.durable_sequence(), clock.now);
+        let context = NodeContext::new(&options, incarnation, progress, election_seed);
         let logs = opened.logs.into_iter().map(|opened| (opened.log.name().to_owned(), opened)).collect();
-        let found = RecoveredLogs { logs, lost: opened.missing };
+        let found = RecoveredLogs { logs, lost: opened.missing, has_rejoined: false };
         let hosting = Hosting::open(&opened.store, &context, &identity, found)?;
         let node = Arc::new(Self {
             options,
             identity,
+            disk,
             store: opened.store,
             context,
             hosting,
@@ -129,8 +143,8 @@ impl Node {
             producer_ids: ProducerIds::default(),
             hanging: Mutex::default(),
             deleted_topics: DeletedTopics::default(),
+            progress_saves: ProgressSaves::default(),
         });
-        node.update_peers(clock.now, outbox);
         node.start_controller(clock, outbox)?;
         node.update_peers(clock.now, outbox);
         if node.identity.founders.len() > 1 && node.peers_count() == 0 && node.image().brokers.len() != 1 {
@@ -316,6 +330,7 @@ impl Node {
     pub fn tick(&self, clock: Clock, outbox: &mut dyn Outbox) {
         self.context.deadlines.expire(clock, outbox);
         self.check_peers(clock, outbox);
+        self.begin_voting(clock, outbox);
         self.run_periodic_tasks(clock, outbox);
     }
 
@@ -334,7 +349,9 @@ impl Node {
     pub fn transfer_all_leaderships(&self, outbox: &mut dyn Outbox) -> bool {
         if !self.is_stopping.swap(true, Ordering::AcqRel) {
             // Tell the others first, so that they do not transfer leaderships back.
-            self.context.peers.broadcast(&PeerMessage::Heartbeat(self.heartbeat()), outbox);
+            for peer in self.context.peers.nodes() {
+                self.send_heartbeat_to(peer, self.heartbeat(), outbox);
+            }
         }
         let liveness = &self.context.heartbeats;
         let image = self.image();
@@ -366,16 +383,18 @@ impl Node {
                 self.identity.node_id
             )));
         }
+        if let Some(refusal) = self.refusal() {
+            return Some(NodeError::Identity(refusal));
+        }
         if let Some(reason) = self.registration.lock().exclusion() {
             return Some(NodeError::Identity(reason.to_owned()));
         }
         // After a disk error, [`Node::maintain`] ends the process.
         let is_of_the_disk = self.context.controller_failure.get().is_some();
-        let offline = self.controller().state().offline.filter(|_| !is_of_the_disk && !self.is_ready())?;
-        let reason = format!(
-            "{offline}. Start this node with an empty data directory: it gets all data from the other nodes. Keep the old directory until `highwater cluster health` reports no problems"
-        );
-        Some(NodeError::Controller { reason })
+        // A refusal is reported once it is saved.
+        let is_failure = !is_of_the_disk && self.context.progress.may_vote() && !self.is_ready();
+        let offline = self.controller().state().offline.filter(|_| is_failure)?;
+        Some(NodeError::Controller { reason: format!("{offline}. {COPY_CONTROLLER_LOG}") })
     }
 
     /// Stops cleanly: rejects new requests and flushes everything that was appended.
@@ -389,6 +408,7 @@ impl Node {
         for partition in self.partitions() {
             partition.close(Rejection::Closing, outbox);
         }
+        self.save_progress(true);
         self.log_problems();
         Ok(())
     }
@@ -400,7 +420,10 @@ impl Node {
 
     /// Starts an election for the controller. A single node also registers itself and creates its replicas.
     fn start_controller(&self, clock: Clock, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
+        // This publishes the image, which names the peers that have to be asked before a vote.
         self.controller().campaign(clock, outbox);
+        self.update_peers(clock.now, outbox);
+        self.context.progress.decide(|| self.context.peers.nodes(), clock.now);
         if self.identity.founders.len() > 1 {
             return Ok(());
         }
@@ -429,6 +452,13 @@ fn open_identity(
 ) -> Result<Identity, NodeError> {
     let mut identity = Identity::open(disk, &options.data_dir, options.node_id, random)?;
     if identity.cluster_id.is_nil() {
+        if !identity.founders.is_empty() {
+            // A new cluster would not know the partitions in this directory, and delete them.
+            return Err(NodeError::Identity(format!(
+                "the data directory {} is waiting to rejoin its cluster: list the nodes of that cluster with --nodes",
+                options.data_dir.display()
+            )));
+        }
         if options.nodes.keys().any(|other| *other != options.node_id) {
             return Err(NodeError::Identity(
                 "the directory does not belong to a cluster yet; its nodes have to form one first".to_owned(),

@@ -27,6 +27,9 @@ impl Node {
             PeerMessage::Raft { message, .. } if node_of(message.to) != self.identity.node_id => {
                 return Err(PeerFrameError::Misdirected(node_of(message.to)));
             }
+            // Rule 21.
+            PeerMessage::Raft { .. } | PeerMessage::Hibernate(_) | PeerMessage::TransferNeeded(_)
+                if !self.context.progress.may_vote() => {}
             PeerMessage::Raft { topic_id, partition, held_by_all, message } => {
                 self.keep_room((topic_id, partition), &message, outbox);
                 self.hosting.deliver((topic_id, partition), *message, held_by_all, outbox);
@@ -73,6 +76,7 @@ impl Node {
 
     /// Handles the end of another node's process: the connection broke, and nobody listens on its address.
     pub fn connection_lost(&self, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
+        self.context.progress.peer_is_down(node_id, clock.now);
         if let Some(is_expected) = self.context.heartbeats.connection_lost(node_id) {
             log_loss(node_id, is_expected);
             self.node_lost(node_id, clock, outbox);
@@ -83,18 +87,20 @@ impl Node {
     pub fn send_heartbeat(&self, clock: Clock, outbox: &mut dyn Outbox) {
         let may_be_rare = || !self.is_stopping() && self.image().has_operations();
         for (node_id, next_in_ms) in self.context.heartbeats.due(clock.now, may_be_rare) {
-            self.context.peers.send(
-                node_id,
-                &PeerMessage::Heartbeat(Heartbeat { next_in_ms, ..self.heartbeat() }),
-                outbox,
-            );
+            self.send_heartbeat_to(node_id, Heartbeat { next_in_ms, ..self.heartbeat() }, outbox);
         }
     }
 
     /// Sends a heartbeat out of turn.
     fn send_extra_heartbeat(&self, to: i32, heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
         let next_in_ms = self.context.heartbeats.next_in_ms(to, clock.now);
-        self.context.peers.send(to, &PeerMessage::Heartbeat(Heartbeat { next_in_ms, ..heartbeat }), outbox);
+        self.send_heartbeat_to(to, Heartbeat { next_in_ms, ..heartbeat }, outbox);
+    }
+
+    /// Sends any heartbeat. One without the report would tell its receiver that this node has seen nothing of its directory.
+    pub(crate) fn send_heartbeat_to(&self, to: i32, heartbeat: Heartbeat, outbox: &mut dyn Outbox) {
+        let directories = Some(self.context.progress.report(to, self.store.durable_sequence()));
+        self.context.peers.send(to, &PeerMessage::Heartbeat(Heartbeat { directories, ..heartbeat }), outbox);
     }
 
     /// Sends heartbeats and handles nodes that have fallen silent.
@@ -132,6 +138,7 @@ impl Node {
     fn receive_heartbeat(&self, from: i32, heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
         let leaders = &self.context.leaders;
         let Some(news) = self.context.heartbeats.receive(from, heartbeat, clock.now) else { return };
+        self.compare_directories(from, heartbeat.directories.unwrap_or_default(), clock, outbox);
         if news.is_back {
             tracing::info!(node_id = from, "node is alive");
         }

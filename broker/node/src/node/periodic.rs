@@ -45,6 +45,7 @@ impl Node {
         self.context.leaders.log_new(clock.now);
         self.context.problems.log_due(clock.now);
         self.update_peers(clock.now, outbox);
+        self.schedule_progress_save(clock.now, outbox);
         self.ask_for_nodes(clock, outbox);
         self.register(clock, outbox);
         self.check_hanging_transactions(clock, outbox);
@@ -130,7 +131,8 @@ impl Node {
 
     /// Asks the controller to replace offline replicas if another node leads the partition: its leader has all
     /// committed records. Without a leader, the rest of the log may still be needed. If the whole disk has failed, the
-    /// process ends soon, and a restart may help. For a replica that has withdrawn, first reports where its log ends.
+    /// process ends soon, and a restart may help. For a replica that has withdrawn, first reports where its log ends. One
+    /// with a conflict waits for an operator (rule 22).
     fn replace_offline_replicas(&self, image: &Image, clock: Clock, outbox: &mut dyn Outbox) {
         let mut due: Vec<OfflineReplica> = Vec::new();
         for one in self.context.offline.lock().values_mut() {
@@ -139,7 +141,7 @@ impl Node {
                 due.push(*one);
             }
         }
-        for OfflineReplica { topic_id, partition, raft_id, end, .. } in due {
+        for OfflineReplica { topic_id, partition, raft_id, end, has_conflict, .. } in due {
             let known = image.partition(topic_id, partition);
             if let Some(end) = end
                 && known.is_some_and(|known| {
@@ -151,7 +153,7 @@ impl Node {
             }
             let leader = self.leader(topic_id, partition).map(|leader| leader.node_id);
             let is_led = leader.is_some_and(|leader| leader != self.identity.node_id && self.is_alive(leader));
-            if is_led && self.check_space().is_ok() {
+            if is_led && !has_conflict && self.check_space().is_ok() {
                 drop(self.ask_controller(Request::ReplaceReplica { topic_id, partition, raft_id }, clock, outbox));
             }
         }

@@ -1,7 +1,7 @@
 //! Recovers a cluster that has lost most of its nodes for good, and with them the controller.
 //!
 //! An operator stops the remaining nodes and chooses one. Its replica of the controller's log continues alone. The
-//! other remaining nodes join it again and keep their partitions.
+//! other remaining nodes join it again and keep their partitions. A directory that its cluster refuses rejoins in the same way.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,8 +16,10 @@ use highwater_storage::store::{OpenedLog, Options, Store};
 use uuid::Uuid;
 
 use crate::base::ids::{CONTROLLER, ReplicaKey, controller_log_name, is_log_name};
-use crate::cluster::identity::Identity;
+use crate::cluster::identity::{Identity, random_uuid};
+use crate::cluster::progress_file::ProgressFile;
 use crate::error::NodeError;
+use crate::peer::directories::Refusal;
 use crate::replica::open::first_snapshot;
 use crate::replica::page_cache_loss::continue_alone;
 use crate::replica::raft_storage::term_number;
@@ -31,6 +33,7 @@ pub struct StoppedNode {
     disk: Arc<dyn Disk>,
     root: PathBuf,
     identity: Identity,
+    progress: ProgressFile,
     store: Arc<Store>,
     controller: Option<OpenedLog>,
 }
@@ -40,16 +43,22 @@ impl StoppedNode {
     pub fn open(disk: Arc<dyn Disk>, root: &Path, random: &mut dyn FnMut() -> u64) -> Result<Self, NodeError> {
         let identity = Identity::read(disk.as_ref(), root)?
             .ok_or_else(|| NodeError::Identity(format!("{} is not the data directory of a node", root.display())))?;
+        let progress = ProgressFile::read(disk.as_ref(), root)?;
         let options = Options { is_log: is_log_name, ..Options::default() };
         let opened = Store::open(Arc::clone(&disk), root, options, random)?;
         let name = controller_log_name();
         let controller = opened.logs.into_iter().find(|opened| opened.log.name() == name);
-        Ok(Self { disk, root: root.to_owned(), identity, store: opened.store, controller })
+        Ok(Self { disk, root: root.to_owned(), identity, progress, store: opened.store, controller })
     }
 
     /// The identity of the directory.
     pub fn identity(&self) -> &Identity {
         &self.identity
+    }
+
+    /// Why no node may run with the directory, if that is written into it.
+    pub fn refusal(&self) -> Option<Refusal> {
+        self.progress.refused()
     }
 
     /// The image in this node's copy of the controller's log, and its last entry.
@@ -62,6 +71,10 @@ impl StoppedNode {
     /// Makes this node decide alone for the cluster from its next start on, with its copy of the controller's log.
     pub fn decide_alone(mut self) -> Result<(), NodeError> {
         let (image, last) = self.image()?;
+        if self.identity.cluster_id.is_nil() || image.cluster_id.is_nil() {
+            let reason = "this directory has given it up in order to rejoin; choose another remaining node".to_owned();
+            return Err(NodeError::Controller { reason });
+        }
         let replica = image.recovery_replica(self.identity.node_id);
         let found = self.controller.as_mut().expect("the log was read above");
         let term = found.hard_state.term.max(term_number(last)) + TERM_GAP;
@@ -79,20 +92,49 @@ impl StoppedNode {
         let own = self.identity.node_id;
         founders.iter_mut().filter(|founder| founder.node_id != own).for_each(|founder| founder.directory_id.clear());
         let cluster_id = self.identity.cluster_id;
-        self.identity.join_cluster(self.disk.as_ref(), &self.root, cluster_id, founders, replica.raft_id)
+        self.identity.join_cluster(self.disk.as_ref(), &self.root, cluster_id, founders, replica.raft_id)?;
+        self.accept_directory()
     }
 
-    /// Makes this node join the recovered cluster at its next start. It keeps its partitions and gets the controller's
-    /// log from the other node. The identity changes first, so that the old Raft id never votes with another log.
-    pub fn rejoin(mut self) -> Result<(), NodeError> {
+    /// Makes this node join its cluster again at its next start. It keeps its partitions and gets the controller's log from the
+    /// others. The identity changes first, so that the old Raft id never votes with another log.
+    pub fn rejoin(mut self, random: &mut dyn FnMut() -> u64) -> Result<(), NodeError> {
+        let is_alone =
+            self.identity.founders.len() < 2 && self.image().is_ok_and(|(image, _)| image.brokers.len() == 1);
+        if is_alone && self.refusal().is_none() {
+            return Err(NodeError::Identity(
+                "this is the only node of its cluster, so there is none to rejoin".to_owned(),
+            ));
+        }
+        if self.refusal().is_some() {
+            // To the controller, this is a new disk: all its replicas get new Raft ids, and learn before they vote (rule 12).
+            self.identity.directory_id = random_uuid(random);
+            self.progress.conflicts.clear();
+        }
         let first = first_snapshot(&self.identity.first_voters());
-        let founders = self.identity.founders.clone();
-        self.identity.join_cluster(self.disk.as_ref(), &self.root, Uuid::nil(), founders, 0)?;
+        let (founders, given_up) = (self.identity.founders.clone(), self.identity.raft_id);
+        self.identity.join_cluster(self.disk.as_ref(), &self.root, Uuid::nil(), founders, given_up)?;
+
         if let Some(before) = self.controller.take() {
+            if before.log.last().index > Index(0) {
+                self.store.keep_files(before.log.id(), before.log.name())?;
+            }
             self.store.delete_log(before.log.id())?;
         }
         self.store.create_log(&controller_log_name(), &first)?;
-        Ok(())
+
+        // What this directory has seen of other nodes may belong to a history that the operator has given up.
+        self.progress.peers.clear();
+        self.accept_directory()
+    }
+
+    /// Ends a refusal. This comes last, so that a crash leaves the directory refused.
+    fn accept_directory(mut self) -> Result<(), NodeError> {
+        if self.progress == ProgressFile::default() {
+            return Ok(());
+        }
+        (self.progress.refusal, self.progress.evidence) = (None, String::new());
+        Ok(self.progress.write(self.disk.as_ref(), &self.root)?)
     }
 
     fn usable(&self) -> Result<&OpenedLog, NodeError> {

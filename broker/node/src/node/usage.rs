@@ -7,8 +7,9 @@ use uuid::Uuid;
 
 use crate::base::outbox::Outbox;
 use crate::cluster::leaders::Leader;
+use crate::context::OfflineReplica;
 use crate::node::Node;
-use crate::peer::messages::{NodeUsage, PeerRequest, PeerResponse, ReplicaUsage};
+use crate::peer::messages::{NodeUsage, PeerRequest, PeerResponse, ReplicaUsage, StoppedReplica};
 use crate::replica::replies::Reply;
 
 impl Node {
@@ -32,6 +33,7 @@ impl Node {
             free_bytes: space.usable(),
             floor_bytes: space.floor,
             image_index: self.image_index(),
+            stopped: self.stopped_replicas(),
             ..NodeUsage::default()
         };
         for replica in self.partitions() {
@@ -45,6 +47,19 @@ impl Node {
             }
         }
         usage
+    }
+
+    /// The offline replicas, except those that have withdrawn with a good log.
+    fn stopped_replicas(&self) -> Vec<StoppedReplica> {
+        let offline = self.context.offline.lock();
+        let stopped =
+            offline.values().filter(|one| one.has_conflict || one.end.is_none_or(|end| end.last.index.0 == 0));
+        let described = |&OfflineReplica { topic_id, partition, has_conflict, .. }: &OfflineReplica| StoppedReplica {
+            topic_id: topic_id.as_bytes().to_vec(),
+            partition,
+            has_conflict,
+        };
+        stopped.map(described).collect()
     }
 
     /// Returns the operation that drains a node, unless a partition would have no majority while that node is stopped.

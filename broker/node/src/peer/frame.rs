@@ -15,6 +15,7 @@ use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 use uuid::Uuid;
 
 use crate::limits::PEER_FRAME_BYTES;
+use crate::peer::directories::DirectoryReport;
 use crate::peer::queue::Lane;
 
 /// Size of the length field, which does not count itself.
@@ -159,6 +160,9 @@ pub struct Heartbeat {
     /// The `follower.replication.throttled.rate` that the sender was started with.
     #[prost(uint64, optional, tag = "9")]
     pub follower_rate: Option<u64>,
+    /// What the sender knows about its own data directory and the receiver's. Older releases send nothing.
+    #[prost(message, optional, tag = "10")]
+    pub directories: Option<DirectoryReport>,
 }
 
 /// How much room a node's disk has.

@@ -152,6 +152,23 @@ pub struct NodeUsage {
     /// Index of the last controller entry in its image.
     #[prost(uint64, tag = "7")]
     pub image_index: u64,
+    /// Its replicas whose logs cannot be used.
+    #[prost(message, repeated, tag = "10")]
+    pub stopped: Vec<StoppedReplica>,
+}
+
+/// A replica that is offline because of its log.
+#[derive(Clone, PartialEq, Message)]
+pub struct StoppedReplica {
+    /// The topic.
+    #[prost(bytes = "vec", tag = "1")]
+    pub topic_id: Vec<u8>,
+    /// The partition.
+    #[prost(int32, tag = "2")]
+    pub partition: i32,
+    /// Its committed entries differ from its leader's. Otherwise the log is damaged, or its disk has failed or is full.
+    #[prost(bool, tag = "3")]
+    pub has_conflict: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -1,5 +1,6 @@
 //! What nodes send each other.
 
+pub mod directories;
 pub(crate) mod effects;
 pub mod frame;
 pub mod messages;

@@ -278,8 +278,13 @@ impl<M: Machine> Replica<M> {
 
     /// Queues Raft messages for the nodes of their receivers.
     pub(crate) fn send(&self, inner: &Inner<M>, messages: Vec<Message>, outbox: &mut dyn Outbox) {
-        let held_by_all = if messages.is_empty() { Index(0) } else { inner.held_by_all(&self.context().heartbeats) };
-        for message in messages {
+        // Rule 21: to Raft, the messages of a node that may not vote yet are lost on the way.
+        if messages.is_empty() || !self.context().progress.may_vote() {
+            return;
+        }
+        let held_by_all = inner.held_by_all(&self.context().heartbeats);
+        for mut message in messages {
+            inner.add_fingerprint(&mut message);
             self.charge_throttle(inner, &message);
             let to = ReplicaId::from_raft_id(message.to).node_id;
             let (topic_id, partition) = (self.key().topic_id, self.key().partition);
@@ -497,7 +502,9 @@ impl<M: Machine> Replica<M> {
             // The controller's replica keeps its Raft id, which the directory's identity holds. It is repaired by a
             // restart or not at all.
             if !topic_id.is_nil() {
-                let broken = OfflineReplica { topic_id, partition, raft_id: self.raft_id, end: None, report_at: None };
+                let raft_id = self.raft_id;
+                let broken =
+                    OfflineReplica { topic_id, partition, raft_id, end: None, has_conflict: false, report_at: None };
                 self.context.offline.lock().insert(self.log.id(), broken);
             }
         }

@@ -7,6 +7,7 @@
 
 pub(crate) mod catch_up;
 pub(crate) mod conf_change;
+pub(crate) mod conflict;
 pub(crate) mod flush_mailbox;
 pub(crate) mod hibernate;
 pub(crate) mod in_sync;

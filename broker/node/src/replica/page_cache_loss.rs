@@ -56,18 +56,19 @@ pub(crate) fn withdrawal_reason(partition: &Partition, raft_id: u64, page_cache:
 
 impl<M: Machine> Replica<M> {
     /// Stops voting and serving, and has the node report to the controller where the log ends. If the replica was
-    /// offline before, its log cannot be trusted.
+    /// offline before, its log cannot be trusted, unless an operator has chosen it in a conflict.
     pub(crate) fn withdraw(self: &Arc<Self>, reason: &str, outbox: &mut dyn Outbox) {
         self.with_lock(|inner| {
-            if reason == CHOSEN_BY_OPERATOR && inner.offline.is_some() {
-                // Either the node has already reported where the log ends, or the log cannot be used.
-                return;
-            }
             let last = if inner.offline.is_none() {
                 self.go_offline(inner, Rejection::Offline { reason: reason.to_owned() }, outbox);
                 inner.folded
-            } else {
+            } else if reason != CHOSEN_BY_OPERATOR {
                 EntryId::default()
+            } else if self.context().progress.has_conflict(self.raft_id()) {
+                inner.folded
+            } else {
+                // Either the node has already reported where the log ends, or the log cannot be used.
+                return;
             };
             if let Some(broken) = self.context().offline.lock().get_mut(&self.log_id())
                 && broken.end.is_none()
@@ -94,7 +95,9 @@ pub(crate) fn has_reported_log(found: &OpenedLog, alone: &SoleVoter) -> bool {
 /// Whether an operator recovered the partition without this log. The chosen replica may since have written other
 /// records, so the log must not be used. The term shows whether the replica has already joined the new Raft group.
 pub(crate) fn is_superseded(found: &OpenedLog, partition: &Partition, raft_id: u64) -> bool {
-    let is_chosen = partition.sole_voter.is_some_and(|alone| alone.raft_id == raft_id);
+    // A partition that starts empty has no chosen log.
+    let is_chosen =
+        partition.sole_voter.is_some_and(|alone| alone.raft_id == raft_id && alone.last != EntryId::default());
     let term = found.hard_state.term.max(term_number(found.log.last()));
     !is_chosen && term < partition.recovered_in_term && !planted!(OldHistoryKept)
 }

@@ -13,6 +13,7 @@ use crate::base::outbox::Outbox;
 use crate::cluster::heartbeats::Heartbeats;
 use crate::error::Rejection;
 use crate::limits::{ELECTION_TICKS, NEARLY_CAUGHT_UP_ENTRIES, RAFT_TICK_MS, RANDOM_TICKS};
+use crate::peer::directories::Refusal;
 use crate::peer::frame::{Hibernate, TransferNeeded};
 use crate::replica::conf_change::WantedMembers;
 use crate::replica::raft_storage::RaftStorage;
@@ -52,6 +53,16 @@ impl<M: Machine> Replica<M> {
         });
     }
 
+    /// Starts an election after the random part of the timeout, unless there is a leader. Nodes that start together would split the votes.
+    pub(crate) fn campaign_soon(self: &Arc<Self>, clock: Clock, outbox: &mut dyn Outbox) {
+        self.locked_step(outbox, |_, inner, _| {
+            if inner.takes_input() && inner.raw.raft.leader_id == 0 {
+                inner.raw.raft.election_elapsed = inner.raw.raft.election_elapsed.max(ELECTION_TICKS);
+                inner.next_tick = inner.next_tick.map(|_| clock.now);
+            }
+        });
+    }
+
     /// Runs everything that is due by now in Raft and in the machine.
     pub(crate) fn tick(self: &Arc<Self>, clock: Clock, outbox: &mut dyn Outbox) {
         self.locked_step(outbox, |replica, inner, outbox| {
@@ -68,6 +79,7 @@ impl<M: Machine> Replica<M> {
                 inner.randomize_election_timeout(replica.context().election_seed);
                 replica.handle_readys(inner, outbox);
                 replica.report_followers(inner, clock.now, outbox);
+                replica.queue_commit_index(inner);
                 replica.hibernate_if_idle(inner, outbox);
             }
             replica.expire_machine(inner, clock, outbox);
@@ -92,8 +104,15 @@ impl<M: Machine> RaftReplica for Replica<M> {
                 return;
             }
             if let Some(reason) = inner.lost_entries(&message) {
+                if replica.is_controller {
+                    let evidence = "the controller's leader has confirmations of entries that this copy lacks";
+                    replica.context().progress.refuse(Refusal::OldCopy, evidence.to_owned());
+                }
                 replica.go_offline(inner, Rejection::Offline { reason }, outbox);
                 return;
+            }
+            if inner.conflicts_with(&message) {
+                return replica.stop_for_conflict(inner, outbox);
             }
             if inner.takes_back_entries(&message) || inner.throttled.ignores(&message) {
                 return;
@@ -108,8 +127,13 @@ impl<M: Machine> RaftReplica for Replica<M> {
             {
                 message.index = progress.next_idx - 1;
             }
+            let is_append = message.get_msg_type() == MessageType::MsgAppend && message.term >= inner.raw.raft.term;
+            let last_sent = message.index.saturating_add(message.get_entries().len() as u64);
             if let Err(error) = inner.raw.step(message) {
                 tracing::debug!(replica = %replica.key(), %error, "Raft rejected a message from a peer");
+            }
+            if is_append {
+                inner.confirm_only(last_sent);
             }
             inner.randomize_election_timeout(replica.context().election_seed);
         });
@@ -142,7 +166,10 @@ impl<M: Machine> RaftReplica for Replica<M> {
     }
 
     fn hibernate(self: Arc<Self>, rest: &Hibernate, outbox: &mut dyn Outbox) {
-        self.locked_step(outbox, |_, inner, _| inner.hibernate(rest));
+        self.locked_step(outbox, |replica, inner, _| {
+            replica.queue_commit_index(inner);
+            inner.hibernate(rest);
+        });
     }
 
     fn node_lost(self: Arc<Self>, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {

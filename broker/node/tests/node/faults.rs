@@ -253,7 +253,7 @@ fn a_partition_whose_folder_is_gone_is_offline_until_it_is_back() {
     disk.rename(folder.as_ref(), aside.as_ref()).expect("moves the folder away");
     let mut bench = bench.reopened(disk);
     for _ in 0..3 {
-        assert!(offline(&bench, bad).contains("put it back, or delete the topic"));
+        assert!(offline(&bench, bad).contains("put it back, or see `highwater partition recover"));
         assert!(is_offline(&bench.refused(bad, &Sent::new("later"))));
         bench.produce(good, &Sent::new("after"));
         bench = bench.after_kill();

@@ -1,0 +1,342 @@
+//! Notices a data directory that was restored from an old copy (rule 21).
+//!
+//! Each heartbeat says how far the sender's directory has come, and how far the sender has seen the receiver's come. A node that has
+//! not been where another one saw it has forgotten votes and acknowledgements. So a starting node takes no part in Raft until it has
+//! heard from every peer, or has waited long enough for the rest.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use highwater_protocol::ids::Monotonic;
+use parking_lot::Mutex;
+use uuid::Uuid;
+
+use crate::cluster::progress_file::ProgressFile;
+use crate::limits::{COMPARE_DOWN_MS, COMPARE_WAIT_MS};
+use crate::peer::directories::{DirectoryReport, Mark, Refusal};
+
+/// What this node knows about its own data directory and those of its peers.
+pub(crate) struct Progress {
+    /// This directory and this process. The sequence number is that of the start.
+    start: Mark,
+    may_vote: AtomicBool,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    file: ProgressFile,
+    /// The file on the disk lacks something.
+    is_changed: bool,
+    /// What it lacks should not wait for the next periodic save.
+    is_urgent: bool,
+    /// The file on the disk has the run of this process. Only then may others remember its marks.
+    is_run_saved: bool,
+    /// The peers that this process has compared its directory with.
+    peers: BTreeMap<i32, Comparison>,
+    /// When this process started, or first heard from one of them.
+    last_news: Monotonic,
+    /// When a peer's port last refused a connection.
+    refused_at: BTreeMap<i32, Monotonic>,
+    /// The cluster has registered this process, and its partitions take part in Raft.
+    is_serving: bool,
+    /// The controller has rejected this directory.
+    is_excluded: bool,
+}
+
+/// The result of the newest comparison with a peer.
+#[derive(Clone, Copy, Default)]
+struct Comparison {
+    /// The peer's mark of this directory, if it is of an earlier process.
+    replaced: Option<Mark>,
+    /// This directory never reached that mark.
+    is_old_copy: bool,
+    /// Why the peer exits, if it has said so.
+    refusal: Option<Refusal>,
+}
+
+impl Progress {
+    /// Begins the run of a process whose first journal record has this sequence number.
+    pub(crate) fn new(
+        mut file: ProgressFile,
+        directory: Uuid,
+        incarnation: u64,
+        sequence: u64,
+        now: Monotonic,
+    ) -> Self {
+        file.begin_run(incarnation, sequence);
+        Self {
+            start: Mark { directory: directory.as_u64_pair().1, incarnation, sequence },
+            may_vote: AtomicBool::new(false),
+            state: Mutex::new(State { file, last_news: now, ..State::default() }),
+        }
+    }
+
+    /// Whether the replicas of this node may send and receive Raft messages.
+    pub(crate) fn may_vote(&self) -> bool {
+        self.may_vote.load(Ordering::Acquire)
+    }
+
+    /// Decides again whether they may. Returns whether they have just begun to.
+    pub(crate) fn decide(&self, peers: impl FnOnce() -> Vec<i32>, now: Monotonic) -> bool {
+        let state = self.state.lock();
+        let has_waited = |ms| state.last_news.after_ms(ms) <= now;
+        let is_down = |peer| state.refused_at.get(&peer).is_some_and(|at| at.after_ms(COMPARE_DOWN_MS) > now);
+        let is_settled = |peer| state.peers.contains_key(&peer) || is_down(peer) && has_waited(COMPARE_DOWN_MS);
+        let mut is_compared = state.is_serving || has_waited(COMPARE_WAIT_MS) || peers().into_iter().all(is_settled);
+        if planted!(VotesBeforeComparing) {
+            is_compared = true;
+        }
+        let may_vote = is_compared && state.file.refusal.is_none();
+        !self.may_vote.swap(may_vote, Ordering::AcqRel) && may_vote
+    }
+
+    /// Notes that nobody listens on the address of a peer.
+    pub(crate) fn peer_is_down(&self, node_id: i32, now: Monotonic) {
+        self.state.lock().refused_at.insert(node_id, now);
+    }
+
+    /// Notes that the partitions of this node are about to run. Returns `false` if they must not.
+    pub(crate) fn begin_serving(&self) -> bool {
+        let mut state = self.state.lock();
+        state.is_serving |= self.may_vote();
+        state.is_serving && state.file.refusal.is_none()
+    }
+
+    /// Returns what a heartbeat to a peer says. `sequence` is that of the journal's newest durable record.
+    pub(crate) fn report(&self, to: i32, sequence: u64) -> DirectoryReport {
+        let state = self.state.lock();
+        let comparison = state.peers.get(&to).copied().unwrap_or_default();
+        // An old copy that is stopped in time must leave no mark, or the newer directory would look like the old one.
+        let has_mark = state.is_run_saved && state.is_serving && state.file.refusal.is_none();
+        DirectoryReport {
+            sender: has_mark.then_some(Mark { sequence, ..self.start }),
+            receiver: state.file.peers.get(&to).copied(),
+            replaces: comparison.replaced,
+            is_old_copy: comparison.is_old_copy,
+            refusal: state.file.refusal.or(state.is_excluded.then_some(Refusal::Excluded.into())),
+        }
+    }
+
+    /// Handles what a peer's heartbeat says.
+    pub(crate) fn receive(&self, from: i32, report: DirectoryReport, sequence: u64, now: Monotonic) {
+        let state = &mut *self.state.lock();
+        self.compare(state, from, report, sequence, now);
+        self.remember(state, from, report);
+    }
+
+    /// Compares this directory with what a peer has seen of it.
+    fn compare(&self, state: &mut State, from: i32, report: DirectoryReport, sequence: u64, now: Monotonic) {
+        let own = Mark { sequence, ..self.start };
+        let lost =
+            report.receiver.filter(|seen| seen.directory == own.directory && !state.file.has_reached(*seen, own));
+        let before = state.peers.get(&from).copied();
+
+        if let Some(seen) = lost {
+            // Once the cluster has continued with this directory, to stop would undo nothing: the peer has to. But a peer that
+            // agreed earlier shows that the running process itself was set back, with a snapshot of its virtual machine.
+            let is_too_late = state.is_serving && before.is_none_or(|before| before.is_old_copy);
+            if !is_too_late {
+                let evidence = format!(
+                    "node {from} has seen it at record {} of its journal, which this copy lacks",
+                    seen.sequence
+                );
+                return self.refuse_locked(state, Refusal::OldCopy, evidence);
+            }
+            if before.is_none() {
+                tracing::error!(
+                    node_id = from,
+                    "this node was started from an old copy of its data directory, and the only nodes that could tell were away. Acknowledged records may be missing; see `highwater cluster health`"
+                );
+            }
+        }
+
+        if before.is_none() {
+            // Nodes often start together. The one that knows better may be just behind this peer.
+            state.last_news = now;
+        }
+        let comparison = Comparison {
+            replaced: report.receiver.filter(|seen| seen.incarnation != own.incarnation),
+            is_old_copy: lost.is_some(),
+            refusal: report.refusal.and_then(|number| Refusal::try_from(number).ok()),
+        };
+        state.peers.insert(from, comparison);
+    }
+
+    /// Remembers how far a peer's directory has come. The mark of another process counts only after that process has seen the old one.
+    fn remember(&self, state: &mut State, from: i32, report: DirectoryReport) {
+        let known = state.file.peers.get(&from).copied();
+        if report.is_old_copy && report.replaces == known {
+            let evidence =
+                format!("node {from} was started from an old copy while this node was away, and the cluster continued");
+            return self.refuse_locked(state, Refusal::Conflict, evidence);
+        }
+
+        let Some(mark) = report.sender else { return };
+        match known {
+            Some(known) if known.incarnation == mark.incarnation && known.sequence >= mark.sequence => return,
+            Some(known) if known.incarnation == mark.incarnation => {}
+            Some(_) if report.replaces != known => return,
+            _ => state.is_urgent = true,
+        }
+        state.file.peers.insert(from, mark);
+        state.is_changed = true;
+    }
+
+    /// Takes this node out of Raft for good, also at later starts.
+    pub(crate) fn refuse(&self, refusal: Refusal, evidence: String) {
+        self.refuse_locked(&mut self.state.lock(), refusal, evidence);
+    }
+
+    fn refuse_locked(&self, state: &mut State, refusal: Refusal, evidence: String) {
+        self.may_vote.store(false, Ordering::Release);
+        if state.file.refusal.is_none() {
+            (state.file.refusal, state.file.evidence) = (Some(refusal.into()), evidence);
+            (state.is_changed, state.is_urgent) = (true, true);
+        }
+    }
+
+    /// Notes that the controller has rejected this directory, so that the peers hear of it.
+    pub(crate) fn exclude(&self) {
+        self.state.lock().is_excluded = true;
+    }
+
+    /// Why a peer has exited, if its last heartbeat said so.
+    pub(crate) fn refusal_of(&self, node_id: i32) -> Option<Refusal> {
+        self.state.lock().peers.get(&node_id)?.refusal
+    }
+
+    /// Whether a replica has stopped because its committed entries differ from its leader's, in this process or an earlier one.
+    pub(crate) fn has_conflict(&self, raft_id: u64) -> bool {
+        self.state.lock().file.conflicts.contains(&raft_id)
+    }
+
+    /// Notes that it has, or that such a replica is gone.
+    pub(crate) fn set_conflict(&self, raft_id: u64, has_conflict: bool) {
+        let mut state = self.state.lock();
+        if state.file.conflicts.contains(&raft_id) != has_conflict {
+            state.file.conflicts.retain(|other| *other != raft_id);
+            state.file.conflicts.extend(has_conflict.then_some(raft_id));
+            state.is_changed = true;
+        }
+    }
+
+    /// Returns the file if it should be saved now. `is_due` says that it is time for what is not urgent, and `has_marks` that the
+    /// cluster exchanges marks.
+    pub(crate) fn unsaved(&self, is_due: bool, has_marks: bool) -> Option<ProgressFile> {
+        let mut state = self.state.lock();
+        let is_changed = state.is_changed || has_marks && !state.is_run_saved;
+        if !(is_changed && (is_due || state.is_urgent)) {
+            return None;
+        }
+        (state.is_changed, state.is_urgent) = (false, false);
+        Some(state.file.clone())
+    }
+
+    /// Notes whether that file was saved.
+    pub(crate) fn saved(&self, is_saved: bool, has_marks: bool) {
+        let mut state = self.state.lock();
+        state.is_run_saved |= is_saved && has_marks;
+        state.is_changed |= !is_saved;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The node under test is 2, and its directory is at sequence 50.
+    fn started(file: ProgressFile) -> Progress {
+        let progress = Progress::new(file, Uuid::from_u128(2), 22, 50, Monotonic(0));
+        progress.saved(true, true);
+        progress
+    }
+
+    fn mark(directory: u64, incarnation: u64, sequence: u64) -> Mark {
+        Mark { directory, incarnation, sequence }
+    }
+
+    fn has_seen(receiver: Mark) -> DirectoryReport {
+        DirectoryReport { receiver: Some(receiver), ..DirectoryReport::default() }
+    }
+
+    fn may_vote(progress: &Progress, ms: u64) -> bool {
+        progress.decide(|| vec![1, 3], Monotonic(ms));
+        progress.may_vote()
+    }
+
+    fn refusal(progress: &Progress) -> Option<Refusal> {
+        progress.state.lock().file.refused()
+    }
+
+    #[test]
+    fn a_node_votes_once_all_peers_agree_or_the_rest_stays_away() {
+        let progress = started(ProgressFile::default());
+        assert!(!may_vote(&progress, 0));
+        assert!(may_vote(&progress, COMPARE_WAIT_MS));
+
+        progress.receive(3, DirectoryReport::default(), 50, Monotonic(10_000));
+        assert!(!may_vote(&progress, 10_001), "node 1 may be starting, too");
+        assert!(!progress.begin_serving());
+        progress.receive(1, has_seen(mark(2, 21, 49)), 50, Monotonic(10_002));
+        assert!(may_vote(&progress, 10_002));
+    }
+
+    #[test]
+    fn a_node_waits_less_for_a_peer_that_is_known_to_be_down() {
+        let progress = started(ProgressFile::default());
+        progress.receive(3, DirectoryReport::default(), 50, Monotonic(0));
+        progress.peer_is_down(1, Monotonic(100));
+        assert!(!may_vote(&progress, 100));
+        assert!(may_vote(&progress, COMPARE_DOWN_MS));
+        assert!(!may_vote(&progress, 100 + COMPARE_DOWN_MS), "it listens now, and is recovering its logs");
+    }
+
+    #[test]
+    fn an_old_copy_is_refused_and_does_not_replace_the_mark_that_shows_it() {
+        let progress = started(ProgressFile::default());
+        progress.receive(1, has_seen(mark(2, 21, 70)), 50, Monotonic(0));
+        assert!(!may_vote(&progress, 60_000));
+        assert_eq!(progress.unsaved(false, true).and_then(|file| file.refused()), Some(Refusal::OldCopy));
+        let report = progress.report(1, 90);
+        assert_eq!((report.sender, report.replaces), (None, None));
+    }
+
+    #[test]
+    fn a_mark_of_another_directory_says_nothing() {
+        let progress = started(ProgressFile::default());
+        progress.receive(1, has_seen(mark(99, 21, 70)), 50, Monotonic(0));
+        assert_eq!((refusal(&progress), progress.report(1, 50).replaces), (None, Some(mark(99, 21, 70))));
+    }
+
+    #[test]
+    fn the_peer_stops_if_the_cluster_has_continued_with_the_old_copy() {
+        let seen = mark(2, 21, 70);
+        let copy = started(ProgressFile::default());
+        assert!(may_vote(&copy, COMPARE_WAIT_MS) && copy.begin_serving());
+        let file = ProgressFile { peers: [(2, seen)].into(), ..ProgressFile::default() };
+        let peer = Progress::new(file, Uuid::from_u128(1), 11, 500, Monotonic(0));
+
+        peer.receive(2, copy.report(1, 80), 500, Monotonic(0));
+        assert_eq!(peer.report(2, 500).receiver, Some(seen), "the copy has not compared yet");
+        for _ in 0..2 {
+            copy.receive(1, peer.report(2, 500), 80, Monotonic(0));
+        }
+        peer.receive(2, copy.report(1, 80), 500, Monotonic(0));
+        assert_eq!((refusal(&copy), refusal(&peer)), (None, Some(Refusal::Conflict)));
+    }
+
+    /// A virtual machine was set back with its memory. Its peers have all data, and must not be the ones that stop.
+    #[test]
+    fn a_running_process_that_was_set_back_is_refused() {
+        for later in [mark(2, 22, 70), mark(2, 23, 70)] {
+            let progress = started(ProgressFile::default());
+            for peer in [1, 3] {
+                progress.receive(peer, has_seen(mark(2, 22, 50)), 50, Monotonic(0));
+            }
+            assert!(may_vote(&progress, 0) && progress.begin_serving());
+            progress.receive(1, has_seen(later), 60, Monotonic(1));
+            assert_eq!(refusal(&progress), Some(Refusal::OldCopy));
+        }
+    }
+}

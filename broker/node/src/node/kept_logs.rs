@@ -1,0 +1,38 @@
+//! Logs that the cluster no longer uses, but that may hold the last copy of acknowledged records. Their files are kept (rule 22).
+
+use std::sync::Arc;
+
+use highwater_core::controller::image::Partition;
+use highwater_core::machine::Machine;
+use highwater_protocol::ids::Offset;
+use highwater_storage::error::StorageError;
+use highwater_storage::journal::record::LogId;
+use highwater_storage::store::OpenedLog;
+
+use crate::node::Node;
+use crate::replica::Replica;
+
+impl Node {
+    /// Deletes a log, and keeps its files in a folder whose name begins with `label`. If they cannot be kept, the log stays.
+    pub(crate) fn set_log_aside(&self, log: LogId, label: &str) -> Result<(), StorageError> {
+        if let Some(folder) = self.store.keep_files(log, label)? {
+            let message = "kept the files of a log that the cluster continues without. `highwater inspect FOLDER --records` prints its records; delete the folder when you no longer need them";
+            self.context.problems.warn(folder.display().to_string(), message);
+        }
+        self.store.delete_log(log)
+    }
+}
+
+/// Whether a log has had records. Nobody knows that of a damaged one.
+pub(crate) fn has_records(found: &OpenedLog) -> bool {
+    found.damage.is_some() || found.log.next_offset() > Offset(0)
+}
+
+/// Whether a replica that is being removed may have records that its partition lacks: it differs from its leader, or an operator
+/// has recovered the partition without it.
+pub(crate) fn may_be_last_copy<M: Machine>(node: &Node, replica: &Arc<Replica<M>>, partition: &Partition) -> bool {
+    let status = replica.raft_status();
+    let is_left_out = status.term < partition.recovered_in_term;
+    let has_records = status.is_offline || replica.reader().next_offset() > Offset(0);
+    node.context.progress.has_conflict(status.raft_id) || is_left_out && has_records
+}

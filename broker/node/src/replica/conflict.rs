@@ -1,0 +1,124 @@
+//! A replica whose committed entries differ from its leader's (rule 22).
+//!
+//! Raft rules that out only while no voter forgets anything. After a node ran from an old copy of its directory, a group can have two
+//! histories, even with the same terms. Raft would not notice, so each append is compared with the log first. A replica that differs
+//! stops, and keeps its files until an operator has chosen a history.
+
+use bytes::Bytes;
+use highwater_core::config::topic::FlushMode;
+use highwater_core::machine::Machine;
+use highwater_protocol::ids::Index;
+use highwater_storage::entry::fingerprint;
+use highwater_storage::journal::record::Change;
+use raft::ProgressState;
+use raft::eraftpb::{EntryType, Message, MessageType};
+
+use crate::base::flush::{FlushRequest, FlushWaiter};
+use crate::base::outbox::Outbox;
+use crate::error::Rejection;
+use crate::peer::directories::Refusal;
+use crate::replica::locked_step::journal_hard_state;
+use crate::replica::{Inner, Replica};
+
+/// Why such a replica is offline.
+const CONFLICT: &str = "its committed entries differ from those of the leader, so it may have the last copy of acknowledged records; choose whose records count with `highwater partition recover`";
+
+impl<M: Machine> Replica<M> {
+    /// Takes this replica offline, so that nothing but an operator's choice replaces it.
+    pub(crate) fn stop_for_conflict(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
+        let context = self.context();
+        if self.is_controller {
+            let evidence = "its copy of the controller's log has committed entries that the leader lacks";
+            context.progress.refuse(Refusal::Conflict, evidence.to_owned());
+            return self.go_offline(inner, Rejection::Closing, outbox);
+        }
+
+        context.progress.set_conflict(self.raft_id(), true);
+        self.go_offline(inner, Rejection::Offline { reason: CONFLICT.to_owned() }, outbox);
+        if let Some(offline) = context.offline.lock().get_mut(&self.log_id()) {
+            offline.has_conflict = true;
+        }
+    }
+
+    /// Lets the commit index go along with the next flush. Otherwise a killed node would take the last records of an idle partition for
+    /// uncommitted, and let a leader with another history truncate them.
+    pub(crate) fn queue_commit_index(&self, inner: &mut Inner<M>) {
+        // With `flush.mode=os`, the entries themselves are not durable.
+        if inner.takes_input()
+            && inner.machine.flush_mode() != FlushMode::Os
+            && let Some(state) = inner.unqueued_hard_state.take()
+            && let Some(target) = self.context().target(self.log_id())
+        {
+            self.context().flush.push(FlushRequest {
+                target,
+                log: self.log.clone(),
+                changes: vec![Change::HardState(journal_hard_state(&state))],
+                waiter: FlushWaiter::Nobody,
+                bytes: 0,
+                sync_segments: false,
+            });
+        }
+    }
+}
+
+impl<M: Machine> Inner<M> {
+    /// Adds the fingerprint of the previous entry to an append, while the leader looks for the place where the follower's log agrees
+    /// with its own. Raft does not use the context of an append.
+    pub(crate) fn add_fingerprint(&self, message: &mut Message) {
+        let is_probe = |to| self.raw.raft.prs().get(to).is_some_and(|follower| follower.state == ProgressState::Probe);
+        if message.get_msg_type() == MessageType::MsgAppend && is_probe(message.to) {
+            message.context = self.fingerprint(Index(message.index)).unwrap_or_default();
+        }
+    }
+
+    /// Whether an append of the current leader contradicts this log.
+    pub(crate) fn conflicts_with(&self, message: &Message) -> bool {
+        let raft = &self.raw.raft;
+        if message.get_msg_type() != MessageType::MsgAppend || message.term < raft.term {
+            return false;
+        }
+        let known = message.get_entries().iter().take_while(|entry| entry.index <= self.folded.index.0);
+        let has_term = |index: u64, term: u64| raft.raft_log.match_term(index, term);
+
+        let base = self.raw.store().base().index.0;
+        let is_committed = |index: u64| base < index && index <= raft.raft_log.committed;
+        let mut ids = known.clone().map(|entry| (entry.index, entry.term)).chain([(message.index, message.log_term)]);
+        if ids.any(|(index, term)| is_committed(index) && !has_term(index, term)) {
+            return true;
+        }
+
+        // Raft takes entries with the same index and term for equal. If the newest two are, so are those before them.
+        let frames = known.filter(|entry| entry.get_entry_type() == EntryType::EntryNormal && !entry.data.is_empty());
+        let newest = frames.filter(|entry| has_term(entry.index, entry.term)).last();
+        let (index, theirs) = match newest {
+            Some(entry) => (entry.index, fingerprint(&entry.data)),
+            None if message.context.is_empty() || !has_term(message.index, message.log_term) => return false,
+            None => (message.index, Some(message.context.clone())),
+        };
+        self.fingerprint(Index(index)).is_some_and(|own| Some(own) != theirs)
+    }
+
+    /// Lowers the response to an append that ends at `compared`. Raft confirms all committed entries without looking at any, and the
+    /// leader would never send the rest to be compared.
+    pub(crate) fn confirm_only(&mut self, compared: u64) {
+        let base = self.raw.store().base().index.0;
+        if let Some(response) = self.raw.raft.msgs.last_mut()
+            && response.get_msg_type() == MessageType::MsgAppendResponse
+            && !response.reject
+        {
+            response.index = response.index.min(compared.max(base));
+        }
+    }
+
+    /// Returns the fingerprint of an entry, unless compaction may have changed it, or the read would wait for the disk.
+    fn fingerprint(&self, index: Index) -> Option<Bytes> {
+        let store = self.raw.store();
+        let reader = store.log.reader();
+        if index <= store.base().index || !reader.has_entries_in_memory(index, 0) {
+            return None;
+        }
+        // Whatever needs a damaged entry reports the damage.
+        let entries = reader.entries(index, index.next(), 0).ok()?;
+        fingerprint(&entries.first()?.frame)
+    }
+}
