@@ -56,6 +56,10 @@ pub enum Fault {
     Rot,
     /// A host loses its disk for good, and comes back with an empty one.
     LostDisk,
+    /// A host is restored from an old copy of its directory.
+    OldCopy,
+    /// A host starts on an empty directory, and later on its real one again.
+    EmptyDirectory,
     /// A partition is moved to other nodes.
     Move,
     /// A client asks for another leader.
@@ -69,7 +73,7 @@ pub enum Fault {
 }
 
 /// All faults.
-pub const MENU: [Fault; 29] = [
+pub const MENU: [Fault; 31] = [
     Fault::Kill,
     Fault::PowerCut,
     Fault::Blackout,
@@ -99,6 +103,8 @@ pub const MENU: [Fault; 29] = [
     Fault::Balance,
     Fault::Drain,
     Fault::Remove,
+    Fault::OldCopy,
+    Fault::EmptyDirectory,
 ];
 
 /// Chooses the faults of a run.

@@ -65,6 +65,10 @@ impl World {
     /// Checks that every replica that came back kept its promises.
     pub(super) fn verify(&mut self, host: usize) {
         let Some(node) = self.hosts[host].node().cloned() else { return };
+        if self.runs_old_copy() == Some(host) {
+            // It has broken its promises, and so must not say anything.
+            return;
+        }
         for standing in node.raft_statuses() {
             let place = (standing.topic_id, standing.partition);
             if !self.hosts[host].verified.insert(place) {
@@ -80,7 +84,8 @@ impl World {
         let fault = self.nemesis.draw(&mut self.chance);
         let host = usize::try_from(self.chance.below(self.hosts.len() as u64)).unwrap_or(0);
         let lasts = self.chance.between(SECOND / 100, 15 * SECOND);
-        if self.befall(fault, host, lasts) {
+        // These two count when the earlier directory comes back.
+        if self.befall(fault, host, lasts) && ![Fault::OldCopy, Fault::EmptyDirectory].contains(&fault) {
             self.nemesis.count(fault);
         }
         self.at(lasts, Event::Heal);
@@ -92,6 +97,11 @@ impl World {
         let (own, neighbour) = (self.nodes[host], self.nodes[other]);
         let disk = self.hosts[host].disk.clone();
         match fault {
+            // What an old copy is promised holds only while its witness can be reached.
+            _ if self.runs_old_copy().is_some() => return false,
+            Fault::Remove if self.old_directory.is_some() => return false,
+            Fault::OldCopy => return self.copy_directory(host, lasts),
+            Fault::EmptyDirectory => return self.start_without_mount(host, lasts),
             Fault::Kill => self.crash(host, false),
             Fault::PowerCut => self.crash(host, true),
             Fault::Blackout => (0..self.hosts.len()).for_each(|host| self.crash(host, true)),
@@ -238,6 +248,7 @@ impl World {
             self.hosts[host].disk.after_kill()
         };
         self.hosts[host].stop(disk);
+        self.lose_witness(host);
         let node_id = self.nodes[host];
         for other in 0..self.hosts.len() {
             // If the host still has power, its kernel closes the connections.

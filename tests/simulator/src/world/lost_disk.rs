@@ -21,13 +21,14 @@ impl World {
     }
 
     /// Whether every Raft group has all its replicas with good logs.
-    fn has_all_copies(&self, image: &Image) -> bool {
+    pub(super) fn has_all_copies(&self, image: &Image) -> bool {
         let is_whole = |partition: &Partition| {
             let Partition { joining, leaving, lost, reassigned_from: before, replicas, .. } = partition;
             joining.is_empty() && leaving.is_empty() && lost.is_empty() && before.is_empty() && replicas.len() >= COPIES
         };
         let mut all = image.topics().flat_map(|topic| &topic.partitions).chain(&image.controllers);
         self.lost_disk.is_none()
+            && self.old_directory.is_none()
             && self.rotten.is_empty()
             && all.all(is_whole)
             && (0..self.hosts.len()).all(|host| self.broken_on(host).is_empty())

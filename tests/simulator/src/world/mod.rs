@@ -5,6 +5,7 @@ mod faults;
 mod held;
 mod lost_disk;
 mod nodes;
+mod old_directory;
 mod operator;
 mod page_cache;
 mod polls;
@@ -84,6 +85,8 @@ enum Event {
     Operate,
     Fault,
     Heal,
+    /// An operator brings back an earlier directory, or tries this many more times.
+    Restore(u32),
 }
 
 /// An event of a process.
@@ -162,6 +165,8 @@ pub struct World {
     rotted: BTreeSet<(usize, PartitionId)>,
     /// A host with a lost disk and the id of the lost directory, until the cluster has replaced it.
     lost_disk: Option<(usize, Uuid)>,
+    /// A host that gets an earlier directory back, until it serves again.
+    old_directory: Option<old_directory::OldDirectory>,
     /// Index of the newest image by which the operator has looked after nodes.
     seen_image_index: u64,
     /// The first topic has `flush.mode=os`.
@@ -210,6 +215,8 @@ impl World {
         if has_page_cache {
             // After a disk error nobody knows what such a replica still has: a page may have been written or not.
             nemesis.leave_out(&[Fault::FailedSync, Fault::LostWriteBack]);
+            // An earlier directory may have records that most replicas have lost since, and then waits for an operator's choice.
+            nemesis.leave_out(&[Fault::OldCopy, Fault::EmptyDirectory]);
         }
         let mut world = Self {
             now_us: 0,
@@ -245,6 +252,7 @@ impl World {
             rotten: BTreeMap::new(),
             rotted: BTreeSet::new(),
             lost_disk: None,
+            old_directory: None,
             seen_image_index: 0,
             has_page_cache,
             in_page_cache: None,
@@ -361,6 +369,10 @@ impl World {
                 self.heal();
                 Ok(())
             }
+            Event::Restore(attempts) => {
+                self.restore(attempts);
+                Ok(())
+            }
         }
     }
 
@@ -384,6 +396,7 @@ impl World {
                 if self.with(host, |node, _, effects| node.maintain(effects).is_err()) == Some(true) {
                     self.crash(host, false);
                 }
+                self.look_after_directory(host)?;
             }
             ProcessEvent::Retain => {
                 self.inside(RETENTION_US, host, ProcessEvent::Retain);

@@ -13,7 +13,7 @@ impl World {
     /// Cuts the power of a host and flips a bit of one of its logs. Returns false if no partition can do without its
     /// replica there.
     pub(super) fn rot(&mut self, host: usize, after_us: u64) -> bool {
-        if self.lost_disk.is_some() {
+        if self.lost_disk.is_some() || self.old_directory.is_some() {
             return false;
         }
         let node_id = self.nodes[host];

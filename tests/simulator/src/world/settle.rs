@@ -169,6 +169,9 @@ impl World {
         if let Some(down) = self.hosts.iter().find(|host| host.node().is_none()) {
             return Err(Violation(format!("node {} is not running {after}", down.node_id)));
         }
+        if self.old_directory.is_some() {
+            return Err(Violation(format!("a node with an earlier directory does not serve {after}")));
+        }
         if self.topics.is_empty() {
             return Err(Violation(format!("there are no topics {after}")));
         }

@@ -68,8 +68,15 @@ impl World {
                 Ok(PeerMessage::Raft { topic_id, partition, message, .. }) => {
                     Some(RaftPromise::of((topic_id, partition), &message))
                 }
+                Ok(PeerMessage::Heartbeat(heartbeat)) => {
+                    self.note_witness(host, to, heartbeat);
+                    None
+                }
                 _ => None,
             };
+            if said.is_some() && self.runs_old_copy() == Some(host) {
+                self.violation.get_or_insert(Violation(format!("node {from} takes part in Raft with an old copy")));
+            }
             if let Some(Err(violation)) = said.map(|said| self.watch.leaves(&said)) {
                 self.violation.get_or_insert(violation);
             }
@@ -169,7 +176,7 @@ impl World {
         let formed = forming.receive_response(answer, now, &mut || source.draw());
         let formed = match formed {
             // The old process still seems to be alive, so the operator restarts the node.
-            Err(_) if self.lost_disk.is_some_and(|(lost, _)| lost == host) => {
+            Err(_) if self.lost_disk.is_some_and(|(lost, _)| lost == host) || self.has_old_directory(host) => {
                 self.crash(host, false);
                 return Ok(());
             }

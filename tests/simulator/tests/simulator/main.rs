@@ -8,6 +8,7 @@ mod leadership;
 mod log_lines;
 mod members;
 mod nodes;
+mod old_copies;
 mod recovery;
 mod story;
 mod transactions;
