@@ -15,6 +15,12 @@ pub enum NodeOperation {
     Balance = 5,
     /// Cancel planned moves and removals.
     Cancel = 6,
+    /// Let partitions continue with their replicas on a node alone.
+    Recover = 7,
+    /// Let partitions start again on a node, without records.
+    RecoverEmpty = 8,
+    /// Replace replicas on a node whose committed entries differ from their leaders'.
+    ReplaceConflicting = 9,
 }
 
 impl NodeOperation {
@@ -25,7 +31,17 @@ impl NodeOperation {
 
     /// Finds an operation by its number.
     pub fn from_number(number: i8) -> Option<Self> {
-        let all = [Self::Add, Self::Drain, Self::Undrain, Self::Remove, Self::Balance, Self::Cancel];
+        let all = [
+            Self::Add,
+            Self::Drain,
+            Self::Undrain,
+            Self::Remove,
+            Self::Balance,
+            Self::Cancel,
+            Self::Recover,
+            Self::RecoverEmpty,
+            Self::ReplaceConflicting,
+        ];
         all.into_iter().find(|operation| operation.number() == number)
     }
 }

@@ -426,7 +426,17 @@ impl ChangeRequest for UnregisterBrokerRequest {
 impl ChangeRequest for AlterNodesRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
         let (code, broker) = (response.map(|response| response.error_code), format!("broker:{}", self.node_id));
+        let of_partitions = |verb: &str| {
+            let what = |index: i32| format!("{verb} partition {index} on broker {}", self.node_id);
+            self.partitions
+                .iter()
+                .map(|one| change(format!("topic:{}", one.topic), what(one.partition), code))
+                .collect()
+        };
         vec![match NodeOperation::from_number(self.operation).filter(|_| !self.validate_only) {
+            Some(NodeOperation::Recover) => return of_partitions("recover"),
+            Some(NodeOperation::RecoverEmpty) => return of_partitions("start empty"),
+            Some(NodeOperation::ReplaceConflicting) => return of_partitions("replace the replica of"),
             Some(NodeOperation::Add) => change(broker, format!("add at {}", self.peer_address), code),
             Some(NodeOperation::Drain) => change(broker, "drain", code),
             Some(NodeOperation::Undrain) => change(broker, "undrain", code),

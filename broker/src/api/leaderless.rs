@@ -28,11 +28,7 @@ pub(crate) fn leaderless_reason(shell: &Shell, topic: &Topic, partition: i32) ->
         return Some("no leader yet: an election is under way".to_owned());
     }
     let name = &topic.name;
-    let last_resort = match recoverable_replica(shell, assigned) {
-        Some(_) => format!("run `highwater partition recover {name} {partition}`"),
-        None => format!("their records are gone: delete the topic with `highwater topic delete {name}`"),
-    };
     Some(format!(
-        "no leader: {able} of {all} voting replicas are available, and a majority is needed. Start the missing brokers; if their data is permanently lost, {last_resort}"
+        "no leader: {able} of {all} voting replicas are available, and a majority is needed. Start the missing brokers; if their data is permanently lost, see `highwater partition recover {name} {partition} --dry-run`"
     ))
 }

@@ -16,6 +16,7 @@ mod quotas;
 mod tests;
 mod topics;
 mod transactions;
+mod unusable;
 mod users;
 mod warnings;
 
@@ -35,6 +36,7 @@ pub use partitions::Reassignment;
 pub use quotas::{Quota, QuotaEntity};
 pub use topics::NewTopic;
 pub use transactions::{ActiveProducer, TransactionDescription, TransactionListing};
+pub use unusable::{NodeRefusal, ReplicaFault, UnusableReplica};
 pub use users::User;
 
 use crate::cluster::Client;

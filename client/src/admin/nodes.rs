@@ -1,11 +1,13 @@
 //! Adding, draining and removing nodes, and balancing partitions over them. Only Highwater has these requests.
 
 use highwater_protocol::acl::Operation;
+use highwater_protocol::message::alter_nodes_request::NamedPartition;
 use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode};
 use highwater_protocol::message::{AlterNodesRequest, DescribeNodesRequest};
 use highwater_protocol::node_operation::NodeOperation;
 
 use super::Admin;
+use super::unusable::{NodeRefusal, UnusableReplica};
 use crate::TopicPartition;
 use crate::denial::Needs;
 use crate::error::{Result, check_code};
@@ -28,6 +30,8 @@ pub struct Nodes {
     pub nodes: Vec<NodeStatus>,
     /// The partitions that are moving or waiting to, ordered by topic and partition.
     pub moves: Vec<PartitionMove>,
+    /// The replicas that wait for an operator, ordered by topic and partition.
+    pub unusable_replicas: Vec<UnusableReplica>,
 }
 
 /// A node.
@@ -69,6 +73,8 @@ pub struct NodeStatus {
     pub disk_bytes: Option<i64>,
     /// Free bytes of its disk, if it says.
     pub free_bytes: Option<i64>,
+    /// Why it does not run with its data directory, if it said so before it exited.
+    pub refusal: Option<NodeRefusal>,
 }
 
 /// What a node is used for.
@@ -160,6 +166,12 @@ pub enum NodeChange {
     Balance,
     /// Cancel all planned moves and removals.
     Cancel,
+    /// Let partitions continue with their replicas on this node alone. Records that only other replicas have are lost.
+    Recover(i32, Vec<TopicPartition>),
+    /// Let partitions without a leader start again on this node, without any record.
+    RecoverEmpty(i32, Vec<TopicPartition>),
+    /// Replace the replicas on this node that differ from their leaders.
+    ReplaceConflicting(i32, Vec<TopicPartition>),
 }
 
 impl Admin {
@@ -187,6 +199,7 @@ impl Admin {
             controller: Some(response.controller_id).filter(|id| *id >= 0),
             nodes: response.nodes.into_iter().map(node_status).collect(),
             moves: response.moves.into_iter().map(partition_move).collect(),
+            unusable_replicas: response.unusable_replicas.into_iter().map(UnusableReplica::from).collect(),
         })
     }
 
@@ -209,10 +222,24 @@ impl Admin {
             NodeChange::Remove(id) => (NodeOperation::Remove, *id, format!("removing node {id}")),
             NodeChange::Balance => (NodeOperation::Balance, -1, "balancing the cluster".to_owned()),
             NodeChange::Cancel => (NodeOperation::Cancel, -1, "cancelling moves".to_owned()),
+            NodeChange::Recover(id, _) => (NodeOperation::Recover, *id, format!("recovering partitions on node {id}")),
+            NodeChange::RecoverEmpty(id, _) => {
+                (NodeOperation::RecoverEmpty, *id, format!("starting empty partitions on node {id}"))
+            }
+            NodeChange::ReplaceConflicting(id, _) => {
+                (NodeOperation::ReplaceConflicting, *id, format!("replacing replicas on node {id}"))
+            }
         };
-        let peer_address = if let NodeChange::Add(_, address) = change { address } else { String::new() };
-        let request =
-            AlterNodesRequest { operation: operation.number(), node_id, peer_address, validate_only: dry_run };
+        let mut request =
+            AlterNodesRequest { operation: operation.number(), node_id, validate_only: dry_run, ..Default::default() };
+        match change {
+            NodeChange::Add(_, address) => request.peer_address = address,
+            NodeChange::Recover(_, all) | NodeChange::RecoverEmpty(_, all) | NodeChange::ReplaceConflicting(_, all) => {
+                let named = |TopicPartition { topic, partition }| NamedPartition { topic, partition };
+                request.partitions = all.into_iter().map(named).collect();
+            }
+            _ => {}
+        }
         let response = self.client.call_controller(&request).await?;
         check_code(response.error_code, || what, response.error_message.as_deref()).needs(
             &self.client,
@@ -251,6 +278,7 @@ fn node_status(node: DescribedNode) -> NodeStatus {
         log_bytes: bytes(node.log_bytes),
         disk_bytes: bytes(node.disk_bytes),
         free_bytes: bytes(node.free_bytes),
+        refusal: NodeRefusal::from_name(&node.refusal),
     }
 }
 

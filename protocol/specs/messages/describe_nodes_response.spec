@@ -18,6 +18,7 @@ message DescribeNodesResponse key=32000 response versions=0-0 flexible=0+
     log_bytes i64 0+ default=-1
     disk_bytes i64 0+ default=-1
     free_bytes i64 0+ default=-1
+    refusal string 0+ tag=5
   moves []DescribedMove 0+
     topic string 0+
     partition i32 0+
@@ -27,3 +28,8 @@ message DescribeNodesResponse key=32000 response versions=0-0 flexible=0+
     bytes_left i64 0+
     is_running bool 0+
     obstacle string 0+ nullable=0+
+  unusable_replicas []DescribedReplica 0+ tag=5
+    topic string 0+
+    partition i32 0+
+    node_id i32 0+
+    state string 0+

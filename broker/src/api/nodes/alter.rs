@@ -1,5 +1,5 @@
-//! AlterNodes (key 32001): adds, drains or removes a node, or balances the cluster. The response has the planned moves, and comes
-//! before they are made.
+//! AlterNodes (key 32001): adds, drains or removes a node, balances the cluster, or recovers partitions. The response has the
+//! planned moves, and comes before they are made.
 
 use std::sync::Arc;
 
@@ -13,6 +13,7 @@ use highwater_protocol::message::{AlterNodesRequest, AlterNodesResponse};
 use highwater_protocol::node_operation::NodeOperation;
 use tokio::time::Instant;
 
+use super::recover::recover;
 use super::signed;
 use crate::actions::Actions;
 use crate::api::admin::controller_code;
@@ -53,6 +54,9 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
         Some(NodeOperation::Remove) => plan(shell, Some(node_id)).await?,
         Some(NodeOperation::Balance) => plan(shell, None).await?,
         Some(NodeOperation::Cancel) => Operation::Cancel(()),
+        Some(how @ (NodeOperation::Recover | NodeOperation::RecoverEmpty | NodeOperation::ReplaceConflicting)) => {
+            return recover(shell, how, request).await.map(|()| Vec::new());
+        }
         None => return Err(invalid(format!("unknown operation {}: upgrade the nodes", request.operation))),
     };
     let image = shell.image();

@@ -8,9 +8,10 @@ use highwater_core::controller::image::{Image, Partition, ReplicaId, Topic};
 use highwater_core::controller::operations::{Mode, Move, PartitionId};
 use highwater_node::{Node, NodeUsage};
 use highwater_protocol::acl::Operation::Describe;
-use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode};
+use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode, DescribedReplica};
 use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 
+use super::recover::stopped_replicas;
 use super::signed;
 use crate::api::authorization::{Resource, missing_right};
 use crate::api::{Answer, RequestContext};
@@ -38,6 +39,7 @@ pub(crate) fn describe(context: &RequestContext, request: &DescribeNodesRequest)
             controller_id: shell.node.controller_node().unwrap_or(-1),
             nodes: nodes(&shell.node, &image, &usage),
             moves: if include_moves { moves(&shell.node, &image, &usage) } else { Vec::new() },
+            unusable_replicas: unusable_replicas(&image, &usage),
             ..DescribeNodesResponse::default()
         }
     })
@@ -68,6 +70,7 @@ fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
             log_bytes: bytes(|usage| usage.log_bytes),
             disk_bytes: bytes(|usage| usage.disk_bytes),
             free_bytes: bytes(|usage| usage.free_bytes),
+            refusal: node.refusal_of(node_id).map(|refusal| refusal.name().to_owned()).unwrap_or_default(),
             ..DescribedNode::default()
         };
         Some((node_id, described))
@@ -87,6 +90,26 @@ fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
         }
     }
     nodes.into_values().collect()
+}
+
+/// Returns the replicas that wait for an operator: those that have stopped, and the new ones of partitions that have lost most disks.
+fn unusable_replicas(image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<DescribedReplica> {
+    let stopped = stopped_replicas(usage);
+    let mut unusable = Vec::new();
+    for (topic, partition) in partitions(image) {
+        let is_lost = !partition.lost.is_empty() && !partition.has_majority(|_| true);
+        for &ReplicaId { node_id, raft_id } in &partition.replicas {
+            let state = match stopped.get(&((topic.id, partition.index), node_id)) {
+                Some(true) => "conflict",
+                Some(false) => "offline",
+                None if is_lost && partition.joining.contains(&raft_id) => "replaced",
+                None => continue,
+            };
+            let (topic, partition, state) = (topic.name.clone(), partition.index, state.to_owned());
+            unusable.push(DescribedReplica { topic, partition, node_id, state });
+        }
+    }
+    unusable
 }
 
 fn partitions(image: &Image) -> impl Iterator<Item = (&Topic, &Partition)> {

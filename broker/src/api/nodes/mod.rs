@@ -2,6 +2,7 @@
 
 mod alter;
 mod describe;
+mod recover;
 
 pub(crate) use self::alter::alter;
 pub(crate) use self::describe::describe;

@@ -2,6 +2,7 @@
 
 mod list;
 mod recover;
+mod recovery_plan;
 mod relocate;
 mod transfer_leader;
 

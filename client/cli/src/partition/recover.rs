@@ -1,19 +1,28 @@
-//! `partition recover`: continues partitions with one surviving replica after most of their replicas were lost.
+//! `partition recover`: brings back partitions that have lost most of their replicas, or whose replicas differ.
 
-use highwater_client::admin::Admin;
-use highwater_client::{Partition, TopicPartition};
-use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
+use highwater_client::admin::{Admin, NodeChange, ReplicaFault};
+use highwater_client::{ErrorCode, Kind, Partition, TopicPartition};
+
+use super::recovery_plan::{Action, RecoveryPlan, Remains, Replica};
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::silence::PATIENCE;
 use crate::{confirm, output, units};
+
+/// Number of partitions in one request.
+const AT_A_TIME: usize = 100;
+
+/// What is wrong with replicas, by partition and broker.
+type Faults = BTreeMap<(TopicPartition, i32), ReplicaFault>;
 
 /// Arguments of `partition recover`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct RecoverArguments {
     #[command(flatten)]
     connect: Connect,
-    /// Recover only partitions of this topic (default: all partitions without a leader).
+    /// Recover only partitions of this topic (default: all that have no leader, or replicas that differ).
     topic: Option<String>,
     /// Recover only this partition of the topic (default: all without a leader).
     #[arg(value_parser = units::number::<i32>(0))]
@@ -21,6 +30,9 @@ pub struct RecoverArguments {
     /// Continue with the replica on this broker (default: the replica with the newest records that answers).
     #[arg(long, value_name = "BROKER", value_parser = units::number::<i32>(0))]
     from: Option<i32>,
+    /// Start partitions empty if no broker that answers has their records.
+    #[arg(long)]
+    empty: bool,
     /// Show what would happen without doing it.
     #[arg(long)]
     dry_run: bool,
@@ -32,21 +44,6 @@ pub struct RecoverArguments {
     json: bool,
 }
 
-/// A replica that answers and has records.
-struct SurvivingReplica {
-    broker: i32,
-    end: i64,
-    epoch: i32,
-}
-
-/// How to recover one partition.
-struct RecoveryPlan {
-    partition: TopicPartition,
-    replicas: Vec<i32>,
-    /// The replica to continue with comes first.
-    survivors: Vec<SurvivingReplica>,
-}
-
 /// Runs `partition recover`.
 pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
     if arguments.topic.as_deref() == Some("__cluster_metadata") {
@@ -56,17 +53,19 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
         ));
     }
     let admin = arguments.connect.client().await?.admin();
-    let (mut plans, mut lost) = (Vec::new(), Vec::new());
-    for (id, partition) in leaderless(&admin, &arguments).await? {
-        match survivors(&admin, &id, &partition, arguments.from).await {
-            Ok(survivors) => plans.push(RecoveryPlan { partition: id, replicas: partition.replicas, survivors }),
+    let (mut plans, mut lost) = (Vec::new(), 0);
+    for remains in partitions_in_need(&admin, &arguments).await? {
+        match remains.plan(arguments.from, arguments.empty) {
+            Ok(plan) => plans.push(plan),
             // The others can still be recovered.
-            Err(error) if arguments.partition.is_none() => lost.push(error.to_string()),
+            Err(error) if arguments.partition.is_none() => {
+                eprintln!("{error}");
+                lost += 1;
+            }
             Err(error) => return Err(error),
         }
     }
-    lost.iter().for_each(|reason| eprintln!("{reason}"));
-    let result = match lost.len() {
+    let result = match lost {
         0 => Ok(()),
         count => Err(Failure::error(format!("partitions that cannot be recovered: {count}"))),
     };
@@ -76,6 +75,7 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
         }
         return result;
     }
+
     for plan in &plans {
         match arguments {
             RecoverArguments { dry_run: true, json: true, .. } => output::object(&plan.object("planned"))?,
@@ -86,146 +86,113 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
     if arguments.dry_run {
         return result;
     }
-    confirm::destruction("continue these partitions with one replica each", arguments.yes)?;
-    for plan in &plans {
-        let order = plan.order();
-        if order != plan.replicas {
-            admin.reassign(&plan.partition, Some(&order)).await?;
+    confirm::destruction("recover these partitions as described", arguments.yes)?;
+
+    let group = |plan: &RecoveryPlan| (plan.action, plan.chosen, plan.remains.conflicting());
+    plans.sort_by_key(group);
+    for some in plans.chunk_by(|one, next| group(one) == group(next)).flat_map(|same| same.chunks(AT_A_TIME)) {
+        carry_out(&admin, some).await?;
+        for plan in some {
+            output::changed(arguments.json, &plan.object("recovered"), &plan.result())?;
         }
-        admin.elect_unclean_leaders(std::slice::from_ref(&plan.partition)).await?;
-        let done = format!("recovered {} with the replica on broker {}", plan.name(), order[0]);
-        output::changed(arguments.json, &plan.object("recovered"), &done)?;
     }
     result
 }
 
-/// Finds the partitions without a leader that the arguments select.
-async fn leaderless(admin: &Admin, arguments: &RecoverArguments) -> Result<Vec<(TopicPartition, Partition)>, Failure> {
+/// Carries out plans that differ only in their partitions.
+async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure> {
+    let [first, ..] = plans else { return Ok(()) };
+    let partitions = || plans.iter().map(|plan| plan.remains.partition.clone()).collect();
+    let changes = match first.action {
+        Action::Continue => vec![NodeChange::Recover(first.chosen, partitions())],
+        Action::StartEmpty => vec![NodeChange::RecoverEmpty(first.chosen, partitions())],
+        Action::KeepLeader => {
+            let replace = |broker| NodeChange::ReplaceConflicting(broker, partitions());
+            first.remains.conflicting().into_iter().map(replace).collect()
+        }
+    };
+    for change in changes {
+        match admin.alter_nodes(change, false).await {
+            Ok(_) => {}
+            Err(error) if first.action == Action::Continue && is_unknown_request(&error) => {
+                return elect_unclean(admin, plans).await;
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(())
+}
+
+fn is_unknown_request(error: &highwater_client::Error) -> bool {
+    error.kind() == Kind::Protocol || error.code() == Some(ErrorCode::InvalidRequest)
+}
+
+/// Recovers partitions of Apache Kafka and of older releases, where the first live replica wins an unclean election.
+async fn elect_unclean(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure> {
+    for plan in plans {
+        let partition = &plan.remains.partition;
+        if plan.remains.replicas.first().is_some_and(|first| first.broker != plan.chosen) {
+            admin.reassign(partition, Some(&plan.order())).await?;
+        }
+        admin.elect_unclean_leaders(std::slice::from_ref(partition)).await?;
+    }
+    eprintln!(
+        "the chosen replicas are the preferred leaders now: once all are in sync, run `highwater cluster balance`"
+    );
+    Ok(())
+}
+
+/// Finds the partitions that the arguments select, if they have no leader or a replica that differs from it.
+async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Result<Vec<Remains>, Failure> {
     let topics = match &arguments.topic {
         Some(topic) => vec![admin.describe_topic(topic).await?],
         None => admin.list_topics().await?,
     };
-    let mut found = Vec::new();
+    let unusable = match admin.describe_nodes().await {
+        Ok(nodes) => nodes.unusable_replicas,
+        Err(error) if is_unknown_request(&error) => Vec::new(),
+        Err(error) => return Err(error.into()),
+    };
+    let faults: Faults = unusable.into_iter().map(|one| ((one.partition, one.node), one.fault)).collect();
+
+    let (mut found, mut silent) = (Vec::new(), BTreeMap::new());
     for topic in topics {
         if let Some(wanted) = arguments.partition
             && topic.partitions.iter().all(|one| one.index != wanted)
         {
             return Err(Failure::NotFound(format!("{} has no partition {wanted}", topic.name)));
         }
-        let matches = |one: &Partition| one.leader < 0 && arguments.partition.is_none_or(|wanted| wanted == one.index);
-        for partition in topic.partitions.into_iter().filter(matches) {
-            found.push((TopicPartition::new(topic.name.clone(), partition.index), partition));
+        for partition in
+            topic.partitions.iter().filter(|one| arguments.partition.is_none_or(|index| index == one.index))
+        {
+            let id = TopicPartition::new(topic.name.clone(), partition.index);
+            let differs = |broker: &i32| faults.get(&(id.clone(), *broker)) == Some(&ReplicaFault::Conflict);
+            if partition.leader < 0 || partition.replicas.iter().any(differs) {
+                found.push(remains(admin, id, partition, &faults, &mut silent).await);
+            }
         }
     }
     Ok(found)
 }
 
-/// Finds the surviving replicas, and puts the one to continue with first.
-async fn survivors(
+/// Asks each replica where its log ends. `silent` has the brokers that did not answer in time before, and are not asked again.
+async fn remains(
     admin: &Admin,
-    id: &TopicPartition,
+    id: TopicPartition,
     partition: &Partition,
-    from: Option<i32>,
-) -> Result<Vec<SurvivingReplica>, Failure> {
-    let name = format!("{}-{}", id.topic, id.partition);
-    let (mut survivors, mut silent) = (Vec::new(), Vec::new());
-    for broker in &partition.replicas {
-        match admin.replica_log_end(id, *broker).await {
-            Ok((end, epoch)) => survivors.push(SurvivingReplica { broker: *broker, end, epoch }),
-            Err(error) => silent.push(format!("broker {broker}: {error}")),
-        }
+    faults: &Faults,
+    silent: &mut BTreeMap<i32, String>,
+) -> Remains {
+    let mut replicas = Vec::new();
+    for &broker in &partition.replicas {
+        let end = match silent.get(&broker) {
+            Some(reason) => Err(reason.clone()),
+            None => match tokio::time::timeout(2 * PATIENCE, admin.replica_log_end(&id, broker)).await {
+                Ok(end) => end.map_err(|error| error.to_string()),
+                Err(_) => Err(silent.entry(broker).or_insert(format!("no answer within {:?}", 2 * PATIENCE)).clone()),
+            },
+        };
+        replicas.push(Replica { broker, fault: faults.get(&(id.clone(), broker)).copied(), end });
     }
-    // A replica that was created to replace a lost one is still empty.
-    survivors.retain(|replica| replica.epoch >= 0);
-    survivors.sort_by_key(|replica| (Some(replica.broker) != from, -i64::from(replica.epoch), -replica.end));
-    match survivors.first() {
-        None => {
-            let silent: String = silent.iter().map(|reason| format!("; {reason}")).collect();
-            Err(Failure::error(format!(
-                "no broker that answers has records of {name}: bring one back, or delete the topic{silent}"
-            )))
-        }
-        Some(first) if from.is_some_and(|from| from != first.broker) => {
-            let known = output::numbers(&survivors.iter().map(|replica| replica.broker).collect::<Vec<_>>());
-            Err(Failure::NotFound(format!(
-                "the broker of --from has no records of {name} or is silent; brokers with records: {known}"
-            )))
-        }
-        Some(_) => Ok(survivors),
-    }
-}
-
-impl RecoveryPlan {
-    fn name(&self) -> String {
-        format!("{}-{}", self.partition.topic, self.partition.partition)
-    }
-
-    /// Returns the replicas with the chosen one first, which makes it the preferred leader.
-    fn order(&self) -> Vec<i32> {
-        let chosen = self.survivors.first().map(|replica| replica.broker);
-        let others = self.replicas.iter().copied().filter(|broker| Some(*broker) != chosen);
-        chosen.into_iter().chain(others).collect()
-    }
-
-    fn object(&self, result: &str) -> Value {
-        let TopicPartition { topic, partition } = &self.partition;
-        let replica = |SurvivingReplica { broker, end, epoch }: &SurvivingReplica| json!({ "broker": broker, "end": end, "leader_epoch": epoch });
-        let survivors: Vec<Value> = self.survivors.iter().map(replica).collect();
-        json!({
-            "topic": topic, "partition": partition, "from": self.survivors.first().map(|replica| replica.broker),
-            "copies": survivors, "result": result,
-        })
-    }
-
-    /// Explains which records survive.
-    fn description(&self) -> String {
-        let Some((chosen, others)) = self.survivors.split_first() else { return String::new() };
-        let SurvivingReplica { broker, end, epoch } = chosen;
-        let mut text =
-            format!("{}: broker {broker} continues alone from offset {end} (leader epoch {epoch}).", self.name());
-        for SurvivingReplica { broker, end, epoch } in others {
-            text +=
-                &format!(" The log of broker {broker} ends at offset {end} (leader epoch {epoch}) and is replaced.");
-        }
-        let is_silent = |broker: &&i32| self.survivors.iter().all(|replica| replica.broker != **broker);
-        let silent: Vec<i32> = self.replicas.iter().filter(is_silent).copied().collect();
-        if self.replicas.len() <= 2 && others.is_empty() {
-            // With two replicas, both must have a record before it is acknowledged.
-            text += " No record is lost that was acknowledged with acks=all and flush.mode=fsync.";
-        } else if !silent.is_empty() {
-            text += &format!(
-                " Records that were only on brokers {} are lost, including acknowledged ones.",
-                output::numbers(&silent)
-            );
-        }
-        text
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn plan(replicas: &[i32], survivors: &[(i32, i64)]) -> RecoveryPlan {
-        let survivors =
-            survivors.iter().map(|(broker, end)| SurvivingReplica { broker: *broker, end: *end, epoch: 4 }).collect();
-        RecoveryPlan { partition: TopicPartition::new("t", 0), replicas: replicas.to_vec(), survivors }
-    }
-
-    #[test]
-    fn the_plan_says_which_records_are_lost() {
-        let two = plan(&[1, 2], &[(2, 50)]);
-        assert_eq!(two.order(), [2, 1]);
-        assert_eq!(
-            two.description(),
-            "t-0: broker 2 continues alone from offset 50 (leader epoch 4). No record is lost that was acknowledged with acks=all and flush.mode=fsync."
-        );
-        let three = plan(&[1, 2, 3], &[(3, 50)]).description();
-        assert!(
-            three.ends_with("Records that were only on brokers 1,2 are lost, including acknowledged ones."),
-            "{three}"
-        );
-        let five = plan(&[1, 2, 3, 4, 5], &[(3, 50), (1, 40)]).description();
-        assert!(five.contains("The log of broker 1 ends at offset 40 (leader epoch 4) and is replaced."), "{five}");
-    }
+    Remains { partition: id, has_leader: partition.leader >= 0, replicas }
 }

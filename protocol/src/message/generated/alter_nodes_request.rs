@@ -10,6 +10,7 @@ pub struct AlterNodesRequest {
     pub node_id: i32,
     pub peer_address: String,
     pub validate_only: bool,
+    pub partitions: Vec<NamedPartition>,
 }
 
 impl Default for AlterNodesRequest {
@@ -19,6 +20,7 @@ impl Default for AlterNodesRequest {
             node_id: -1,
             peer_address: Default::default(),
             validate_only: Default::default(),
+            partitions: Default::default(),
         }
     }
 }
@@ -34,8 +36,10 @@ impl AlterNodesRequest {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.partitions = inner.array(flexible, 5, |reader| NamedPartition::read(reader, version))?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -50,7 +54,20 @@ impl AlterNodesRequest {
         writer.string(&self.peer_address, flexible)?;
         writer.bool(self.validate_only);
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.partitions.is_empty()) {
+                tags.add(0, |inner| {
+                    inner.array_length(self.partitions.len(), flexible)?;
+                    for element in &self.partitions {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.partitions.is_empty()) {
+            return Err(EncodeError::missing("partitions", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -65,6 +82,62 @@ impl AlterNodesRequest {
         value.node_id = chance.i32();
         value.peer_address = chance.string();
         value.validate_only = chance.bool();
+        value.partitions = chance.array(|chance| NamedPartition::draw(chance, version));
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `NamedPartition`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct NamedPartition {
+    pub topic: String,
+    pub partition: i32,
+}
+
+impl Default for NamedPartition {
+    fn default() -> Self {
+        Self { topic: Default::default(), partition: Default::default() }
+    }
+}
+
+impl NamedPartition {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.topic = reader.string(flexible)?;
+        value.partition = reader.i32()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.string(&self.topic, flexible)?;
+        writer.i32(self.partition);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl NamedPartition {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.topic = chance.string();
+        value.partition = chance.i32();
         let _ = (&chance, version);
         value
     }

@@ -13,6 +13,7 @@ pub struct DescribeNodesResponse {
     pub warnings: Vec<String>,
     pub nodes: Vec<DescribedNode>,
     pub moves: Vec<DescribedMove>,
+    pub unusable_replicas: Vec<DescribedReplica>,
 }
 
 impl Default for DescribeNodesResponse {
@@ -25,6 +26,7 @@ impl Default for DescribeNodesResponse {
             warnings: Default::default(),
             nodes: Default::default(),
             moves: Default::default(),
+            unusable_replicas: Default::default(),
         }
     }
 }
@@ -44,6 +46,10 @@ impl DescribeNodesResponse {
             while let Some((tag, mut inner)) = tags.next(reader)? {
                 match tag {
                     1 => value.warnings = inner.array(flexible, 1, |reader| reader.string(flexible))?,
+                    5 => {
+                        value.unusable_replicas =
+                            inner.array(flexible, 10, |reader| DescribedReplica::read(reader, version))?
+                    }
                     _ => inner.skip_rest(),
                 }
                 tags.done(reader, inner)?;
@@ -85,10 +91,22 @@ impl DescribeNodesResponse {
                     Ok(())
                 })?;
             }
+            if !(self.unusable_replicas.is_empty()) {
+                tags.add(5, |inner| {
+                    inner.array_length(self.unusable_replicas.len(), flexible)?;
+                    for element in &self.unusable_replicas {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
             tags.write(writer);
         }
         if !flexible && !(self.warnings.is_empty()) {
             return Err(EncodeError::missing("warnings", version));
+        }
+        if !flexible && !(self.unusable_replicas.is_empty()) {
+            return Err(EncodeError::missing("unusable_replicas", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -106,6 +124,7 @@ impl DescribeNodesResponse {
         value.warnings = chance.array(|chance| chance.string());
         value.nodes = chance.array(|chance| DescribedNode::draw(chance, version));
         value.moves = chance.array(|chance| DescribedMove::draw(chance, version));
+        value.unusable_replicas = chance.array(|chance| DescribedReplica::draw(chance, version));
         let _ = (&chance, version);
         value
     }
@@ -128,6 +147,7 @@ pub struct DescribedNode {
     pub log_bytes: i64,
     pub disk_bytes: i64,
     pub free_bytes: i64,
+    pub refusal: String,
 }
 
 impl Default for DescribedNode {
@@ -146,6 +166,7 @@ impl Default for DescribedNode {
             log_bytes: -1,
             disk_bytes: -1,
             free_bytes: -1,
+            refusal: Default::default(),
         }
     }
 }
@@ -170,8 +191,10 @@ impl DescribedNode {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    5 => value.refusal = inner.string(flexible)?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -202,7 +225,17 @@ impl DescribedNode {
         writer.i64(self.disk_bytes);
         writer.i64(self.free_bytes);
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.refusal.is_empty()) {
+                tags.add(5, |inner| {
+                    inner.string(&self.refusal, flexible)?;
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.refusal.is_empty()) {
+            return Err(EncodeError::missing("refusal", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -226,6 +259,7 @@ impl DescribedNode {
         value.log_bytes = chance.i64();
         value.disk_bytes = chance.i64();
         value.free_bytes = chance.i64();
+        value.refusal = chance.string();
         let _ = (&chance, version);
         value
     }
@@ -327,6 +361,74 @@ impl DescribedMove {
         value.bytes_left = chance.i64();
         value.is_running = chance.bool();
         value.obstacle = chance.option(true, |chance| chance.string());
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `DescribedReplica`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct DescribedReplica {
+    pub topic: String,
+    pub partition: i32,
+    pub node_id: i32,
+    pub state: String,
+}
+
+impl Default for DescribedReplica {
+    fn default() -> Self {
+        Self {
+            topic: Default::default(),
+            partition: Default::default(),
+            node_id: Default::default(),
+            state: Default::default(),
+        }
+    }
+}
+
+impl DescribedReplica {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.topic = reader.string(flexible)?;
+        value.partition = reader.i32()?;
+        value.node_id = reader.i32()?;
+        value.state = reader.string(flexible)?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.string(&self.topic, flexible)?;
+        writer.i32(self.partition);
+        writer.i32(self.node_id);
+        writer.string(&self.state, flexible)?;
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl DescribedReplica {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.topic = chance.string();
+        value.partition = chance.i32();
+        value.node_id = chance.i32();
+        value.state = chance.string();
         let _ = (&chance, version);
         value
     }

@@ -1,0 +1,269 @@
+//! How `partition recover` brings one partition back, and what that costs.
+
+use highwater_client::TopicPartition;
+use highwater_client::admin::ReplicaFault;
+use serde_json::{Value, json};
+
+use crate::failure::Failure;
+use crate::output;
+
+/// What is left of a partition.
+pub(super) struct Remains {
+    pub(super) partition: TopicPartition,
+    pub(super) has_leader: bool,
+    /// Its assigned replicas, the preferred leader first.
+    pub(super) replicas: Vec<Replica>,
+}
+
+/// One of its replicas.
+pub(super) struct Replica {
+    pub(super) broker: i32,
+    pub(super) fault: Option<ReplicaFault>,
+    /// The offset and the leader epoch at which its log ends, or why its broker does not say.
+    pub(super) end: Result<(i64, i32), String>,
+}
+
+/// What is done about a partition.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Action {
+    /// The chosen replica continues alone, and all others copy it.
+    Continue,
+    /// The partition starts again without records.
+    StartEmpty,
+    /// The leader continues, and the replicas that differ from it copy it.
+    KeepLeader,
+}
+
+/// How to recover one partition.
+pub(super) struct RecoveryPlan {
+    pub(super) remains: Remains,
+    pub(super) action: Action,
+    /// The broker whose records count.
+    pub(super) chosen: i32,
+}
+
+impl Replica {
+    /// The end of its log, if the partition can continue with it. A replica that was created to replace a lost one is still empty.
+    fn usable_end(&self) -> Option<(i64, i32)> {
+        let end = self.end.as_ref().ok().filter(|(offset, epoch)| *offset > 0 || *epoch >= 0);
+        end.copied().filter(|_| self.fault != Some(ReplicaFault::Offline))
+    }
+}
+
+impl Remains {
+    /// Chooses what to do. `from` and `may_empty` are the flags `--from` and `--empty`.
+    pub(super) fn plan(self, from: Option<i32>, may_empty: bool) -> Result<RecoveryPlan, Failure> {
+        let name = &self.partition;
+        let (survivors, conflicting) = (self.survivors(), self.conflicting());
+        let with_records: Vec<i32> = survivors.iter().map(|(broker, ..)| *broker).collect();
+        let (action, chosen) = match (from, with_records.first()) {
+            (_, None) => (Action::StartEmpty, self.broker_to_start_empty(from, may_empty)?),
+            (None, _) if !conflicting.is_empty() => {
+                let ends: String = survivors.iter().map(describe_end).collect();
+                return Err(Failure::error(format!(
+                    "{name}: the committed records on {} differ from the others.{ends} Choose whose records count with --from; the files of the other logs are kept",
+                    brokers(&conflicting)
+                )));
+            }
+            (None, Some(longest)) => (Action::Continue, *longest),
+            (Some(from), _) if !with_records.contains(&from) => {
+                return Err(Failure::NotFound(format!(
+                    "the broker of --from has no records of {name} or is silent; brokers with records: {}",
+                    output::numbers(&with_records)
+                )));
+            }
+            (Some(from), _) if self.has_leader && !conflicting.contains(&from) => (Action::KeepLeader, from),
+            (Some(from), _) => (Action::Continue, from),
+        };
+        Ok(RecoveryPlan { remains: self, action, chosen })
+    }
+
+    /// The brokers whose replicas differ from the leader.
+    pub(super) fn conflicting(&self) -> Vec<i32> {
+        self.brokers(|replica| replica.fault == Some(ReplicaFault::Conflict))
+    }
+
+    fn broker_to_start_empty(&self, from: Option<i32>, may_empty: bool) -> Result<i32, Failure> {
+        let name = &self.partition;
+        let answering = self.brokers(|replica| replica.end.is_ok() && from.is_none_or(|from| from == replica.broker));
+        let reason = |replica: &Replica| match (&replica.end, replica.fault) {
+            (Err(error), _) => format!("broker {}: {error}", replica.broker),
+            (_, Some(ReplicaFault::Offline)) => format!("the log on broker {} cannot be used", replica.broker),
+            _ => format!("the log on broker {} is empty", replica.broker),
+        };
+        let reasons = self.replicas.iter().map(reason).collect::<Vec<_>>().join("; ");
+        match answering.first() {
+            Some(broker) if may_empty => Ok(*broker),
+            Some(_) => Err(Failure::error(format!(
+                "no broker that answers has records of {name} ({reasons}). If a data directory with them still exists, start its broker with it. If all are lost for good, add --empty"
+            ))),
+            None => Err(Failure::error(format!(
+                "no broker that answers has records of {name} ({reasons}). Start one of its brokers, with a new data directory if the disk is lost"
+            ))),
+        }
+    }
+
+    /// Broker, end offset and leader epoch of the logs that can be used, the one with the newest records first.
+    fn survivors(&self) -> Vec<(i32, i64, i32)> {
+        let end = |replica: &Replica| replica.usable_end().map(|(offset, epoch)| (replica.broker, offset, epoch));
+        let mut survivors: Vec<_> = self.replicas.iter().filter_map(end).collect();
+        survivors.sort_by_key(|(_, offset, epoch)| std::cmp::Reverse((*epoch, *offset)));
+        survivors
+    }
+
+    fn brokers(&self, is_meant: impl Fn(&Replica) -> bool) -> Vec<i32> {
+        self.replicas.iter().filter(|replica| is_meant(replica)).map(|replica| replica.broker).collect()
+    }
+}
+
+impl RecoveryPlan {
+    /// Returns the brokers of the replicas with the chosen one first.
+    pub(super) fn order(&self) -> Vec<i32> {
+        [vec![self.chosen], self.remains.brokers(|replica| replica.broker != self.chosen)].concat()
+    }
+
+    /// Returns the plan for `--json`.
+    pub(super) fn object(&self, result: &str) -> Value {
+        let TopicPartition { topic, partition } = &self.remains.partition;
+        let mut survivors = self.remains.survivors();
+        survivors.sort_by_key(|(broker, ..)| *broker != self.chosen);
+        let copy = |(broker, end, epoch)| json!({ "broker": broker, "end": end, "leader_epoch": epoch });
+        let action = match self.action {
+            Action::Continue => "continue",
+            Action::StartEmpty => "start_empty",
+            Action::KeepLeader => "keep_leader",
+        };
+        json!({
+            "topic": topic, "partition": partition, "from": self.chosen, "action": action,
+            "copies": survivors.into_iter().map(copy).collect::<Vec<_>>(), "result": result,
+        })
+    }
+
+    /// Says what was done.
+    pub(super) fn result(&self) -> String {
+        let (name, chosen) = (&self.remains.partition, self.chosen);
+        match self.action {
+            Action::Continue => format!("recovered {name} with the replica on broker {chosen}"),
+            Action::StartEmpty => format!("started {name} empty on broker {chosen}"),
+            Action::KeepLeader => format!("replaced the replica of {name} on {}", brokers(&self.remains.conflicting())),
+        }
+    }
+
+    /// Explains which records survive.
+    pub(super) fn description(&self) -> String {
+        let (name, chosen) = (&self.remains.partition, self.chosen);
+        match self.action {
+            Action::Continue => self.describe_continuation(),
+            Action::StartEmpty => format!(
+                "{name}: broker {chosen} starts it empty, at offset 0. All its records are lost. A log of it that is damaged or comes back moves to the folder `kept` of its data directory."
+            ),
+            Action::KeepLeader => format!(
+                "{name}: the leader continues. The log on {} is replaced, and its files move to the folder `kept` of its data directory.",
+                brokers(&self.remains.conflicting())
+            ),
+        }
+    }
+
+    fn describe_continuation(&self) -> String {
+        let (remains, chosen) = (&self.remains, self.chosen);
+        let (own, others): (Vec<_>, Vec<_>) =
+            remains.survivors().into_iter().partition(|(broker, ..)| *broker == chosen);
+        let mut text = format!("{}:", remains.partition);
+        for (broker, end, epoch) in own {
+            text += &format!(" broker {broker} continues alone from offset {end} (leader epoch {epoch}).");
+        }
+        for (broker, end, epoch) in &others {
+            text +=
+                &format!(" The log of broker {broker} ends at offset {end} (leader epoch {epoch}) and is replaced.");
+        }
+
+        let is_replaced = remains.brokers(|replica| replica.fault == Some(ReplicaFault::Replaced)).contains(&chosen);
+        let silent = remains.brokers(|replica| replica.usable_end().is_none());
+        if is_replaced {
+            text += " Its log is from an earlier data directory, or an unfinished copy: any later records are lost.";
+        } else if remains.replicas.len() <= 2 && others.is_empty() && remains.conflicting().is_empty() {
+            // With two replicas, both must have a record before it is acknowledged.
+            text += " No record is lost that was acknowledged with acks=all and flush.mode=fsync.";
+        } else if !silent.is_empty() {
+            text += &format!(
+                " Records that were only on brokers {} are lost, including acknowledged ones.",
+                output::numbers(&silent)
+            );
+        }
+        text
+    }
+}
+
+fn describe_end((broker, end, epoch): &(i32, i64, i32)) -> String {
+    format!(" The log of broker {broker} ends at offset {end} (leader epoch {epoch}).")
+}
+
+fn brokers(ids: &[i32]) -> String {
+    format!("broker{} {}", if ids.len() == 1 { "" } else { "s" }, output::numbers(ids))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SILENT: i64 = -1;
+    const EMPTY: i64 = 0;
+
+    /// The replicas are on brokers 1, 2 and so on, each with the end of its log.
+    fn remains(has_leader: bool, replicas: &[(i64, Option<ReplicaFault>)]) -> Remains {
+        let replica = |(broker, &(end, fault)): (i32, &(i64, Option<ReplicaFault>))| {
+            let end =
+                if end == SILENT { Err("silent".to_owned()) } else { Ok((end, if end == EMPTY { -1 } else { 4 })) };
+            Replica { broker, fault, end }
+        };
+        Remains {
+            partition: TopicPartition::new("t", 0),
+            has_leader,
+            replicas: (1..).zip(replicas).map(replica).collect(),
+        }
+    }
+
+    #[track_caller]
+    fn check(remains: Remains, from: Option<i32>, may_empty: bool, expected: &str) {
+        let text = remains.plan(from, may_empty).map_or_else(|error| error.to_string(), |plan| plan.description());
+        assert!(text.contains(expected), "{text}");
+    }
+
+    #[test]
+    fn the_plan_says_which_records_are_lost() {
+        let two = remains(false, &[(SILENT, None), (50, None)]).plan(None, false).expect("broker 2 has records");
+        assert_eq!(two.order(), [2, 1]);
+        assert_eq!(
+            two.description(),
+            "t-0: broker 2 continues alone from offset 50 (leader epoch 4). No record is lost that was acknowledged with acks=all and flush.mode=fsync."
+        );
+        let three = remains(false, &[(SILENT, None), (SILENT, None), (50, None)]);
+        check(three, None, false, "Records that were only on brokers 1,2 are lost, including acknowledged ones.");
+        let five = remains(false, &[(40, None), (SILENT, None), (50, None), (SILENT, None), (SILENT, None)]);
+        check(five, None, false, "The log of broker 1 ends at offset 40 (leader epoch 4) and is replaced.");
+    }
+
+    /// The plan promised that nothing was lost, and the recovery then failed.
+    #[test]
+    fn a_log_of_an_earlier_directory_may_lack_records() {
+        check(remains(false, &[(50, Some(ReplicaFault::Replaced))]), None, false, "any later records are lost");
+    }
+
+    #[test]
+    fn a_partition_starts_empty_only_on_request_and_without_any_records() {
+        let lost = || remains(false, &[(SILENT, None), (EMPTY, Some(ReplicaFault::Replaced))]);
+        check(lost(), None, false, "If all are lost for good, add --empty");
+        check(lost(), None, true, "broker 2 starts it empty");
+        check(remains(false, &[(50, Some(ReplicaFault::Offline))]), None, true, "broker 1 starts it empty");
+        check(remains(false, &[(SILENT, None)]), None, true, "Start one of its brokers");
+        check(remains(false, &[(EMPTY, None), (50, None)]), None, true, "broker 2 continues alone");
+    }
+
+    #[test]
+    fn only_an_operator_chooses_between_two_histories() {
+        let split = || remains(true, &[(90, Some(ReplicaFault::Conflict)), (50, None), (50, None)]);
+        check(split(), None, true, "Choose whose records count with --from");
+        check(split(), Some(1), false, "broker 1 continues alone from offset 90");
+        check(split(), Some(3), false, "the leader continues. The log on broker 1 is replaced");
+    }
+}
