@@ -6,6 +6,7 @@ mod joining;
 mod logins_in_a_cluster;
 mod migration;
 mod new_certificates;
+mod old_directories;
 mod operating;
 mod peers;
 mod placing;

@@ -1,6 +1,5 @@
-//! Nodes with outdated data, and clusters that lost most of their replicas.
+//! Clusters that lost most of their replicas.
 
-use std::path::Path;
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
 
@@ -15,10 +14,10 @@ use highwater_tests::size::{Size, skips};
 use highwater_tests::wire::Wire;
 use tokio::runtime::Runtime;
 
-const WHOLE_WITHIN: Duration = Duration::from_secs(60);
+pub(crate) const WHOLE_WITHIN: Duration = Duration::from_secs(60);
 const RECORDS: usize = 100;
 /// Expected warnings about lost nodes and about a replica that continues alone.
-const EXPECTED: &[&str] = &[
+pub(crate) const EXPECTED: &[&str] = &[
     "connection closed",
     "node is silent",
     "fencing a silent broker",
@@ -27,9 +26,10 @@ const EXPECTED: &[&str] = &[
     "a majority of the replicas does not answer",
     "replica went offline",
     "continues alone",
+    "kept the files of a log",
 ];
 
-fn start(nodes: usize) -> Cluster {
+pub(crate) fn start(nodes: usize) -> Cluster {
     Cluster::start(Setup { nodes, has_network: false, disk_bytes: None, settings: &[] })
 }
 
@@ -41,85 +41,6 @@ fn said(bootstrap: &str, arguments: &[&str]) -> String {
     let (out, error) = (String::from_utf8_lossy(&stdout).into_owned(), String::from_utf8_lossy(&stderr));
     assert!(status.success(), "{arguments:?} prints {out} and says {error}");
     out
-}
-
-/// Returns the node that leads the controller.
-fn controller(cluster: &Cluster) -> usize {
-    let runtime = Runtime::new().expect("a runtime");
-    let metadata = runtime.block_on(async {
-        let client = Client::builder(cluster.bootstrap()).connect().await.expect("connects");
-        client.metadata(Some(&[])).await.expect("answers")
-    });
-    usize::try_from(metadata.controller - 1).expect("there is a leader")
-}
-
-fn copy(from: &Path, to: &Path) {
-    let status = Command::new("cp").arg("-a").arg(from).arg(to).status().expect("cp runs");
-    assert!(status.success(), "{} is copied", from.display());
-}
-
-/// Such a node panicked inside Raft and did not exit.
-#[test]
-fn a_node_with_an_old_copy_of_its_data_exits_and_says_what_to_do() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
-    let mut cluster = start(3);
-    cluster.wait_until_healthy(WHOLE_WITHIN);
-    let (dir, copies) = (cluster.directory(2), tempfile::tempdir().expect("a directory"));
-    let old = copies.path().join("old");
-    cluster.kill(&[2]);
-    copy(&dir, &old);
-    cluster.start_missing();
-    (0..5).for_each(|number| drop(cluster.operate(&["topic", "create", &format!("t{number}"), "-r", "3"])));
-    cluster.wait_until_healthy(WHOLE_WITHIN);
-    // Only the leader of the controller remembers what a node has acknowledged, so another node must lead.
-    while controller(&cluster) == 2 {
-        cluster.kill(&[2]);
-        cluster.start_missing();
-        cluster.wait_until_healthy(WHOLE_WITHIN);
-    }
-    cluster.kill(&[2]);
-    std::fs::remove_dir_all(&dir).expect("removes");
-    copy(&old, &dir);
-    let (status, said) = cluster.start_and_fail(2);
-    assert_eq!(status.code(), Some(1), "{said:#?}");
-    let last = said.last().expect("it says why");
-    for part in ["old copy", "Start this node with an empty data directory"] {
-        assert!(last.contains(part), "{said:#?}");
-    }
-    cluster.lose_disk(2);
-    cluster.start_missing();
-    cluster.wait_until_healthy(WHOLE_WITHIN);
-    cluster.finish(EXPECTED);
-}
-
-/// Such a node logged an error and did not exit.
-#[test]
-fn a_node_with_a_replaced_directory_exits_and_says_what_to_do() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
-    let mut cluster = start(3);
-    cluster.wait_until_healthy(WHOLE_WITHIN);
-    let copies = tempfile::tempdir().expect("a directory");
-    let old = copies.path().join("old");
-    cluster.kill(&[2]);
-    copy(&cluster.directory(2), &old);
-    cluster.lose_disk(2);
-    cluster.start_missing();
-    cluster.wait_until_healthy(WHOLE_WITHIN);
-    cluster.kill(&[2]);
-    let dir = cluster.directory(2);
-    std::fs::remove_dir_all(&dir).expect("removes");
-    copy(&old, &dir);
-    let (status, said) = cluster.start_and_fail(2);
-    assert_eq!(status.code(), Some(1), "{said:#?}");
-    assert!(
-        said.last().is_some_and(|last| last.contains("start the broker with an empty data directory")),
-        "{said:#?}"
-    );
-    cluster.finish(EXPECTED);
 }
 
 /// One of two nodes lost its disk. The other one had every record, but no client could read them.

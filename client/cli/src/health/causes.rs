@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_client::admin::{ClusterDescription, Quorum};
+use highwater_client::admin::{ClusterDescription, Quorum, ReplicaFault};
 use highwater_client::{Kind, Partition, Topic};
 
+use super::faults::Faults;
 use super::{Cause, Problem};
 use crate::output;
 
@@ -21,6 +22,8 @@ pub(super) struct Symptoms {
     pub(super) quorum: Option<highwater_client::Result<Quorum>>,
     /// The problems of disks.
     pub(super) full: Vec<Problem>,
+    /// What needs an operator.
+    pub(super) faults: Faults,
 }
 
 impl Symptoms {
@@ -33,7 +36,8 @@ impl Symptoms {
         }
         let urgent = [self.silent(), self.no_controller(), self.no_leader()];
         let others = [self.behind(), self.denied()];
-        urgent.into_iter().flatten().chain(self.full).chain(others.into_iter().flatten()).collect()
+        let lasting = self.lasting_problems().into_iter();
+        lasting.chain(urgent.into_iter().flatten()).chain(self.full).chain(others.into_iter().flatten()).collect()
     }
 
     fn silent(&self) -> Option<Problem> {
@@ -46,15 +50,20 @@ impl Symptoms {
             }
         };
         let no_controller = self.lacks_controller().then(|| "the cluster has no controller".to_owned());
-        let leaderless = self.count("no leader", |partition| self.is_affected(partition) && self.is_unled(partition));
+        let leaderless =
+            self.count("no leader", |_, partition| self.is_affected(partition) && self.is_unled(partition));
         let weakened =
-            self.count("replicas missing", |partition| self.is_affected(partition) && !self.is_unled(partition));
-        let mut advice = if brokers.iter().all(|id| self.is_heard(*id)) {
+            self.count("replicas missing", |_, partition| self.is_affected(partition) && !self.is_unled(partition));
+        let mut advice = if brokers.iter().all(|id| self.faults.refusals.contains_key(id)) {
+            "See above".to_owned()
+        } else if brokers.iter().all(|id| self.is_heard(*id)) {
             format!("Start {it}; if other clients reach {it}, see `highwater doctor`")
         } else {
-            format!("Start {it}, with an empty directory if the disk is lost")
+            format!("Start {it}, with an empty directory only if the disk is lost")
         };
-        if no_controller.is_none() && leaderless.is_some() {
+        if no_controller.is_some() {
+            advice.push_str("; if the data of most nodes is permanently lost, see `highwater recover-cluster --help`");
+        } else if leaderless.is_some() {
             advice.push_str("; if most replicas are permanently lost, see `highwater partition recover --dry-run`");
         }
         let effects = [no_controller, leaderless, weakened].into_iter().flatten().collect();
@@ -72,7 +81,12 @@ impl Symptoms {
     }
 
     fn no_leader(&self) -> Option<Problem> {
-        let cause = self.count("no leader", |partition| partition.leader < 0 && !self.is_affected(partition))?;
+        let is_unexplained = |topic: &Topic, partition: &Partition| {
+            partition.leader < 0
+                && !self.is_affected(partition)
+                && self.faults.of_partition(topic, partition).is_empty()
+        };
+        let cause = self.count("no leader", is_unexplained)?;
         Some(Problem {
             kind: Cause::NoLeader,
             brokers: Vec::new(),
@@ -83,9 +97,10 @@ impl Symptoms {
     }
 
     fn behind(&self) -> Option<Problem> {
-        let mut brokers = self.brokers_of(|partition| self.lagging(partition));
+        let all = self.topics.iter().flat_map(|topic| topic.partitions.iter().flat_map(|one| self.lagging(topic, one)));
+        let mut brokers: BTreeSet<i32> = all.collect();
         let joining = self.joining_the_controller();
-        let replicas = self.count("replicas that are not in sync", |partition| !self.lagging(partition).is_empty());
+        let replicas = self.count("replicas that are not in sync", |topic, one| !self.lagging(topic, one).is_empty());
         let controller = (!joining.is_empty()).then(|| "a replica of the controller is not in place yet".to_owned());
         brokers.extend(joining);
         let brokers: Vec<i32> = brokers.into_iter().collect();
@@ -147,9 +162,10 @@ impl Symptoms {
     }
 
     /// Returns the brokers that answer, and whose replica is not in sync with a leader.
-    fn lagging(&self, partition: &Partition) -> Vec<i32> {
+    fn lagging(&self, topic: &Topic, partition: &Partition) -> Vec<i32> {
+        let differs = |id: &i32| self.faults.of_partition(topic, partition).contains(&(*id, ReplicaFault::Conflict));
         let lags = |id: &i32| partition.leader >= 0 && !partition.isr.contains(id) && !self.silent.contains_key(id);
-        partition.replicas.iter().copied().filter(lags).collect()
+        partition.replicas.iter().copied().filter(|id| lags(id) && !differs(id)).collect()
     }
 
     fn partitions(&self) -> impl Iterator<Item = &Partition> {
@@ -162,8 +178,9 @@ impl Symptoms {
 
     /// Says how many partitions have a symptom, as in "7 partitions have no leader (orders 0-5, clicks 2)". The topics of users
     /// come first.
-    fn count(&self, symptom: &str, has_it: impl Fn(&Partition) -> bool) -> Option<String> {
-        let indices = |topic: &Topic| topic.partitions.iter().filter(|one| has_it(one)).map(|one| one.index).collect();
+    pub(super) fn count(&self, symptom: &str, has_it: impl Fn(&Topic, &Partition) -> bool) -> Option<String> {
+        let indices =
+            |topic: &Topic| topic.partitions.iter().filter(|one| has_it(topic, one)).map(|one| one.index).collect();
         let mut found: Vec<(&Topic, Vec<i32>)> = self.topics.iter().map(|topic| (topic, indices(topic))).collect();
         found.retain(|(_, indices)| !indices.is_empty());
         found.sort_by_key(|(topic, _)| topic.is_internal);
@@ -186,12 +203,18 @@ fn examples(texts: impl ExactSizeIterator<Item = String>, separator: &str) -> St
 #[cfg(test)]
 mod tests {
     use highwater_client::Broker;
-    use highwater_client::admin::QuorumMember;
+    use highwater_client::admin::{NodeRefusal, QuorumMember};
 
     use super::*;
 
     /// Checks three brokers with a topic whose partitions are (leader, replicas, in sync). Members are (broker, is voter).
     fn check(silent: &[i32], partitions: &[(i32, &[i32], &[i32])], members: &[(i32, bool)], expected: &[&str]) {
+        let without_advice = |problem: &Problem| problem.to_string().replace(&format!(". {}", problem.advice), "");
+        let problems = symptoms(silent, partitions, members).problems();
+        assert_eq!(problems.iter().map(without_advice).collect::<Vec<_>>(), expected);
+    }
+
+    fn symptoms(silent: &[i32], partitions: &[(i32, &[i32], &[i32])], members: &[(i32, bool)]) -> Symptoms {
         let brokers = (1..=3).map(|id| Broker { id, host: "h".to_owned(), port: 9092, rack: None }).collect();
         let partition = |(index, (leader, replicas, isr)): (i32, &(i32, &[i32], &[i32]))| {
             let (replicas, isr) = (replicas.to_vec(), isr.to_vec());
@@ -200,15 +223,14 @@ mod tests {
         let partitions = (0..).zip(partitions).map(partition).collect();
         let member = |&(broker, is_voter): &(i32, bool)| QuorumMember { broker, is_voter, log_end: 0, heard_at: -1 };
         let quorum = Quorum { leader: 1, epoch: 1, high_watermark: 0, members: members.iter().map(member).collect() };
-        let symptoms = Symptoms {
+        Symptoms {
             cluster: ClusterDescription { cluster_id: String::new(), controller: 1, brokers, fenced: Vec::new() },
             topics: vec![Topic { name: "t".to_owned(), id: uuid::Uuid::nil(), is_internal: false, partitions }],
             silent: silent.iter().map(|id| (*id, "why".to_owned())).collect(),
             quorum: Some(Ok(quorum)),
             full: Vec::new(),
-        };
-        let without_advice = |problem: &Problem| problem.to_string().replace(&format!(". {}", problem.advice), "");
-        assert_eq!(symptoms.problems().iter().map(without_advice).collect::<Vec<_>>(), expected);
+            faults: Faults::default(),
+        }
     }
 
     const VOTERS: &[(i32, bool)] = &[(1, true), (2, true), (3, true)];
@@ -232,5 +254,43 @@ mod tests {
         check(&[], &[], &[(1, true), (2, false), (3, false)], &[]);
         let replacing = [(1, true), (2, true), (2, false), (3, true)];
         check(&[], &[], &replacing, &["broker 2 is behind: a replica of the controller is not in place yet"]);
+    }
+
+    /// Health never named `recover-cluster`, and expected an election where a partition had lost all its replicas.
+    #[test]
+    fn each_state_names_its_way_out() {
+        let with_fault = |leader, isr: &[i32], fault| {
+            let mut symptoms = symptoms(&[], &[(leader, &[1, 2], isr)], VOTERS);
+            symptoms.faults.replicas.insert("t".to_owned(), [(0, vec![(2, fault)])].into());
+            symptoms
+        };
+        let refused = |refusal| {
+            let mut symptoms = symptoms(&[2], &[(1, &[1, 2, 3], &[1, 3])], VOTERS);
+            symptoms.faults.refusals.insert(2, refusal);
+            symptoms
+        };
+        let without_controller = |silent| Symptoms { quorum: None, ..symptoms(silent, &[], VOTERS) };
+        let states = [
+            (symptoms(&[2], &[(1, &[1, 2, 3], &[1, 3])], VOTERS), Cause::Silent, "Start it"),
+            (symptoms(&[2], &[(-1, &[2], &[])], VOTERS), Cause::Silent, "partition recover --dry-run"),
+            (without_controller(&[2, 3]), Cause::Silent, "recover-cluster --help"),
+            (without_controller(&[]), Cause::NoController, "check that the nodes reach each other"),
+            (symptoms(&[], &[(-1, &[2], &[])], VOTERS), Cause::NoLeader, "/readyz"),
+            (with_fault(1, &[1], ReplicaFault::Offline), Cause::Behind, "wait for it"),
+            (with_fault(-1, &[], ReplicaFault::Offline), Cause::Lost, "Restart the broker"),
+            (with_fault(-1, &[], ReplicaFault::Replaced), Cause::Lost, "recover-cluster --rejoin"),
+            (with_fault(1, &[1], ReplicaFault::Conflict), Cause::Conflict, "partition recover --dry-run"),
+            (refused(NodeRefusal::OldCopy), Cause::Refused, "recover-cluster --rejoin"),
+            (refused(NodeRefusal::Conflict), Cause::Refused, "Do not delete the directory"),
+            (refused(NodeRefusal::Excluded), Cause::Refused, "recover-cluster --rejoin"),
+        ];
+        for (symptoms, cause, way_out) in states {
+            let mut problems = symptoms.problems();
+            problems.retain(|problem| problem.advice != "See above");
+            assert!(
+                matches!(&problems[..], [one] if one.kind == cause && one.advice.contains(way_out)),
+                "{problems:#?}"
+            );
+        }
     }
 }

@@ -4,6 +4,7 @@
 //! This file collects what the brokers say. `causes` turns that into problems, one for each cause.
 
 mod causes;
+mod faults;
 mod two_replicas;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use highwater_client::admin::{ConfigResource, LogDir, NodeMode};
 use tokio::time::timeout;
 
 use self::causes::Symptoms;
+use self::faults::Faults;
 use crate::failure::Failure;
 use crate::silence::{PATIENCE, first_answer, silent_brokers};
 
@@ -62,6 +64,12 @@ pub enum Cause {
     Unchecked,
     /// Brokers do not answer.
     Silent,
+    /// A broker has exited, because it must not run with its data directory.
+    Refused,
+    /// Partitions have lost most of their replicas, with disks that were replaced or logs that are damaged.
+    Lost,
+    /// Replicas have stopped, because their committed records differ from those of their leaders.
+    Conflict,
     /// There is no controller, although no broker is silent.
     NoController,
     /// Partitions have no leader, although their brokers answer.
@@ -107,7 +115,8 @@ async fn examine(client: &Client) -> Result<Health, Failure> {
     );
     let (full, mut warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
     warnings.push(two_replicas::warnings(&topics, cluster.brokers.len()));
-    let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), full: full.concat() };
+    let faults = nodes.iter().flatten().map(Faults::of).next().unwrap_or_default();
+    let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), full: full.concat(), faults };
     // Apache Kafka and older releases cannot describe nodes.
     let modes =
         nodes.into_iter().flatten().flat_map(|all| all.nodes).filter_map(|node| unusual_mode(node.id, node.mode));

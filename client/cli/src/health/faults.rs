@@ -1,0 +1,100 @@
+//! Problems that do not pass by themselves: refused data directories, lost replicas, and replicas that differ from their leaders.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_client::admin::{NodeRefusal, Nodes, ReplicaFault};
+use highwater_client::{Partition, Topic};
+
+use super::causes::Symptoms;
+use super::{Cause, Problem};
+use crate::output;
+
+/// What the nodes say about such problems. Apache Kafka and older releases say nothing.
+#[derive(Default)]
+pub(super) struct Faults {
+    /// The brokers that have exited, each with the reason.
+    pub(super) refusals: BTreeMap<i32, NodeRefusal>,
+    /// The brokers with unusable replicas, by topic and partition.
+    pub(super) replicas: BTreeMap<String, BTreeMap<i32, Vec<(i32, ReplicaFault)>>>,
+}
+
+impl Faults {
+    pub(super) fn of(nodes: &Nodes) -> Self {
+        let refusals = nodes.nodes.iter().filter_map(|node| Some((node.id, node.refusal?))).collect();
+        let mut faults = Self { refusals, ..Self::default() };
+        for replica in &nodes.unusable_replicas {
+            let topic = faults.replicas.entry(replica.partition.topic.clone()).or_default();
+            topic.entry(replica.partition.partition).or_default().push((replica.node, replica.fault));
+        }
+        faults
+    }
+
+    /// The unusable replicas of a partition.
+    pub(super) fn of_partition(&self, topic: &Topic, partition: &Partition) -> &[(i32, ReplicaFault)] {
+        self.replicas.get(&topic.name).and_then(|topic| topic.get(&partition.index)).map_or(&[], Vec::as_slice)
+    }
+}
+
+impl Symptoms {
+    /// Returns these problems, the most urgent first.
+    pub(super) fn lasting_problems(&self) -> Vec<Problem> {
+        let of_replicas = [ReplicaFault::Conflict, ReplicaFault::Replaced, ReplicaFault::Offline];
+        let refused = self.faults.refusals.iter().filter(|(id, _)| self.silent.contains_key(id));
+        let refused = refused.map(|(id, refusal)| refused_directory(*id, *refusal));
+        refused.chain(of_replicas.into_iter().filter_map(|fault| self.unusable_replicas(fault))).collect()
+    }
+
+    fn unusable_replicas(&self, fault: ReplicaFault) -> Option<Problem> {
+        // While a partition has a leader, the cluster replaces its other replicas by itself.
+        let brokers_of = |topic: &Topic, partition: &Partition| -> Vec<i32> {
+            let counts =
+                |found: ReplicaFault| found == fault && (fault == ReplicaFault::Conflict || partition.leader < 0);
+            self.faults.of_partition(topic, partition).iter().filter(|one| counts(one.1)).map(|one| one.0).collect()
+        };
+        let all = self.topics.iter().flat_map(|topic| topic.partitions.iter().flat_map(|one| brokers_of(topic, one)));
+        let brokers: Vec<i32> = all.collect::<BTreeSet<i32>>().into_iter().collect();
+        let named = format!("broker{} {}", if brokers.len() == 1 { "" } else { "s" }, output::ranges(&brokers));
+
+        let (kind, cause, symptom, advice) = match fault {
+            ReplicaFault::Conflict => (
+                Cause::Conflict,
+                format!("replicas on {named} have committed records that differ from the others"),
+                "two histories",
+                "Their files are kept. Choose whose records count: see `highwater partition recover --dry-run`",
+            ),
+            ReplicaFault::Replaced => (
+                Cause::Lost,
+                format!("the data directory of {named} was replaced"),
+                "no majority any more",
+                "If the earlier directory still exists, for example on a volume that was not mounted, run `highwater recover-cluster --rejoin` on it, and start its broker with it. Then, or if it is lost, see `highwater partition recover --dry-run`",
+            ),
+            _ => (
+                Cause::Lost,
+                format!("logs on {named} cannot be used"),
+                "no leader",
+                "/readyz there has the reason. Restart the broker once its disk works and has room; if a log is damaged, see `highwater partition recover --dry-run`",
+            ),
+        };
+        let effect = self.count(symptom, |topic, partition| !brokers_of(topic, partition).is_empty())?;
+        Some(Problem { kind, brokers, cause, effects: vec![effect], advice: advice.to_owned() })
+    }
+}
+
+fn refused_directory(broker: i32, refusal: NodeRefusal) -> Problem {
+    let rejoin = "run `highwater recover-cluster --rejoin` on this one, and start the broker";
+    let (reason, advice) = match refusal {
+        NodeRefusal::OldCopy => {
+            ("is an old copy", format!("Start it with its newer directory. If that is lost, {rejoin}"))
+        }
+        NodeRefusal::Conflict => (
+            "may have acknowledged records that the cluster has continued without",
+            format!("Do not delete the directory: {rejoin}"),
+        ),
+        _ => (
+            "was replaced, or belongs elsewhere",
+            format!("Its log says which. If it has no other directory, {rejoin}"),
+        ),
+    };
+    let cause = format!("broker {broker} has exited, because its data directory {reason}");
+    Problem { kind: Cause::Refused, brokers: vec![broker], cause, effects: Vec::new(), advice }
+}
