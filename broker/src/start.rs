@@ -24,6 +24,7 @@ use crate::banner::{AdvertisedListener, Banner};
 use crate::broad_requests::BroadRequests;
 use crate::budget::Budget;
 use crate::config::address::joined;
+use crate::config::listeners::EXTERNAL;
 use crate::config::{Config, KafkaListener};
 use crate::descriptors::Descriptors;
 use crate::events::{self, EventLog};
@@ -49,8 +50,10 @@ pub enum StartError {
     #[error("{0}")]
     Directory(std::io::Error),
     /// An address cannot be listened on.
-    #[error("cannot listen on {address}: {source}; choose another address with --kafka, --http or --peer")]
+    #[error("cannot listen on {address}: {source}; choose another address with {setting}")]
     Listen {
+        /// The flag or setting that gave the address.
+        setting: &'static str,
         /// The address.
         address: String,
         /// The cause.
@@ -109,8 +112,8 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         );
     }
     let of_directory = config.tls.as_ref().and_then(|settings| certificates.get(settings));
-    let (kafka, advertised) = bind_listeners(&config.listeners).await?;
-    let http_listener = listen(&config.http).await?;
+    let (kafka, advertised) = bind_listeners(&config).await?;
+    let http_listener = listen(&config.http, "--http (node.http)").await?;
     let http_address = local_address(&http_listener);
     check_ports(&config, &kafka, http_address)?;
     let budget = Budget::new(&config);
@@ -118,7 +121,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let peers = has_peers.then(|| PeerPort::new(config.node_id, peer_tls, Arc::clone(&budget)));
     let mut listeners = Vec::new();
     if let (Some(port), Some(address)) = (&peers, &config.peer) {
-        listeners.push(port.listen(listen(address).await?));
+        listeners.push(port.listen(listen(address, peer_setting(&config, address)).await?));
     }
     let (stopping, stopped) = watch::channel(false);
     let started = http::StartedShell::default();
@@ -240,7 +243,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         listeners.push(tokio::spawn(warn_without_enforcement()));
     }
     for (index, socket) in kafka.into_iter().enumerate() {
-        let unheard = |source| StartError::Listen { address: shell.config.listeners[index].bind.clone(), source };
+        let unheard = |source| listen_error(&shell.config, &shell.config.listeners[index], source);
         let socket = listener::listen(socket).map_err(unheard)?;
         let KafkaListener { tls, login, .. } = &shell.config.listeners[index];
         let certificate = tls.as_ref().and_then(|settings| certificates.get(settings));
@@ -322,12 +325,13 @@ impl Running {
 
 /// Binds the sockets for clients. Returns them with the addresses to advertise. They do not listen before the node is
 /// ready: a client whose connection is refused tries another node at once, while a connected one would wait.
-async fn bind_listeners(listeners: &[KafkaListener]) -> Result<(Vec<TcpSocket>, Vec<Listener>), StartError> {
+async fn bind_listeners(config: &Config) -> Result<(Vec<TcpSocket>, Vec<Listener>), StartError> {
+    let listeners = &config.listeners;
     let mut sockets = Vec::with_capacity(listeners.len());
     let mut advertised = Vec::with_capacity(listeners.len());
     for one in listeners {
         let taken = bind_first_free(&one.bind).await;
-        let (socket, port) = taken.map_err(|source| StartError::Listen { address: one.bind.clone(), source })?;
+        let (socket, port) = taken.map_err(|source| listen_error(config, one, source))?;
         advertised.push(Listener { name: one.name.clone(), host: one.host.clone(), port: one.port.unwrap_or(port) });
         sockets.push(socket);
     }
@@ -376,8 +380,40 @@ fn bind_socket(address: SocketAddr) -> std::io::Result<(TcpSocket, u16)> {
     Ok((socket, port))
 }
 
-async fn listen(address: &str) -> Result<TcpListener, StartError> {
-    TcpListener::bind(address).await.map_err(|source| StartError::Listen { address: address.to_owned(), source })
+async fn listen(address: &str, setting: &'static str) -> Result<TcpListener, StartError> {
+    TcpListener::bind(address).await.map_err(|source| StartError::Listen {
+        setting,
+        address: address.to_owned(),
+        source,
+    })
+}
+
+fn listen_error(config: &Config, listener: &KafkaListener, source: std::io::Error) -> StartError {
+    let setting = match listener.name.as_str() {
+        _ if is_in_listeners(config, &listener.bind) => "the setting listeners",
+        EXTERNAL => "--external (node.external)",
+        _ => "--kafka (node.kafka)",
+    };
+    StartError::Listen { setting, address: listener.bind.clone(), source }
+}
+
+/// Returns the setting that gave the address to listen on for other nodes.
+fn peer_setting(config: &Config, bind: &str) -> &'static str {
+    let own = config.nodes.iter().find(|node| node.node_id == config.node_id);
+    if is_in_listeners(config, bind) {
+        "the setting listeners"
+    } else if own.is_some_and(|own| own.bind() == bind) {
+        "this node's entry in --nodes (cluster.nodes), on all nodes"
+    } else {
+        "--peer (node.peer)"
+    }
+}
+
+/// Whether Kafka's `listeners` has an address. Its entries may lack the host.
+fn is_in_listeners(config: &Config, bind: &str) -> bool {
+    let entries = config.kafka_settings.get("listeners").into_iter().flat_map(|all| all.split(','));
+    let mut addresses = entries.filter_map(|entry| Some(entry.trim().split_once("://")?.1));
+    addresses.any(|address| address == bind || address.starts_with(':') && bind.ends_with(address))
 }
 
 fn local_address(listener: &TcpListener) -> SocketAddr {

@@ -54,6 +54,27 @@ fn a_bad_value_names_key_and_value() {
     check_refused(elsewhere, 1, &["node.kafka nowhere is not HOST:PORT"]);
 }
 
+/// The message named `--kafka`, `--http` and `--peer`, whichever setting had given the address.
+#[test]
+fn an_address_in_use_names_its_setting() {
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let port = taken.local_addr().expect("an address").port().to_string();
+    for (flags, setting) in [
+        ("--kafka 127.0.0.1:PORT --http FREE", "with --kafka (node.kafka)\n"),
+        ("--kafka FREE --http 127.0.0.1:PORT", "with --http (node.http)\n"),
+        ("--kafka FREE --http FREE --external localhost:PORT", "with --external (node.external)\n"),
+        ("--http FREE -D listeners=PLAINTEXT://127.0.0.1:PORT", "with the setting listeners\n"),
+        ("--http FREE -D listeners=PLAINTEXT://:PORT", "with the setting listeners\n"),
+        ("--kafka FREE --http FREE --id 1 --nodes 1=127.0.0.1:PORT,2=127.0.0.1:2", "entry in --nodes (cluster.nodes)"),
+        ("--kafka FREE --http FREE --id 1 --nodes 1=127.0.0.1:1,2=127.0.0.1:2 --peer 127.0.0.1:PORT", "with --peer"),
+    ] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let mut command = highwater(&["serve", "--dir"]);
+        command.arg(dir.path()).args(flags.replace("PORT", &port).replace("FREE", "127.0.0.1:0").split(' '));
+        check_refused(command, 1, &["cannot listen on", setting]);
+    }
+}
+
 #[test]
 fn a_directory_in_use_is_rejected() {
     let dir = tempfile::tempdir().expect("a directory");
