@@ -126,6 +126,7 @@ fn node_event(context: &RequestContext, change: &Change) -> Event {
         ApiKey::AlterUserScramCredentials => "changed a user",
         ApiKey::AlterClientQuotas => "changed a quota",
         ApiKey::WriteTxnMarkers => "ended a transaction",
+        ApiKey::InitProducerId => "fenced the producer of an open transaction",
         _ => "changed the cluster",
     };
     let mut event = Event::new(Level::INFO, format_args!("a client {done}"));
@@ -143,6 +144,12 @@ fn node_event(context: &RequestContext, change: &Change) -> Event {
 /// Reports offsets that a client has set without being a member of their group.
 pub(super) fn report_reset(context: &RequestContext, group: &str, detail: String) {
     record(context, change(format!("group:{group}"), detail, Some(0)));
+}
+
+/// Reports an InitProducerId that aborts the open transaction of another producer. Without a code, its outcome is unknown.
+pub(super) fn report_abort(context: &RequestContext, id: &str, producer_id: i64, code: Option<i16>) {
+    let detail = format!("abort the open transaction of producer {producer_id}");
+    record(context, change(format!("transactional_id:{id}"), detail, code));
 }
 
 /// Reports a topic that was created because a client asked for its metadata.

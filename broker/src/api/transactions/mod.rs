@@ -4,6 +4,7 @@
 //! transaction, and the leader of a partition adds it to the transaction. With the older one, the client adds partitions
 //! before it writes to them.
 
+mod abort;
 mod describe;
 mod markers;
 
@@ -90,8 +91,13 @@ pub(super) fn init(context: &RequestContext, id: String, request: &InitProducerI
     let timeout_ms = request.transaction_timeout_ms;
     let context_later = context.clone();
     context.respond_later(async move {
+        let abort = if producer.is_none() { abort::Abort::of(&context_later, &id).await } else { None };
         let request = Request::Init { id: id.as_str().into(), timeout_ms, producer, unused_id: None };
-        match ask(&context_later, &id, request).await {
+        let reply = ask(&context_later, &id, request).await;
+        if let Some(abort) = abort {
+            abort.finish(reply.as_ref().err().copied().unwrap_or(ErrorCode::None));
+        }
+        match reply {
             Ok(Reply::Producer(Pair { id, epoch })) => {
                 InitProducerIdResponse { producer_id: id, producer_epoch: epoch, ..Default::default() }
             }

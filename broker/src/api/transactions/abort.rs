@@ -1,0 +1,34 @@
+//! Reports who aborts the transaction of another producer: `highwater txn abort`, or a new instance of that producer.
+
+use highwater_core::txn::{Reply, Request};
+use highwater_protocol::error_code::ErrorCode;
+
+use super::ask;
+use crate::api::{RequestContext, changes};
+
+/// An InitProducerId that has found a transaction open. It is reported when it is dropped, so also if the client disconnects
+/// before the answer.
+pub(super) struct Abort<'a> {
+    context: &'a RequestContext,
+    id: &'a str,
+    producer_id: i64,
+    code: Option<ErrorCode>,
+}
+
+impl<'a> Abort<'a> {
+    /// Returns one if the id has an open transaction.
+    pub(super) async fn of(context: &'a RequestContext, id: &'a str) -> Option<Self> {
+        let Ok(Reply::Described(found)) = ask(context, id, Request::Describe(id.into())).await else { return None };
+        found.is_ongoing().then(|| Self { context, id, producer_id: found.producer.id, code: None })
+    }
+
+    pub(super) fn finish(mut self, code: ErrorCode) {
+        self.code = Some(code);
+    }
+}
+
+impl Drop for Abort<'_> {
+    fn drop(&mut self) {
+        changes::report_abort(self.context, self.id, self.producer_id, self.code.map(ErrorCode::number));
+    }
+}
