@@ -206,7 +206,14 @@ impl Admin {
             let response = self.client.call(leader, &DeleteRecordsRequest { topics, timeout_ms: TIMEOUT_MS }).await?;
             for result in response.topics.into_iter().flat_map(|topic| topic.partitions) {
                 let index = result.partition_index;
-                check_code(result.error_code, || format!("deleting records of {name}-{index}"), None).needs(
+                let detail = match ErrorCode::from_number(result.error_code) {
+                    ErrorCode::PolicyViolation => {
+                        Some("a compacted topic keeps its records unless its cleanup.policy also has delete")
+                    }
+                    ErrorCode::OffsetOutOfRange => Some("the partition ends before this offset"),
+                    _ => None,
+                };
+                check_code(result.error_code, || format!("deleting records of {name}-{index}"), detail).needs(
                     &self.client,
                     Operation::Delete,
                     name,
