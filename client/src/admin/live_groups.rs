@@ -12,7 +12,7 @@ use crate::cluster::{Client, RETRY_BACKOFF};
 use crate::error::{Error, Kind, Result, check_code};
 
 /// The topic whose leaders coordinate groups.
-const OFFSETS_TOPIC: &str = "__consumer_offsets";
+pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// The groups that could be listed.
 ///

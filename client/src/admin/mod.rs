@@ -15,6 +15,7 @@ mod quotas;
 #[cfg(test)]
 mod tests;
 mod topics;
+mod transaction_groups;
 mod transactions;
 mod unusable;
 mod users;

@@ -219,45 +219,87 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn describe_producers(&self, topic: &str) -> Result<Vec<ActiveProducer>> {
-        while_leaders_move(|| self.describe_producers_once(topic)).await
+        self.describe_producers_each(topic).await?.into_iter().collect()
     }
 
-    async fn describe_producers_once(&self, topic: &str) -> Result<Vec<ActiveProducer>> {
+    /// Like [`Admin::describe_producers`], but partitions whose leader is missing or does not answer do not hide the others.
+    /// Their errors come after the producers.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// for producer in admin.describe_producers_each("orders").await? {
+    ///     match producer {
+    ///         Ok(producer) => println!("producer {} wrote to partition {}", producer.producer_id, producer.partition),
+    ///         Err(error) => eprintln!("{error}"),
+    ///     }
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub async fn describe_producers_each(&self, topic: &str) -> Result<Vec<Result<ActiveProducer>>> {
+        let deadline = Instant::now() + LEADER_TIMEOUT;
+        loop {
+            let found = while_leaders_move(|| self.describe_producers_once(topic)).await?;
+            if found.iter().all(Result::is_ok) || Instant::now() >= deadline {
+                return Ok(found);
+            }
+            tokio::time::sleep(RETRY_BACKOFF).await;
+        }
+    }
+
+    async fn describe_producers_once(&self, topic: &str) -> Result<Vec<Result<ActiveProducer>>> {
         let described = self.describe_topic(topic).await.map_err(|error| error.needing(Operation::Read))?;
+        let (mut found, mut missing) = (Vec::new(), Vec::new());
         let mut leaders: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
         for partition in &described.partitions {
-            leaders.entry(described.leader_of(partition.index)?).or_default().push(partition.index);
+            match described.leader_of(partition.index) {
+                Ok(leader) => leaders.entry(leader).or_default().push(partition.index),
+                Err(error) => missing.push(error),
+            }
         }
-        let mut found = Vec::new();
-        for (leader, partition_indexes) in leaders {
-            let topics = vec![TopicRequest { name: topic.to_owned(), partition_indexes }];
-            let response = self.client.call(leader, &DescribeProducersRequest { topics }).await?;
-            for answer in response.topics.into_iter().flat_map(|one| one.partitions) {
-                let partition = answer.partition_index;
-                let what = || format!("describing the producers of {topic}-{partition}");
-                check_code(answer.error_code, what, answer.error_message.as_deref()).needs(
-                    &self.client,
-                    Operation::Read,
-                    topic,
-                )?;
-                found.extend(answer.active_producers.into_iter().map(|one| ActiveProducer {
-                    partition,
-                    producer_id: one.producer_id,
-                    producer_epoch: one.producer_epoch,
-                    last_sequence: one.last_sequence,
-                    last_timestamp: one.last_timestamp,
-                    transaction_start: Some(one.current_txn_start_offset).filter(|offset| *offset >= 0),
-                }));
+
+        for (leader, partitions) in leaders {
+            match self.producers_of_leader(leader, topic, partitions).await {
+                Ok(producers) => found.extend(producers),
+                Err(error) if may_pass(&error) => missing.push(error),
+                Err(error) => return Err(error),
             }
         }
         found.sort_by_key(|one| (one.partition, one.producer_id));
+        Ok(found.into_iter().map(Ok).chain(missing.into_iter().map(Err)).collect())
+    }
+
+    async fn producers_of_leader(&self, leader: i32, topic: &str, partitions: Vec<i32>) -> Result<Vec<ActiveProducer>> {
+        let topics = vec![TopicRequest { name: topic.to_owned(), partition_indexes: partitions }];
+        let response = self.client.call(leader, &DescribeProducersRequest { topics }).await?;
+        let mut found = Vec::new();
+        for answer in response.topics.into_iter().flat_map(|one| one.partitions) {
+            let partition = answer.partition_index;
+            let what = || format!("describing the producers of {topic}-{partition}");
+            check_code(answer.error_code, what, answer.error_message.as_deref()).needs(
+                &self.client,
+                Operation::Read,
+                topic,
+            )?;
+            found.extend(answer.active_producers.into_iter().map(|one| ActiveProducer {
+                partition,
+                producer_id: one.producer_id,
+                producer_epoch: one.producer_epoch,
+                last_sequence: one.last_sequence,
+                last_timestamp: one.last_timestamp,
+                transaction_start: Some(one.current_txn_start_offset).filter(|offset| *offset >= 0),
+            }));
+        }
         Ok(found)
     }
 }
 
+fn may_pass(error: &Error) -> bool {
+    error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition)
+}
+
 async fn while_leaders_move<T, F: Future<Output = Result<T>>>(attempt: impl Fn() -> F) -> Result<T> {
     let deadline = Instant::now() + LEADER_TIMEOUT;
-    let may_pass = |error: &Error| error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition);
     loop {
         match attempt().await {
             Err(error) if may_pass(&error) && Instant::now() < deadline => {}

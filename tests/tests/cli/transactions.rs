@@ -2,9 +2,10 @@
 
 use highwater_client::admin::TRANSACTION_VERSION;
 use highwater_client::{Client, Kind, Record, Transaction, TransactionalProducer};
+use highwater_tests::cluster::{Cluster, Setup};
 use serde_json::{Value, json};
 
-use crate::test_broker::{NOT_FOUND, TestBroker, USAGE};
+use crate::test_broker::{DEADLINE, ERROR, NOT_FOUND, TestBroker, USAGE, finish, spawn};
 
 async fn connect(broker: &TestBroker) -> Client {
     Client::builder(broker.process.kafka().to_string()).connect().await.expect("connects")
@@ -110,4 +111,50 @@ async fn all_views_of_lag_leave_out_aborted_records() {
         assert!(metrics.contains(&line), "from {offset}: {metrics}");
     }
     open.abort().await.expect("aborts");
+}
+
+/// `txn describe` showed only a partition of `__consumer_offsets`, and the audit log had no line for `txn abort`.
+#[tokio::test]
+async fn the_group_of_a_transaction_and_the_client_that_aborts_it_are_named() {
+    let broker =
+        TestBroker::with_settings(&[("group.initial.rebalance.delay.ms", "0"), ("offsets.topic.num.partitions", "2")]);
+    broker.ok(&["produce", "orders", "--create"], "one\n");
+    // One of them shares its partition of the offsets topic.
+    for group in ["idle-1", "idle-2"] {
+        broker.ok(&["group", "reset", group, "-t", "orders", "--to", "0", "-y"], "");
+    }
+    let client = connect(&broker).await;
+    let consumer = client.consumer().group("billing").topic("orders").start_from(highwater_client::StartFrom::Earliest);
+    let mut consumer = consumer.set("enable.auto.commit", "false").expect("is known").build().await.expect("builds");
+    assert_eq!(consumer.poll(1, DEADLINE).await.expect("polls").len(), 1);
+    let mut producer = client.producer().transactional("copy").build().await.expect("builds");
+    let open = written(&mut producer, "copied").await;
+    let describe = ["txn", "describe", "copy"];
+    assert_eq!(fields(&broker, &describe, &["groups"]), json!([[[]]]));
+    open.add_offsets(&consumer).await.expect("adds");
+    assert_eq!(fields(&broker, &describe, &["groups"]), json!([[["billing"]]]));
+    assert!(broker.ok(&describe, "").text().contains("holds offsets of group billing\n"));
+
+    broker.ok(&["txn", "abort", "copy", "-y", "-X", "client.id=operator"], "");
+    let line = broker.process.wait_for_log("transactional_id:copy", DEADLINE).expect("is in the audit log");
+    for part in ["User:ANONYMOUS", "operator", "abort the open transaction"] {
+        assert!(line.contains(part), "{line}");
+    }
+}
+
+/// One partition without a leader made `txn list --topic` fail without a word about the others.
+#[tokio::test]
+async fn a_partition_without_a_leader_hides_no_transaction_of_another() {
+    let settings = &[("transaction.state.log.num.partitions", "1")];
+    let mut cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings });
+    cluster.operate(&["topic", "create", "orders", "-p", "2", "-r", "1", "--if-not-exists"]);
+    cluster.wait_until_healthy(DEADLINE);
+    let client = Client::builder(cluster.bootstrap()).connect().await.expect("connects");
+    let mut producer = client.producer().transactional("shop").build().await.expect("builds");
+    let _open = written(&mut producer, "stuck").await;
+    cluster.stop(cluster.leaders("orders")[1]);
+
+    let listed = finish(spawn(&["txn", "list", "-t", "orders"], &cluster.bootstrap()), b"");
+    assert!(listed.text().contains("shop  Ongoing"), "{} {}", listed.text(), listed.stderr);
+    assert!(listed.code == ERROR && listed.stderr.contains("orders-1"), "{}", listed.stderr);
 }

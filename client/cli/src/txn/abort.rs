@@ -11,10 +11,10 @@ use crate::{confirm, output};
 #[derive(clap::Args, Clone, Debug)]
 pub struct AbortArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Transactional id.
     #[arg(value_parser = NonEmptyStringValueParser::new())]
-    id: String,
+    pub(crate) id: String,
     /// Skip the confirmation prompt.
     #[arg(short, long)]
     yes: bool,

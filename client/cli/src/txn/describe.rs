@@ -15,10 +15,10 @@ use crate::output;
 #[derive(clap::Args, Clone, Debug)]
 pub struct DescribeArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Transactional id.
     #[arg(value_parser = NonEmptyStringValueParser::new())]
-    id: String,
+    pub(crate) id: String,
     /// Print a JSON object.
     #[arg(long)]
     json: bool,
@@ -26,14 +26,17 @@ pub struct DescribeArguments {
 
 /// Runs `txn describe`.
 pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
-    let found = arguments.connect.client().await?.admin().describe_transaction(&arguments.id).await?;
+    let admin = arguments.connect.client().await?.admin();
+    let found = admin.describe_transaction(&arguments.id).await?;
+    let groups = admin.transaction_groups(&found).await;
+    let groups = groups.inspect_err(|error| eprintln!("highwater: cannot tell whose offsets it holds: {error}")).ok();
     let open_ms = open_ms(&found);
     let TransactionDescription { id, state, producer_id, producer_epoch, coordinator, timeout, partitions, .. } = found;
     if arguments.json {
         return output::object(&json!({
             "id": id, "state": state, "producer_id": producer_id, "producer_epoch": producer_epoch,
             "coordinator": coordinator, "timeout_ms": timeout.as_millis(), "started_at": found.started_at,
-            "open_ms": open_ms, "partitions": BTreeMap::from_iter(partitions),
+            "open_ms": open_ms, "partitions": BTreeMap::from_iter(partitions), "groups": groups,
         }));
     }
     let age = open_ms.map(|age| format!(" for {}", seconds(age))).unwrap_or_default();
@@ -41,6 +44,9 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
         "{id}: {state}{age}, timeout {timeout:?}, producer {producer_id}, epoch {producer_epoch}, \
          coordinated by broker {coordinator}"
     )))?;
+    for group in groups.unwrap_or_default() {
+        output::line(&format!("holds offsets of group {}", output::escaped(&group)))?;
+    }
     let rows: Vec<_> = partitions.into_iter().map(|(topic, numbers)| vec![topic, output::numbers(&numbers)]).collect();
     output::table(&["TOPIC", "PARTITIONS"], &rows)
 }

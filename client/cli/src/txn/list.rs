@@ -23,13 +23,13 @@ const STATES: [&str; 7] =
 #[derive(clap::Args, Clone, Debug)]
 pub struct ListArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Show only ids in these states; `open` is Ongoing, PrepareCommit or PrepareAbort.
     #[arg(long, value_parser = STATES, value_delimiter = ',', ignore_case = true, conflicts_with = "topic")]
     state: Vec<String>,
     /// Show the open transactions in each partition of this topic; consumers of committed records wait for the first.
     #[arg(short, long)]
-    topic: Option<String>,
+    pub(crate) topic: Option<String>,
     /// Print JSON, one object per id; with --topic, one per transaction and partition.
     #[arg(long)]
     json: bool,
@@ -62,7 +62,9 @@ async fn show_ids(admin: &Admin, states: &[String], is_json: bool) -> Result<(),
 }
 
 async fn show_topic(admin: &Admin, topic: &str, is_json: bool) -> Result<(), Failure> {
-    let producers = admin.describe_producers(topic).await?.into_iter();
+    let answers = admin.describe_producers_each(topic).await?;
+    let missing: Vec<&Error> = answers.iter().filter_map(|answer| answer.as_ref().err()).collect();
+    let producers = answers.iter().flatten();
     let open: BTreeSet<_> =
         producers.filter_map(|one| Some((one.partition, one.transaction_start?, one.producer_id))).collect();
     let producer_ids: BTreeSet<i64> = open.iter().map(|(_, _, producer)| *producer).collect();
@@ -81,7 +83,17 @@ async fn show_topic(admin: &Admin, topic: &str, is_json: bool) -> Result<(), Fai
         let numbers = [partition.into(), first_offset, producer].map(|number| number.to_string());
         rows.push([numbers, [id, state, age.map(seconds)].map(|text| text.unwrap_or_else(dash))].concat());
     }
-    if is_json { Ok(()) } else { output::table(&["PARTITION", "OFFSET", "PRODUCER", "ID", "STATE", "OPEN"], &rows) }
+    if !is_json {
+        output::table(&["PARTITION", "OFFSET", "PRODUCER", "ID", "STATE", "OPEN"], &rows)?;
+    }
+
+    for error in &missing {
+        eprintln!("highwater: {error}");
+    }
+    if missing.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::error(format!("the list lacks partitions of {topic}: `highwater cluster health` says why")))
 }
 
 /// Returns the wanted ids, each with the age of its open transaction in milliseconds.

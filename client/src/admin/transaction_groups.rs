@@ -1,0 +1,68 @@
+//! The groups whose offsets a transaction holds. Its coordinator knows only their partitions of the offsets topic.
+
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
+
+use super::live_groups::{OFFSETS_TOPIC, groups_of};
+use super::{Admin, TransactionDescription};
+use crate::cluster::Topic;
+use crate::coordinator::KeyType;
+use crate::error::Result;
+use crate::group::offsets::{LAST_VERSION_WITH_NAMES, offset_fetch_code, offset_fetch_group, offset_fetch_request};
+
+impl Admin {
+    /// Returns the groups whose offsets a transaction is about to change, in order, as far as this client may see them.
+    ///
+    /// Brokers do not say which transaction a group waits for. So a group that waits for another one is listed too, if both have
+    /// offsets in the same partition of `__consumer_offsets`.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// let transaction = admin.describe_transaction("transfers-0").await?;
+    /// println!("it holds offsets of {:?}", admin.transaction_groups(&transaction).await?);
+    /// # Ok(()) }
+    /// ```
+    pub async fn transaction_groups(&self, transaction: &TransactionDescription) -> Result<Vec<String>> {
+        let Some((_, partitions)) = transaction.partitions.iter().find(|(topic, _)| topic == OFFSETS_TOPIC) else {
+            return Ok(Vec::new());
+        };
+        let offsets_topic = self.describe_topic(OFFSETS_TOPIC).await?;
+        let topics = self.list_topics().await?;
+
+        let mut groups = Vec::new();
+        for partition in partitions {
+            for listing in groups_of(&self.client, offsets_topic.leader_of(*partition)?).await? {
+                let is_here = partition_of(&listing.group, offsets_topic.partitions.len()) == Some(*partition);
+                if is_here && self.has_pending_offsets(&listing.group, &topics).await? {
+                    groups.push(listing.group);
+                }
+            }
+        }
+        groups.sort();
+        Ok(groups)
+    }
+
+    /// Names all partitions, because the answer would otherwise lack those in which the group has never committed.
+    async fn has_pending_offsets(&self, group: &str, topics: &[Topic]) -> Result<bool> {
+        let named = topics.iter().map(|topic| OffsetFetchRequestTopics {
+            name: topic.name.clone(),
+            partition_indexes: topic.partitions.iter().map(|partition| partition.index).collect(),
+            ..Default::default()
+        });
+        let wanted =
+            OffsetFetchRequestGroup { group_id: group.to_owned(), topics: Some(named.collect()), ..Default::default() };
+        let request = |version| offset_fetch_request(&wanted, version);
+        let (_, response) = self
+            .call_coordinator_versioned(LAST_VERSION_WITH_NAMES, (KeyType::Group, group), request, offset_fetch_code)
+            .await?;
+        let mut partitions = offset_fetch_group(response).topics.into_iter().flat_map(|topic| topic.partitions);
+        Ok(partitions.any(|partition| partition.error_code == ErrorCode::UnstableOffsetCommit.number()))
+    }
+}
+
+/// Returns the partition of the offsets topic that a group belongs to: by Java's hash code of its id, without the sign.
+fn partition_of(group: &str, partitions: usize) -> Option<i32> {
+    let hash = group.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
+    (hash & i32::MAX).checked_rem(i32::try_from(partitions).ok()?)
+}
