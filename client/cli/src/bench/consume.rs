@@ -37,10 +37,10 @@ const LATEST: i64 = -1;
 #[derive(clap::Args, Clone, Debug)]
 pub struct ConsumeArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Read this topic.
     #[arg(short, long, default_value = "bench")]
-    topic: String,
+    pub(crate) topic: String,
     /// Fetch up to this many bytes at once.
     #[arg(long, default_value = "1m", value_parser = units::size)]
     fetch_bytes: usize,
@@ -118,6 +118,24 @@ fn settings(arguments: &ConsumeArguments, topic: &Topic, version: i16) -> Map<St
     }
 }
 
+/// How much a fetch has returned.
+#[derive(Clone, Copy, Default)]
+struct Fetched {
+    bytes: u64,
+    /// Without transaction markers.
+    records: u64,
+}
+
+impl Fetched {
+    /// Returns what a repetition of the fetch has returned. It has more bytes only if the log has grown.
+    fn repeated(self, bytes: u64) -> Self {
+        Self { bytes, records: self.records.saturating_mul(bytes).checked_div(self.bytes).unwrap_or(0) }
+    }
+}
+
+/// The requests of the first pass, each with what it has returned.
+type Plan = Vec<(Vec<u8>, Fetched)>;
+
 struct Load<'a> {
     arguments: &'a ConsumeArguments,
     topic: &'a Topic,
@@ -154,37 +172,37 @@ impl<'a> Load<'a> {
     }
 
     /// Reads each partition from its start to its current end, and returns the requests for the later passes.
-    fn walk(&mut self) -> Result<Vec<Vec<u8>>, Failure> {
+    fn walk(&mut self) -> Result<Plan, Failure> {
         let mut plan = Vec::new();
         for partition in self.partitions.clone() {
             let (mut offset, last) = (self.offset(partition, EARLIEST)?, self.offset(partition, LATEST)?);
-            while offset < last && (self.arguments.once || Instant::now() < self.end) {
+            while offset < last && (self.arguments.once || plan.is_empty() || Instant::now() < self.end) {
                 let mut request = self.request(partition, offset)?;
                 let sent = Instant::now();
                 self.send(&mut request)?;
-                let (bytes, next) = self.receive_whole(offset)?;
-                self.count(sent, bytes);
+                let (fetched, next) = self.receive_whole(offset)?;
+                self.count(sent, fetched);
                 if next <= offset {
                     return Err(Failure::error(format!(
                         "partition {partition} returned no batch at offset {offset}, although it ends at {last}"
                     )));
                 }
                 offset = next;
-                plan.push(request);
+                plan.push((request, fetched));
             }
         }
         Ok(plan)
     }
 
     /// Repeats the requests of the plan, with several in flight.
-    fn repeat(&mut self, mut plan: Vec<Vec<u8>>) -> Result<(), Failure> {
+    fn repeat(&mut self, mut plan: Plan) -> Result<(), Failure> {
         let mut in_flight = VecDeque::new();
         let mut next: usize = 0;
         let count = plan.len();
         while Instant::now() < self.end {
             while in_flight.len() < self.arguments.depth.max(1) {
-                if let Some(request) = plan.get_mut(next % count) {
-                    in_flight.push_back(Instant::now());
+                if let Some((request, fetched)) = plan.get_mut(next % count) {
+                    in_flight.push_back((Instant::now(), *fetched));
                     self.send(request)?;
                 }
                 next = next.wrapping_add(1);
@@ -197,11 +215,11 @@ impl<'a> Load<'a> {
         Ok(())
     }
 
-    fn receive_one(&mut self, in_flight: &mut VecDeque<Instant>) -> Result<(), Failure> {
-        let bytes = if self.arguments.verify { self.receive_whole(0)?.0 } else { self.receive_head()? };
-        if let Some(sent) = in_flight.pop_front() {
-            self.count(sent, bytes);
-        }
+    fn receive_one(&mut self, in_flight: &mut VecDeque<(Instant, Fetched)>) -> Result<(), Failure> {
+        let (sent, first) = in_flight.pop_front().expect("a fetch is in flight");
+        let fetched =
+            if self.arguments.verify { self.receive_whole(0)?.0 } else { first.repeated(self.receive_head()?) };
+        self.count(sent, fetched);
         Ok(())
     }
 
@@ -272,22 +290,23 @@ impl<'a> Load<'a> {
         Ok(head.records)
     }
 
-    /// Reads a response with its batches, and returns their length and the offset after them.
-    fn receive_whole(&mut self, offset: i64) -> Result<(u64, i64), Failure> {
+    /// Reads a response with its batches, and returns their size and the offset after them.
+    fn receive_whole(&mut self, offset: i64) -> Result<(Fetched, i64), Failure> {
         let frame = self.wire.frame()?;
         let response: highwater_protocol::message::FetchResponse = wire::decode(frame, self.version)?;
         wire::check(response.error_code, "fetching")?;
-        let (mut bytes, mut next) = (0u64, offset);
+        let (mut fetched, mut next) = (Fetched::default(), offset);
         for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             wire::check(partition.error_code, &format!("fetching partition {}", partition.partition_index))?;
             let records = partition.records.as_ref().and_then(|records| records.bytes()).cloned().unwrap_or_default();
-            bytes = bytes.saturating_add(u64::try_from(records.len()).unwrap_or(0));
-            next = next.max(self.next_offset(records)?);
+            next = next.max(self.read_batches(records, &mut fetched)?);
         }
-        Ok((bytes, next))
+        Ok((fetched, next))
     }
 
-    fn next_offset(&self, mut records: Bytes) -> Result<i64, Failure> {
+    /// Adds batches to `fetched`, and returns the offset after them.
+    fn read_batches(&self, mut records: Bytes, fetched: &mut Fetched) -> Result<i64, Failure> {
+        fetched.bytes = fetched.bytes.saturating_add(u64::try_from(records.len()).unwrap_or(0));
         let mut next = -1;
         let wrong = |error: RecordsError| Failure::error(format!("invalid batch: {error}"));
         while !records.is_empty() {
@@ -295,6 +314,9 @@ impl<'a> Load<'a> {
                 Ok(batch) => {
                     if self.arguments.verify {
                         verify_crc(&batch.bytes).map_err(wrong)?;
+                    }
+                    if !batch.header.is_control() {
+                        fetched.records = fetched.records.saturating_add(batch.header.count.unsigned_abs().into());
                     }
                     next = batch.header.next_offset().0;
                 }
@@ -306,11 +328,12 @@ impl<'a> Load<'a> {
         Ok(next)
     }
 
-    fn count(&mut self, sent: Instant, bytes: u64) {
+    fn count(&mut self, sent: Instant, Fetched { bytes, records }: Fetched) {
         let now = Instant::now();
         self.progress.add(1);
         self.tally.requests = self.tally.requests.saturating_add(1);
         self.tally.bytes = self.tally.bytes.saturating_add(bytes);
+        self.tally.records = self.tally.records.saturating_add(records);
         self.tally.begun.get_or_insert(sent);
         self.tally.ended = Some(now);
         record_latency(&mut self.tally.latency, now.saturating_duration_since(sent));
