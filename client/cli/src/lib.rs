@@ -27,6 +27,8 @@ mod group;
 pub mod health;
 mod input;
 mod json;
+mod misspelling;
+mod names;
 mod offsets;
 mod output;
 mod partition;
@@ -109,9 +111,13 @@ pub enum Verb {
 impl Verb {
     /// Runs the command and returns its exit status. `command` describes the whole command line, for `completion`.
     pub fn run(self, command: clap::Command) -> ExitCode {
+        let named = misspelling::Named::of(&self);
         match self.execute(command) {
             Ok(()) => ExitCode::SUCCESS,
-            Err(failed) => {
+            Err(mut failed) => {
+                if let Some(named) = named {
+                    failed = named.explain(failed);
+                }
                 if !matches!(failed, Failure::OutputClosed) {
                     eprintln!("highwater: {failed}");
                 }

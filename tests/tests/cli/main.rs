@@ -7,6 +7,7 @@ mod generate;
 mod groups;
 mod health;
 mod input;
+mod names;
 mod quotas;
 mod records;
 mod security;
@@ -132,6 +133,12 @@ fn benchmarks_report_and_clean_up() {
     assert_eq!(topics(), "");
     let produce = ["bench", "produce", "--for", "500ms", "--json"];
     assert!(broker.ok(&produce, "").objects()[0]["records"].as_u64().is_some_and(|count| count > 0));
+    broker.ok(&["produce", "three", "--create"], "a\nb\nc\n");
+    let report = |flag| broker.ok(&["bench", "consume", "-t", "three", "--json", flag], "").objects().remove(0);
+    let (once, repeated) = (report("--once"), report("--for=300ms"));
+    let number = |report: &serde_json::Value, name: &str| report[name].as_u64().expect("a number");
+    assert_eq!(number(&once, "records"), 3);
+    assert_eq!(number(&repeated, "records") * number(&once, "bytes"), 3 * number(&repeated, "bytes"), "{repeated}");
     let read = |connections| {
         let consume = ["bench", "consume", "--once", "--json", "--connections", connections];
         broker.ok(&consume, "").objects()[0]["bytes"].as_u64()

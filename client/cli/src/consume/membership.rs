@@ -55,7 +55,7 @@ pub(super) async fn run(
         return Ok(());
     }
     if !arguments.membership.regex {
-        for topic in &arguments.topics {
+        for topic in &arguments.topics.all() {
             match client.admin().describe_topic(topic).await {
                 Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) && !arguments.exit => {
                     eprintln!("highwater: topic {topic} does not exist yet; waiting for it");
@@ -109,9 +109,9 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
     };
     let mut builder = client.consumer().protocol(protocol).start_from(start);
     if membership.regex {
-        builder = builder.pattern(arguments.topics.join("|"));
+        builder = builder.pattern(arguments.topics.all().join("|"));
     } else {
-        builder = arguments.topics.iter().fold(builder, |builder, topic| builder.topic(topic));
+        builder = arguments.topics.all().iter().fold(builder, |builder, topic| builder.topic(topic));
     }
 
     // Flags win over a file, but their defaults do not.

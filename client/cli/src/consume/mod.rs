@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::format::Format;
+use crate::names::TopicNames;
 use crate::offsets::OffsetRange;
 use crate::partitions::Partitions;
 use crate::{now_ms, output, units};
@@ -37,10 +38,9 @@ Examples:
 #[command(after_help = format!("{EXAMPLES}\n\n{}", crate::format::HELP))]
 pub struct ConsumeArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Topics to read.
-    #[arg(required = true, value_name = "TOPIC")]
-    topics: Vec<String>,
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) topics: TopicNames,
     #[command(flatten)]
     membership: Membership,
     /// Offsets or times to read: start, end, 42, +5, -10, 10:20, @-1h, @2026-11-01:1h, …
@@ -51,12 +51,13 @@ pub struct ConsumeArguments {
     _from_beginning: bool,
     /// Read only these partitions, as in 0,2,4-6 (default: all, also those that are added later).
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse, conflicts_with = "group")]
+    #[arg(alias = "partition")]
     partitions: Option<Partitions>,
     /// Skip records of aborted transactions, and wait for open ones; --exit stops before the oldest open one.
     #[arg(long)]
     committed: bool,
     /// Stop after this many records.
-    #[arg(short, long, value_name = "N", value_parser = units::number::<u64>(0))]
+    #[arg(short, long, alias = "max-messages", value_name = "N", value_parser = units::number::<u64>(0))]
     num: Option<u64>,
     /// Stop at the current end; in a group, at the end of this member's partitions.
     #[arg(short, long)]

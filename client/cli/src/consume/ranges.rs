@@ -53,7 +53,7 @@ impl Filter {
 
 /// The topics that the arguments name, each once.
 async fn topics(client: &Client, arguments: &ConsumeArguments) -> Result<Vec<String>, Failure> {
-    let mut topics = arguments.topics.clone();
+    let mut topics = arguments.topics.all();
     if arguments.membership.regex {
         let list = topics.join("|");
         let pattern = Regex::new(&format!("^(?:{list})$")).map_err(|error| Failure::Usage(error.to_string()))?;

@@ -4,15 +4,16 @@ use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::names::GroupName;
 use crate::output;
 
 /// Arguments of `group describe`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct DescribeArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Group id.
-    group: String,
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) group: GroupName,
     /// Print a JSON object.
     #[arg(long)]
     json: bool,
@@ -20,7 +21,7 @@ pub struct DescribeArguments {
 
 /// Runs `group describe`.
 pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
-    let group = arguments.connect.client().await?.admin().describe_group(&arguments.group).await?;
+    let group = arguments.connect.client().await?.admin().describe_group(arguments.group.get()).await?;
     if arguments.json {
         let members: Vec<_> = group
             .members

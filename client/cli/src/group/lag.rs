@@ -23,9 +23,12 @@ const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 #[derive(clap::Args, Clone, Debug)]
 pub struct LagArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Show the partitions of this group (default: the total lag of every group, largest first).
-    group: Option<String>,
+    pub(crate) group: Option<String>,
+    /// Name the group, as in Kafka's tools.
+    #[arg(short = 'g', long = "group", value_name = "GROUP", conflicts_with = "group")]
+    pub(crate) named: Option<String>,
     /// Repeat at this interval (default: 2s).
     #[arg(long, value_name = "EVERY", num_args = 0..=1, default_missing_value = "2s", value_parser = units::duration)]
     watch: Option<Duration>,
@@ -38,7 +41,7 @@ pub struct LagArguments {
 pub(super) async fn run(arguments: LagArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     loop {
-        match &arguments.group {
+        match arguments.group.as_ref().or(arguments.named.as_ref()) {
             Some(group) => show(&client, group, arguments.json).await?,
             None => show_all(&client, arguments.json).await?,
         }

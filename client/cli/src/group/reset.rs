@@ -6,6 +6,7 @@ use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::names::GroupName;
 use crate::offsets::{OffsetSpec, resolve};
 use crate::partitions::Partitions;
 use crate::{confirm, now_ms, output};
@@ -14,11 +15,11 @@ use crate::{confirm, now_ms, output};
 #[derive(clap::Args, Clone, Debug)]
 pub struct ResetArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Id of a group without active members.
-    group: String,
+    pub(crate) connect: Connect,
     #[command(flatten)]
-    topics: Topics,
+    pub(crate) group: GroupName,
+    #[command(flatten)]
+    pub(crate) topics: Topics,
     /// Reset only these partitions, as in 0,2,4-6 (default: all).
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse, conflicts_with = "all_topics")]
     partitions: Option<Partitions>,
@@ -38,10 +39,10 @@ pub struct ResetArguments {
 
 #[derive(clap::Args, Clone, Debug)]
 #[group(required = true, multiple = false)]
-struct Topics {
+pub(crate) struct Topics {
     /// Reset this topic; repeat for several.
     #[arg(short, long = "topic", value_name = "TOPIC")]
-    topics: Vec<String>,
+    pub(crate) topics: Vec<String>,
     /// Reset every topic for which the group has committed offsets.
     #[arg(long)]
     all_topics: bool,
@@ -108,11 +109,11 @@ pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let admin = client.admin();
     if !arguments.dry_run {
-        check_no_members(&admin, &arguments.group).await?;
+        check_no_members(&admin, arguments.group.get()).await?;
     }
-    let before = admin.group_offsets(&arguments.group).await?;
+    let before = admin.group_offsets(arguments.group.get()).await?;
     let mut after = Vec::new();
-    for name in arguments.topics.list(&admin, &arguments.group, &before).await? {
+    for name in arguments.topics.list(&admin, arguments.group.get(), &before).await? {
         after.extend(new_offsets(&admin, &name, arguments.partitions.as_ref(), arguments.to).await?);
     }
     let mut rows = Vec::new();
@@ -121,7 +122,7 @@ pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
         let old = old.map(|old| old.offset);
         if arguments.json {
             output::object(&json!({
-                "group": arguments.group, "topic": one.topic, "partition": one.partition, "offset": old,
+                "group": arguments.group.get(), "topic": one.topic, "partition": one.partition, "offset": old,
                 "new_offset": one.offset,
             }))?;
         }
@@ -133,8 +134,11 @@ pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
     if arguments.dry_run {
         return Ok(());
     }
-    confirm::destruction(&format!("set these offsets of group {}", output::escaped(&arguments.group)), arguments.yes)?;
-    admin.alter_group_offsets(&arguments.group, &after).await?;
-    eprintln!("set the offsets of group {}", arguments.group);
+    confirm::destruction(
+        &format!("set these offsets of group {}", output::escaped(arguments.group.get())),
+        arguments.yes,
+    )?;
+    admin.alter_group_offsets(arguments.group.get(), &after).await?;
+    eprintln!("set the offsets of group {}", arguments.group.get());
     Ok(())
 }

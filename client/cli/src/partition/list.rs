@@ -11,10 +11,10 @@ use crate::output;
 #[derive(clap::Args, Clone, Debug)]
 pub struct ListArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Show only partitions of this topic.
     #[arg(short, long)]
-    topic: Option<String>,
+    pub(crate) topic: Option<String>,
     /// Show only partitions with replicas that are not in sync.
     #[arg(long)]
     under_replicated: bool,

@@ -19,9 +19,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(clap::Args, Clone, Debug)]
 pub struct MoveArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Name of the topic.
-    topic: String,
+    pub(crate) topic: String,
     /// Number of the partition.
     #[arg(value_parser = units::number::<i32>(0))]
     partition: i32,

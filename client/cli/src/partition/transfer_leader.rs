@@ -11,9 +11,9 @@ use crate::{output, units};
 #[derive(clap::Args, Clone, Debug)]
 pub struct TransferLeaderArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Name of the topic.
-    topic: String,
+    pub(crate) topic: String,
     /// Number of the partition.
     #[arg(value_parser = units::number::<i32>(0))]
     partition: i32,

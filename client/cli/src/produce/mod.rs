@@ -2,6 +2,7 @@
 
 mod topics;
 
+use std::borrow::Cow;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -43,9 +44,13 @@ Examples:
 #[command(after_help = format!("{EXAMPLES}\n\n{}", crate::format::HELP))]
 pub struct ProduceArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Topic to write to; - stands for the topic that each record names.
-    topic: String,
+    #[arg(value_name = "TOPIC", required_unless_present = "topic")]
+    first: Option<PathBuf>,
+    /// Name the topic, as in Kafka's tools; all other arguments are then files.
+    #[arg(short, long, value_name = "TOPIC")]
+    topic: Option<String>,
     /// Files to read; - is standard input (default: standard input).
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
@@ -130,13 +135,10 @@ fn acks(text: &str) -> Result<Acks, String> {
 /// Runs `produce`.
 pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
-    let is_own = arguments.topic == OWN_TOPIC;
+    let topic = arguments.topic();
+    let is_own = topic == OWN_TOPIC;
     if !is_own && !arguments.create {
-        client
-            .admin()
-            .describe_topic(&arguments.topic)
-            .await
-            .map_err(|error| missing(error.needing(Operation::Write)))?;
+        client.admin().describe_topic(&topic).await.map_err(|error| missing(error.needing(Operation::Write)))?;
     }
     let topics =
         if arguments.create { Some(Topics::new(client.admin(), source(&arguments, &client).await?)) } else { None };
@@ -160,10 +162,10 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     line.into_iter().for_each(Line::end);
     let report = report.await.map_err(|error| Failure::Error(error.to_string()))?;
     if arguments.json {
-        let topic = (!is_own).then_some(&arguments.topic);
+        let topic = (!is_own).then_some(&*topic);
         output::object(&json!({ "topic": topic, "records": report.written, "failed": report.failed }))?;
     } else if !arguments.quiet {
-        eprintln!("{}", report.text(&arguments.topic));
+        eprintln!("{}", report.text(&topic));
     }
     read?;
     report.result()
@@ -191,8 +193,22 @@ struct PendingRecord {
 }
 
 impl ProduceArguments {
+    pub(crate) fn topic(&self) -> Cow<'_, str> {
+        match &self.topic {
+            Some(topic) => topic.into(),
+            None => self.first.as_ref().expect("one of them is required").to_string_lossy(),
+        }
+    }
+
+    /// Returns the files to read, or `-` for standard input.
+    fn files(&self) -> Vec<&Path> {
+        let first = self.first.iter().filter(|_| self.topic.is_some());
+        let files: Vec<&Path> = first.chain(&self.files).map(PathBuf::as_path).collect();
+        if files.is_empty() { vec![Path::new("-")] } else { files }
+    }
+
     fn is_stdin_read(&self) -> bool {
-        self.files.is_empty() || self.files.iter().any(|file| file.as_os_str() == "-")
+        self.files().iter().any(|file| file.as_os_str() == "-")
     }
 
     fn layout(&self) -> Layout {
@@ -219,8 +235,7 @@ impl RecordSender<'_> {
     /// Sends the records of all files, and then closes `sent`, which ends [`collect_deliveries`].
     async fn send_all(mut self) -> Result<(), Failure> {
         let layout = self.arguments.layout();
-        let stdin = [PathBuf::from("-")];
-        let files: &[PathBuf] = if self.arguments.files.is_empty() { &stdin } else { &self.arguments.files };
+        let files = self.arguments.files();
         // A wrong name is an error before anything is sent.
         for file in files.iter().filter(|file| file.as_os_str() != "-") {
             input::check_exists(file)?;
@@ -251,8 +266,9 @@ impl RecordSender<'_> {
 
 /// Applies the arguments that concern every record.
 fn with_arguments(arguments: &ProduceArguments, mut record: CliRecord) -> CliRecord {
-    if arguments.topic != OWN_TOPIC {
-        record.topic = arguments.topic.as_str().into();
+    let topic = arguments.topic();
+    if topic != OWN_TOPIC {
+        record.topic = topic.into();
     }
     if record.key.is_none() {
         record.key = arguments.key.clone().map(Bytes::from);

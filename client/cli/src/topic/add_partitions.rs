@@ -4,15 +4,16 @@ use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::names::TopicName;
 use crate::{output, units};
 
 /// Arguments of `topic add-partitions`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct AddPartitionsArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Name of the topic.
-    topic: String,
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) topic: TopicName,
     #[command(flatten)]
     count: Count,
     /// Check the request without adding partitions.
@@ -37,7 +38,7 @@ struct Count {
 /// Runs `topic add-partitions`.
 pub(super) async fn run(arguments: AddPartitionsArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
-    let name = &arguments.topic;
+    let name = arguments.topic.get();
     let count = client.admin().describe_topic(name).await?.partitions.len();
     let more = |more: i32| i32::try_from(count).unwrap_or(i32::MAX).saturating_add(more);
     let total = arguments.count.to.unwrap_or_else(|| more(arguments.count.num.unwrap_or(0)));

@@ -7,16 +7,16 @@ use serde_json::json;
 use super::{pair, setting};
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::names::TopicNames;
 use crate::output;
 
 /// Arguments of `topic alter`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct AlterArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Names of topics.
-    #[arg(required = true, value_name = "TOPIC")]
-    topics: Vec<String>,
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) topics: TopicNames,
     #[command(flatten)]
     changes: Changes,
     /// Check the changes without making them.
@@ -48,7 +48,7 @@ struct Changes {
 pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let changes = arguments.changes.list();
-    for name in &arguments.topics {
+    for name in &arguments.topics.all() {
         let resource = ConfigResource::Topic(name.clone());
         check_names(&client, &resource, &changes).await?;
         client.admin().alter_configs(&resource, &changes, arguments.dry_run).await?;

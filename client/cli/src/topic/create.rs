@@ -7,6 +7,7 @@ use serde_json::json;
 use super::setting;
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::names::TopicNames;
 use crate::{output, units};
 
 /// Arguments of `topic create`.
@@ -15,10 +16,9 @@ use crate::{output, units};
 #[command(mut_arg("command_config", |argument| argument.visible_alias(None::<&str>)))]
 pub struct CreateArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Names of topics.
-    #[arg(required = true, value_name = "TOPIC")]
-    topics: Vec<String>,
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) topics: TopicNames,
     /// Create this many partitions (default: the broker's num.partitions).
     #[arg(short, long, value_name = "N", value_parser = units::number::<i32>(1))]
     partitions: Option<i32>,
@@ -53,7 +53,7 @@ async fn warn_about_two_replicas(admin: &Admin, name: &str) {
 /// Runs `topic create`.
 pub(super) async fn run(arguments: CreateArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
-    for name in &arguments.topics {
+    for name in &arguments.topics.all() {
         let mut topic = NewTopic::new(name);
         if let Some(partitions) = arguments.partitions {
             topic = topic.partitions(partitions);

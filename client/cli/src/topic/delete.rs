@@ -4,16 +4,16 @@ use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::names::TopicNames;
 use crate::{confirm, output};
 
 /// Arguments of `topic delete`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct DeleteArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Names of topics.
-    #[arg(required = true, value_name = "TOPIC")]
-    topics: Vec<String>,
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) topics: TopicNames,
     /// Skip the confirmation prompt.
     #[arg(short, long)]
     yes: bool,
@@ -24,11 +24,11 @@ pub struct DeleteArguments {
 
 /// Runs `topic delete`.
 pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
-    let list = arguments.topics.join(", ");
-    let noun = if arguments.topics.len() == 1 { "topic" } else { "topics" };
+    let list = arguments.topics.all().join(", ");
+    let noun = if arguments.topics.all().len() == 1 { "topic" } else { "topics" };
     confirm::destruction(&format!("delete the {noun} {list} with all records"), arguments.yes)?;
     let client = arguments.connect.client().await?;
-    for name in &arguments.topics {
+    for name in &arguments.topics.all() {
         client.admin().delete_topic(name).await?;
         let object = json!({ "topic": name, "result": "deleted" });
         output::changed(arguments.json, &object, &format!("deleted topic {name}"))?;

@@ -8,6 +8,7 @@ use super::list::replicas;
 use super::offsets::{PartitionOffsets, ends};
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::names::TopicNames;
 use crate::offsets::OffsetSpec;
 use crate::{output, settings};
 
@@ -15,10 +16,9 @@ use crate::{output, settings};
 #[derive(clap::Args, Clone, Debug)]
 pub struct DescribeArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Names of topics.
-    #[arg(required = true, value_name = "TOPIC")]
-    topics: Vec<String>,
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) topics: TopicNames,
     /// Show only the partitions.
     #[arg(short, long)]
     partitions: bool,
@@ -40,7 +40,7 @@ struct TopicDescription {
 /// Runs `topic describe`.
 pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
-    for (at, name) in arguments.topics.iter().enumerate() {
+    for (at, name) in arguments.topics.all().iter().enumerate() {
         let described = describe(&client, name, &arguments).await?;
         if arguments.json {
             output::object(&described.json())?;

@@ -5,6 +5,7 @@ use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::names::TopicNames;
 use crate::offsets::{OffsetSpec, resolve};
 use crate::partitions::Partitions;
 use crate::{now_ms, output};
@@ -13,10 +14,9 @@ use crate::{now_ms, output};
 #[derive(clap::Args, Clone, Debug)]
 pub struct OffsetsArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Names of topics.
-    #[arg(required = true, value_name = "TOPIC")]
-    topics: Vec<String>,
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) topics: TopicNames,
     /// Show only these partitions, as in 0,2,4-6 (default: all).
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse)]
     partitions: Option<Partitions>,
@@ -63,7 +63,7 @@ pub(super) async fn ends(
 pub(super) async fn run(arguments: OffsetsArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let mut rows = Vec::new();
-    for name in &arguments.topics {
+    for name in &arguments.topics.all() {
         let topic = client.admin().describe_topic(name).await?;
         let all = || topic.partitions.iter().map(|partition| partition.index).collect();
         let partitions: Vec<i32> = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::names::TopicName;
 use crate::offsets::{OffsetSpec, resolve};
 use crate::partitions::Partitions;
 use crate::{confirm, now_ms, output};
@@ -12,9 +13,9 @@ use crate::{confirm, now_ms, output};
 #[derive(clap::Args, Clone, Debug)]
 pub struct TrimArguments {
     #[command(flatten)]
-    connect: Connect,
-    /// Name of the topic.
-    topic: String,
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) topic: TopicName,
     /// Delete records before this offset: a number, -N from the end, @time, or end.
     #[arg(short, long, value_name = "OFFSET", allow_hyphen_values = true, value_parser = offset)]
     offset: OffsetSpec,
@@ -35,7 +36,7 @@ fn offset(text: &str) -> Result<OffsetSpec, String> {
 
 /// Runs `topic trim`.
 pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
-    let name = &arguments.topic;
+    let name = arguments.topic.get();
     confirm::destruction(&format!("delete the oldest records of topic {name}"), arguments.yes)?;
     let client = arguments.connect.client().await?;
     let topic = client.admin().describe_topic(name).await?;

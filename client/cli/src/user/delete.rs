@@ -12,10 +12,10 @@ use crate::{acl, confirm, output};
 #[derive(clap::Args, Clone, Debug)]
 pub struct DeleteArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Names of users.
     #[arg(required = true, value_name = "USER")]
-    users: Vec<String>,
+    pub(crate) users: Vec<String>,
     /// Skip the confirmation prompt.
     #[arg(short, long)]
     yes: bool,

@@ -8,10 +8,10 @@ use crate::failure::Failure;
 #[derive(clap::Args, Clone, Debug)]
 pub struct PasswordArguments {
     #[command(flatten)]
-    connect: Connect,
+    pub(crate) connect: Connect,
     /// Name of the user.
     #[arg(value_name = "USER")]
-    user: String,
+    pub(crate) user: String,
     #[command(flatten)]
     password: NewPassword,
     /// End the connections that were opened with the old password. Without it, they stay open.
