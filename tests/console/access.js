@@ -2,12 +2,20 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { button, change, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
+import { button, change, eventually, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
+import { startProducer } from "./support/transaction.js";
 
 async function logIn(page, User, Password) {
   await fill(page, { User, Password });
   await button(page, "Log in").click();
 }
+
+const ROUTES =
+  "allowed health history nodes node events topics groups transactions transaction users acls quotas".split(" ");
+
+/** Returns the pages of the menu, the tabs, and the buttons that change something. */
+const offered = (page) =>
+  page.locator("nav a, .heading button, .toolbar > .buttons button, td.buttons button").allInnerTexts();
 
 export function testAccess(node) {
   test("an administrator logs in and sets up a user, who then gets only what the ACLs allow", async () => {
@@ -53,7 +61,7 @@ export function testAccess(node) {
       assert.equal(forged.status(), 403, "the cookie without the CSRF header changes nothing");
       await button(page, "Log out").click();
       await button(page, "Log in").waitFor();
-      for (const route of ["health", "history", "nodes", "events", "topics", "groups", "users", "acls", "quotas"]) {
+      for (const route of ROUTES) {
         assert.equal((await page.request.get(`${api}/${route}`)).status(), 401, route);
       }
 
@@ -63,7 +71,14 @@ export function testAccess(node) {
       assert.equal(await row(page, "payments").count(), 0);
       await page.getByRole("link", { name: "orders" }).click();
       await see(page, "No records were found.");
-      await see(await submit(page, "Produce", { Value: "x" }), `${name} may not write to topic orders`);
+      assert.deepEqual(await offered(page), ["Overview", "Topics", "Messages", "Partitions"]);
+      const { csrf } = await (await page.request.get(`${node.origin}/v1/session`)).json();
+      const asUser = (data) => ({ data, headers: { "x-csrf-token": csrf } });
+      const written = await page.request.post(`${node.origin}/v1/topics/orders/records`, asUser({ value: 1 }));
+      assert.match(await written.text(), /shop<\/b> may not write to topic orders/);
+      assert.equal((await page.request.delete(`${api}/records`, asUser({ topic: "orders" }))).status(), 403);
+      assert.equal((await page.request.delete(`${api}/transaction`, asUser({ id: "any" }))).status(), 403);
+      assert.equal((await page.request.get(`${api}/node?id=1`)).status(), 403);
       await visit(page, "access/users");
       await see(page.getByRole("alert"), `${name} may not see the cluster`);
       await visit(page, "");
@@ -77,6 +92,41 @@ export function testAccess(node) {
       await change(page, "Create user", { Name: "intern", Password: "third secret" });
       await change(page, "Delete user intern", { "Type “intern” to confirm": "intern" });
       assert.doesNotMatch(await node.run("user list"), /intern/);
+    });
+  });
+
+  test("a user gets only the pages, tabs and buttons that the ACLs allow", async () => {
+    const password = (await node.run("user create watcher")).trim();
+    await node.run("topic create stock");
+    await node.run("group reset counting -t stock --to 0 --yes");
+    await startProducer(node, "restock", "stock", [0]);
+    await node.run("acl allow watcher describe cluster topic:stock group:counting transactional-id:re*");
+    await withPage(node, "topics", async (page) => {
+      await logIn(page, "watcher", password);
+      const menu = ["Overview", "Topics", "Groups", "Transactions", "Nodes", "Events", "Access"];
+      const check = async (place, text, expected) => {
+        await visit(page, place);
+        await see(page.locator("main"), text);
+        await eventually(async () => assert.deepEqual(await offered(page), [...menu, ...expected], place));
+      };
+      await check("topics", "stock", []);
+      await check("topics/stock", "High watermark", ["Partitions", "Groups"]);
+      await inspect(page, "watcher-topic");
+      await check("groups/counting", "Committed offset", []);
+      await check("transactions/restock", "partition 0", []);
+      await inspect(page, "watcher-transaction");
+      await check("nodes", "Partitions led", []);
+      await check("nodes/1", "Clients of listener", []);
+      assert.equal(await page.getByRole("heading", { name: "Settings" }).count(), 0);
+      await inspect(page, "watcher-node");
+      await check("access", "Mechanisms", ["Users", "ACLs"]);
+      await check("access/acls", "Permission", ["Users", "ACLs", "Check rights"]);
+
+      await node.run("acl allow watcher all topic:stock group:counting transactional-id:restock");
+      await node.run("acl deny watcher write topic:stock");
+      await check("topics/stock", "No records", ["Empty", "Delete", "Messages", "Partitions", "Settings", "Groups"]);
+      await check("groups/counting", "Committed offset", ["Delete", "Reset offsets"]);
+      await check("transactions/restock", "partition 0", ["Abort"]);
     });
   });
 }

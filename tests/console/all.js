@@ -10,18 +10,20 @@ import { browser } from "./support/browser.js";
 import { killAll, startCluster, startSecureNode } from "./support/nodes.js";
 import { openShop } from "./support/shop.js";
 import { testTopics } from "./topics.js";
+import { testTransactions } from "./transactions.js";
 
 const [cluster, secure] = await Promise.all([startCluster(4), startSecureNode()]);
 await openShop(cluster[0]);
 
 describe("the console", { concurrency: true }, () => {
   after(() => browser.close().then(killAll));
-  describe("of a node with logins", () => testAccess(secure));
+  describe("of a node with logins", { concurrency: false }, () => testAccess(secure));
   describe("of a cluster", { concurrency: false }, () => {
     testFiles(cluster[0]);
     testTopics(cluster[0]);
     testMessages(cluster[0]);
     testGroups(cluster[0]);
+    testTransactions(cluster[0]);
     testNodes(cluster);
   });
 });

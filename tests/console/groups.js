@@ -31,7 +31,7 @@ export function testGroups(node) {
 
       const consumer = node.start("consume orders -g billing -X auto.commit.interval.ms=100");
       await seeLag(page, "0");
-      await see(page, "orders: 0, 1, 2");
+      await see(page, "orders: partitions 0, 1, 2");
       await inspect(page, "group");
       await submit(page, "Reset offsets");
       await fill(dialog, { "Type “billing” to confirm": "billing" });
@@ -42,7 +42,11 @@ export function testGroups(node) {
 
   test("partitions without a commit are listed, and a list that has failed does not read as empty", async () => {
     await node.run("group reset audit -t orders -p 1 --to 190 --yes");
-    await withPage(node, "groups/audit", async (page) => {
+    await withPage(node, "groups", async (page) => {
+      // By their names, audit with a lag of 10 would come before warehouse with 12.
+      await row(page, "audit").waitFor();
+      assert.deepEqual(await page.locator("tbody .name").allInnerTexts(), ["warehouse", "audit", "billing"]);
+      await visit(page, "groups/audit");
       await see(page, "The lag leaves out 2 partitions");
       assert.equal(await row(page, "orders").count(), 3);
       await page.route("**/api/groups", (route) => route.fulfill({ json: { groups: [], missing: ["no answer"] } }));

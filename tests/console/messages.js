@@ -83,6 +83,21 @@ export function testMessages(node) {
       );
       await records(page).nth(1).getByRole("button").click();
       await inspect(page, "messages");
+
+      await button(page, "Add a field").click();
+      await button(page, "Add a field").click();
+      await search(page, { "JSON field": "price > 400", "JSON field 3": "price < 700" });
+      await seeOrders(
+        page,
+        range(7, 6, 100).filter((one) => (one * 37) % 400 < 300),
+      );
+      await button(page, "Add a header").click();
+      await search(page, { "Has header": "source", "Has header 2": "source=phone", "JSON field": "price > 100" });
+      await seeOrders(page, [200]);
+      await page.reload();
+      await seeOrders(page, [200]);
+      assert.equal(await page.getByLabel("JSON field 2").inputValue(), "price < 700");
+      await inspect(page, "conditions");
     }));
 
   test("numbers stay exact, what records hold stays text, and a large value is folded", async () => {
@@ -124,6 +139,36 @@ export function testMessages(node) {
       await see(page, "1 record ·");
       assert.equal(await page.getByLabel("Contains").inputValue(), HOSTILE);
       assert.equal(await page.locator("main :is(img, script)").count(), 0);
+    });
+  });
+
+  // Seven zero bytes and a star are valid UTF-8, so the key 42 of Kafka's LongSerializer was shown as boxes.
+  test("binary keys, values and headers are shown as numbers or in hex, also if they are valid UTF-8", async () => {
+    const base64 = (hex) => Buffer.from(hex, "hex").toString("base64");
+    await node.run("topic create binary -p 1 -r 3");
+    await produce(node, "binary", [
+      {
+        key_base64: base64("000000000000002a"),
+        value_base64: base64("0000000000000007"),
+        headers: [["try\0", "\0\0\0\n"]],
+      },
+      { key_base64: base64("fffffffe"), value_base64: base64("000000000106416e6e") },
+      { key: "tab\tü", value_text: "\u001b[31mred\r\nline" },
+    ]);
+    await withPage(node, "topics/binary/messages?start=oldest", async (page) => {
+      await see(page, "3 records");
+      assert.deepEqual(await page.locator("ol .record-key").allTextContents(), ["int6442", "int32-2", "tab\tü"]);
+      const values = ["int647", "hex00 00 00 00 01 06 41 6e 6e", "\\x1b[31mred\r\nline"];
+      assert.deepEqual(await page.locator("ol .record-value").allTextContents(), values);
+      await records(page).first().getByRole("button").click();
+      assert.deepEqual(await records(page).first().locator("dd code").allTextContents(), [
+        "00 00 00 00 00 00 00 2a (42 as int64)",
+        "try\\x00: 00 00 00 0a (10 as int32)",
+      ]);
+      await see(page, /^000000 +00 00 00 00 00 00 00 07/);
+      await inspect(page, "binary");
+      await button(page, "Text").click();
+      assert.doesNotMatch(await page.locator("main").textContent(), /(?![\t\r\n])\p{Cc}/u);
     });
   });
 

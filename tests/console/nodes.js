@@ -21,6 +21,17 @@ export function testNodes(nodes) {
       await inspect(page, "overview");
     }));
 
+  test("each node has a page with its addresses and its own settings", () =>
+    withPage(first, "nodes", async (page) => {
+      await see(row(page, "Node 2"), second.kafka);
+      await page.getByRole("link", { name: "Node 2" }).click();
+      await see(row(page, "Clients of listener PLAINTEXT"), second.kafka);
+      await see(row(page, /^advertised.listeners/), second.kafka);
+      await inspect(page, "node");
+      await visit(page, "nodes/9");
+      await see(page.getByRole("alert"), "The cluster has no node 9.");
+    }));
+
   // Only the node that took a request has its author, so this runs before a node is removed.
   test("events name the client that made a change", () =>
     withPage(first, "events", async (page) => {
@@ -82,6 +93,8 @@ export function testNodes(nodes) {
         await button(page, "Search").click();
         await page.getByText("order-599").waitFor({ timeout: 2000 });
       });
+      await visit(page, "topics/orders/partitions");
+      await see(page, "node 3 is not in sync");
       await visit(page, "nodes");
       await see(row(page, "Node 3"), "silent");
 

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { button, change, eventually, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
+import { produce } from "./support/shop.js";
 
 export function testTopics(node) {
   test("a topic is created, gets a record that appears live, is changed and is deleted by its name", () =>
@@ -24,9 +25,16 @@ export function testTopics(node) {
       await page.getByRole("listitem").getByText('{"amount": 12.50}').click();
       await see(page, "trace: a=b");
 
+      await fill(page, { Show: "Oldest" });
+      await see(page, "1 record ·");
+      await change(page, "Empty", { "Type “refunds” to confirm": "refunds" });
+      await see(page, "No records were found.");
+      assert.match(await node.run("topic offsets refunds"), /refunds +1 +1 +1/);
+
       await page.getByRole("link", { name: "Partitions" }).click();
       await change(page, "Add partitions", { "Partitions in all": "4" });
       await eventually(async () => assert.equal(await page.locator("tbody tr").count(), 4));
+      assert.match(await page.locator("tbody .badge").first().innerText(), /^node \d/);
       await inspect(page, "partitions");
 
       await page.getByRole("link", { name: "Settings" }).click();
@@ -67,4 +75,38 @@ export function testTopics(node) {
       await visit(page, "topics/refunds");
       await see(page.getByRole("alert"), "topic refunds does not exist");
     }));
+
+  test("a compacted topic says why it cannot be emptied", () =>
+    withPage(node, "topics/inventory.changes", async (page) => {
+      const dialog = await submit(page, "Empty", { "Type “inventory.changes” to confirm": "inventory.changes" });
+      await see(dialog.getByRole("alert"), "a compacted topic keeps its records");
+      await inspect(page, "empty-topic");
+    }));
+
+  test("throughput is what all nodes have written between two answers", async () => {
+    await node.run("topic create busy -p 4 -r 1");
+    await withPage(node, "nodes", async (page) => {
+      // For the page, ten seconds pass between the first answer and all later ones.
+      let isWritten = false;
+      await page.route("**/api/topics", async (route) => {
+        const time = isWritten ? 20_000 : 10_000;
+        await route.fulfill({ json: { ...(await (await route.fetch()).json()), time } });
+      });
+      await visit(page, "");
+      await see(page.locator(".figures"), /^and \d+ internal/);
+      await produce(
+        node,
+        "busy",
+        Array.from({ length: 200 }, (_, index) => ({ partition: index % 4, value_text: "x".repeat(1000) })),
+      );
+      isWritten = true;
+      await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
+      await row(page, "busy").waitFor();
+      assert.match(await row(page, "busy").innerText(), /\s20\s+[\d.]+ (Ki)?B\/s/);
+      assert.match(await page.getByRole("figure").filter({ hasText: "Records written" }).innerText(), /\s20$/);
+      await inspect(page, "throughput");
+      await page.unrouteAll({ behavior: "ignoreErrors" });
+    });
+    await node.run("topic delete busy --yes");
+  });
 }

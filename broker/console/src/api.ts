@@ -1,6 +1,10 @@
 // Requests to the node that served the page, and what its routes under /console/api/ answer.
 
 export type Incomplete = { missing: string[] };
+/** Kafka's names of the operations that ACLs allow the user on something. */
+export type Operations = ("READ" | "WRITE" | "DELETE" | "ALTER" | "DESCRIBE" | "DESCRIBE_CONFIGS" | "ALTER_CONFIGS")[];
+/** `groups` and `transactions`: whether the user may see any. */
+export type Allowed = { cluster: Operations; create_topics: boolean; groups: boolean; transactions: boolean };
 export type Problem = { kind: string; cause: string; effects: string[]; advice: string };
 export type Health = { cluster_id: string; node_id: number; release: string; problems: Problem[]; warnings: string[] };
 export type Sample = {
@@ -15,6 +19,9 @@ export type Sample = {
 
 export type Topic = {
   name: string;
+  id: string;
+  /** The sum of its high watermarks. */
+  end: string | null;
   is_internal: boolean;
   partitions: number;
   replicas: number;
@@ -35,10 +42,29 @@ export type Partition = {
   open_transaction: string | null;
   bytes: number | null;
 };
-export type Setting = { name: string; value: string | null; source: string; documentation: string | null };
+export type TopicDetails = {
+  id: string;
+  is_internal: boolean;
+  partitions: Partition[];
+  time: number;
+  allowed: Operations;
+};
+export type Setting = {
+  name: string;
+  value: string | null;
+  source: string;
+  documentation: string | null;
+  is_secret: boolean;
+};
 
 export type Lag = { records: number | null; ms: number | null };
-export type Group = { name: string; state: string; members: number | null; topics: (Lag & { topic: string })[] };
+export type Group = {
+  name: string;
+  may_describe: boolean;
+  state: string;
+  members: number | null;
+  topics: (Lag & { topic: string })[];
+};
 export type Member = {
   id: string;
   instance: string | null;
@@ -54,12 +80,28 @@ export type GroupDetails = {
   coordinator: number;
   members: Member[];
   partitions: GroupPartition[];
+  allowed: Operations;
 };
 export type NewOffset = { topic: string; partition: number; old: string | null; offset: string };
 
+type TransactionState = { state: string; coordinator: number; open_ms: number | null };
+export type Transaction = TransactionState & { id: string; topics: string[] };
+export type TransactionDetails = TransactionState & {
+  producer_id: string;
+  epoch: number;
+  timeout_ms: number;
+  /** Those without a marker, by topic. */
+  partitions: [string, number[]][];
+  groups: string[];
+  allowed: Operations;
+};
+
+export type Listener = { name: string; address: string };
 export type ClusterNode = {
   id: number;
+  /** For other nodes. */
   address: string | null;
+  listeners: Listener[];
   rack: string | null;
   release: string | null;
   state: "alive" | "silent";
@@ -104,13 +146,17 @@ export type Quota = { entity: Record<string, string | null>; limits: Record<stri
 
 export type Answers = {
   health: Health;
+  allowed: Allowed;
   history: Sample[];
-  topics: Incomplete & { topics: Topic[] };
-  partitions: Incomplete & { partitions: Partition[] };
+  topics: Incomplete & { topics: Topic[]; time: number };
+  partitions: Incomplete & TopicDetails;
   settings: Setting[];
   groups: Incomplete & { groups: Group[] };
   group: GroupDetails;
   nodes: { nodes: ClusterNode[]; moves: Move[] };
+  node: Setting[];
+  transactions: Incomplete & { transactions: Transaction[] };
+  transaction: Incomplete & TransactionDetails;
   events: Incomplete & { events: ClusterEvent[] };
   users: User[];
   acls: Acl[];

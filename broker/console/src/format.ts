@@ -21,6 +21,11 @@ export function count(value: number, noun: string): string {
   return `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
 }
 
+/** Names things by their numbers, as in "node 3" or "partitions 0, 2". A number alone would read as a count. */
+export function numbered(noun: string, numbers: number[]): string {
+  return numbers.length === 0 ? UNKNOWN : `${noun}${numbers.length === 1 ? "" : "s"} ${numbers.join(", ")}`;
+}
+
 export function size(bytes: Maybe<number>): string {
   if (bytes == null) return UNKNOWN;
   const power = Math.min(5, Math.floor(Math.log2(Math.max(1, bytes)) / 10));

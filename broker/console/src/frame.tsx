@@ -1,24 +1,36 @@
 // What surrounds every page: navigation, the account, and the banner of an unhealthy cluster.
 
 import { useContext, useEffect, useErrorBoundary } from "preact/hooks";
-import { type Health, LOGGED_OUT, messageOf, SESSION, send } from "./api";
+import { type Allowed, type Health, LOGGED_OUT, messageOf, SESSION, send } from "./api";
 import { count } from "./format";
 import { type Loaded, useLoad } from "./load";
 import { AccessPage } from "./pages/access";
 import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
 import { GroupsPage } from "./pages/groups";
+import { NodePage } from "./pages/node";
 import { NodesPage } from "./pages/nodes";
 import { headline, isKnown, OverviewPage } from "./pages/overview";
 import { TopicPage } from "./pages/topic";
 import { TopicsPage } from "./pages/topics";
+import { TransactionPage } from "./pages/transaction";
+import { TransactionsPage } from "./pages/transactions";
 import { go, link, useRoute } from "./router";
-import { SessionContext } from "./session";
+import { AllowedContext, NOTHING, SessionContext } from "./session";
 import { useTheme } from "./theme";
 import { Icon, type IconName } from "./ui/icon";
 import { Heading, Notice } from "./ui/parts";
 
-const PAGES = ["Overview", "Topics", "Groups", "Nodes", "Events", "Access"];
+/** The pages with their keys after `g`, and who has them in the menu. */
+const PAGES: [string, string, (allowed: Allowed) => boolean][] = [
+  ["Overview", "o", () => true],
+  ["Topics", "t", () => true],
+  ["Groups", "g", ({ groups }) => groups],
+  ["Transactions", "x", ({ transactions }) => transactions],
+  ["Nodes", "n", ({ cluster }) => cluster.includes("DESCRIBE")],
+  ["Events", "e", ({ cluster }) => cluster.includes("DESCRIBE")],
+  ["Access", "a", ({ cluster }) => cluster.includes("DESCRIBE") || cluster.includes("DESCRIBE_CONFIGS")],
+];
 
 export function Brand() {
   return (
@@ -29,14 +41,14 @@ export function Brand() {
   );
 }
 
-/** `/` goes to the page's search field, and `g` with the first letter of a page to that page. */
+/** `/` goes to the page's search field, and `g` with the key of a page to that page. */
 function useShortcuts() {
   useEffect(() => {
     let previous = "";
     const press = (event: KeyboardEvent) => {
       const isTyping = (event.target as Element).closest("input, textarea, select, dialog");
       if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
-      const page = previous === "g" && PAGES.find((page) => page[0]?.toLowerCase() === event.key);
+      const page = previous === "g" && PAGES.find(([, key]) => key === event.key)?.[0];
       previous = page ? "" : event.key;
       if (page) go([page.toLowerCase()]);
       const search = event.key === "/" && document.querySelector<HTMLElement>("input[type=search]");
@@ -57,15 +69,17 @@ function Page({ path: [page, name, tab], health }: { path: string[]; health: Loa
     case "overview":
       return <OverviewPage health={health} />;
     case "topics":
-      return name ? <TopicPage topic={name} tab={tab || "messages"} /> : <TopicsPage />;
+      return name ? <TopicPage topic={name} tab={tab} /> : <TopicsPage />;
     case "groups":
       return name === undefined ? <GroupsPage /> : <GroupPage group={name} />;
+    case "transactions":
+      return name ? <TransactionPage id={name} /> : <TransactionsPage />;
     case "nodes":
-      return <NodesPage />;
+      return name ? <NodePage id={name} /> : <NodesPage />;
     case "events":
       return <EventsPage />;
     case "access":
-      return <AccessPage tab={name || "users"} />;
+      return <AccessPage tab={name} />;
     default:
       return <Heading title="No such page" about="Choose one from the menu." />;
   }
@@ -86,6 +100,8 @@ export function Frame() {
   const { path } = useRoute();
   const session = useContext(SessionContext);
   const health = useLoad("health");
+  const rights = useLoad("allowed");
+  const allowed = rights.data ?? NOTHING;
   const [theme, toggleTheme] = useTheme();
   useShortcuts();
   const current = path[0] || "overview";
@@ -100,7 +116,7 @@ export function Frame() {
       <header class="side">
         <Brand />
         <nav aria-label="Pages">
-          {PAGES.map((title) => {
+          {PAGES.filter(([, , isShown]) => isShown(allowed)).map(([title]) => {
             const page = title.toLowerCase();
             return (
               <a key={page} href={link([page])} aria-current={page === current && "page"}>
@@ -127,7 +143,9 @@ export function Frame() {
       </header>
       <main>
         {current !== "overview" && health.data && <Banner problems={health.data.problems} />}
-        <Page key={JSON.stringify(path.slice(0, 2))} path={path} health={health} />
+        <AllowedContext.Provider value={allowed}>
+          {(rights.data || rights.error) && <Page key={JSON.stringify(path.slice(0, 2))} path={path} health={health} />}
+        </AllowedContext.Provider>
       </main>
     </>
   );

@@ -7,11 +7,19 @@ import { type Query, queryText } from "./router";
 /** The last answer stays beside the error of a later request. */
 export type Loaded<T> = { data?: T; error?: string };
 
-/** Asks again `everyMs` after each answer while the page is visible, and at once after the user has changed something. */
-export function useLoad<R extends keyof Answers>(route: R, query: Query = {}, everyMs = 5000): Loaded<Answers[R]> {
-  const address = `api/${route}${queryText(query)}`;
+/**
+ * Asks again `everyMs` after each answer while the page is visible, and at once after the user has changed something.
+ * Without a route, it asks for nothing.
+ */
+export function useLoad<R extends keyof Answers>(
+  route: R | false,
+  query: Query = {},
+  everyMs = 5000,
+): Loaded<Answers[R]> {
+  const address = route ? `api/${route}${queryText(query)}` : "";
   const [state, setState] = useState<Loaded<Answers[R]> & { address?: string }>({});
   useEffect(() => {
+    if (!address) return;
     let timer = 0;
     let request = new AbortController();
     const stop = () => {

@@ -3,12 +3,13 @@
 import { useEffect, useState } from "preact/hooks";
 
 export type Route = { path: string[]; query: URLSearchParams };
-export type Query = Record<string, string | number | undefined>;
+export type Query = Record<string, string | string[] | number | undefined>;
 
-/** Returns `?a=1&b=2` without the empty values, or nothing. */
+/** Returns `?a=1&b=2` without the empty values, or nothing. A list repeats its name. */
 export function queryText(query: Query): string {
-  const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== "");
-  const text = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
+  const pairs = Object.entries(query).flatMap(([name, values]) => [values].flat().map((value) => [name, value]));
+  const given = pairs.filter(([, value]) => value !== undefined && value !== "");
+  const text = new URLSearchParams(given.map(([name, value]) => [String(name), String(value)])).toString();
   return text && `?${text}`;
 }
 

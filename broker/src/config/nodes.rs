@@ -113,7 +113,7 @@ impl PeerAddress {
 
     /// Returns the default address to listen on for peers: the listed IP address, or all addresses if the list has a
     /// name, because in a container a name can resolve to any of them.
-    pub(super) fn bind(&self) -> String {
+    pub(crate) fn bind(&self) -> String {
         match self.host.parse::<IpAddr>() {
             Ok(address) => std::net::SocketAddr::new(address, self.port).to_string(),
             Err(_) if self.host == "localhost" => format!("127.0.0.1:{}", self.port),

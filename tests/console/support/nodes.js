@@ -13,6 +13,7 @@ export const TARGET = resolve(process.env.CARGO_TARGET_DIR ?? "target");
 export const IS_LONG = process.env.TEST_SIZE === "long";
 
 const BINARY = join(TARGET, "debug/highwater");
+const FEW_COORDINATORS = "transaction.state.log.num.partitions=2";
 const folder = mkdtempSync(join(tmpdir(), "highwater-console-"));
 const running = new Set();
 
@@ -65,6 +66,9 @@ async function serve(flags, environment = {}) {
   const client = { HIGHWATER_BOOTSTRAP: kafka, ...environment };
   return {
     origin: `${environment.HIGHWATER_TLS ? "https" : "http"}://${http}`,
+    kafka,
+    /** The directory with the administrator's certificate. */
+    tls: environment.HIGHWATER_TLS,
     signal: (name) => child.kill(name),
     /** Runs a command of the command line, and returns its output. */
     run: (command, input) => run(wordsOf(command), client, input),
@@ -90,7 +94,12 @@ async function freePorts(count) {
 export async function startCluster(count) {
   const ports = await freePorts(count);
   const nodes = ports.map((port, index) => `${index + 1}=127.0.0.1:${port}`).join(",");
-  const settings = ["http.open=read", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4"];
+  const settings = [
+    "http.open=read",
+    "group.initial.rebalance.delay.ms=0",
+    "offsets.topic.num.partitions=4",
+    FEW_COORDINATORS,
+  ];
   const flags = ["--nodes", nodes, ...settings.flatMap((setting) => ["-D", setting])];
   return Promise.all(ports.map((_, index) => serve([...flags, "--id", `${index + 1}`])));
 }
@@ -100,5 +109,5 @@ export async function startSecureNode() {
   const certificates = join(folder, "tls");
   await run(["certificates", certificates, "--nodes", "localhost", "--host", "127.0.0.1"]);
   const tls = join(certificates, "localhost");
-  return serve(["--tls", tls], { HIGHWATER_TLS: tls });
+  return serve(["--tls", tls, "-D", FEW_COORDINATORS], { HIGHWATER_TLS: tls });
 }

@@ -3,10 +3,11 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { CHANGED, messageOf, type Partition } from "../api";
 import { count, duration, number, size, time } from "../format";
-import { go, useRoute } from "../router";
-import { Choice, Field, type Values, valuesOf } from "../ui/form";
+import { go, link, useRoute } from "../router";
+import { useAllowed } from "../session";
+import { Choice, Field } from "../ui/form";
 import { Badge, Card, Empty, Notice } from "../ui/parts";
-import { readAddress } from "./query";
+import { type MessageQuery, queryOf, readAddress } from "./query";
 import { type Reading, recordId, useReading } from "./reading";
 import { RecordLine } from "./record";
 import { readEvents } from "./stream";
@@ -25,19 +26,38 @@ export function partitionChoices(partitions: number, none: string): string[][] {
   return [["", none], ...Array.from({ length: partitions }, (_, index) => [`${index}`, `${index}`])];
 }
 
+type ConditionsProps = { label: string; name: string; initial: string[]; placeholder: string; more: string };
+
+/** A filter that may be given several times. */
+function Conditions({ label, initial, more, ...field }: ConditionsProps) {
+  // The fields keep their places when the address loses the empty ones.
+  const [values, setValues] = useState(initial.length > 0 ? initial : [""]);
+  return (
+    <div class="conditions">
+      {values.map((value, index) => {
+        const numbered = index > 0 ? `${label} ${index + 1}` : label;
+        return <Field key={numbered} label={numbered} initial={value} {...field} />;
+      })}
+      <button type="button" class="small" onClick={() => setValues([...values, ""])}>
+        {more}
+      </button>
+    </div>
+  );
+}
+
 function QueryForm({
   partitions,
   query,
   search,
 }: {
   partitions: number;
-  query: Values;
-  search: (query: Values) => void;
+  query: MessageQuery;
+  search: (query: MessageQuery) => void;
 }) {
   const [start, setStart] = useState(query.start ?? "");
   const at = start === query.start ? query.at : undefined;
   const submit = (form: HTMLFormElement) => {
-    const { at = "", ...values } = valuesOf(form);
+    const { at = "", ...values } = queryOf(new FormData(form));
     // With its zone, the address means the same time for everyone.
     search({ ...values, at: values.start === "time" ? new Date(at).toISOString() : at.replace(/[\s,]/g, "") });
   };
@@ -78,12 +98,25 @@ function QueryForm({
           Search
         </button>
       </div>
-      <details open={!!(query.key || query.header || query.where)}>
+      <details open={!!(query.key || query.header.length || query.where.length)}>
         <summary>More filters</summary>
+        <small>A record must match all filters. Empty ones do not count.</small>
         <div class="row">
           <Field label="Key is" name="key" initial={query.key} />
-          <Field label="Has header" name="header" initial={query.header} placeholder="name=value" />
-          <Field label="JSON field" name="where" initial={query.where} placeholder="order.price > 400" />
+          <Conditions
+            label="Has header"
+            name="header"
+            initial={query.header}
+            placeholder="name=value"
+            more="Add a header"
+          />
+          <Conditions
+            label="JSON field"
+            name="where"
+            initial={query.where}
+            placeholder="order.price > 400"
+            more="Add a field"
+          />
         </div>
       </details>
     </form>
@@ -102,7 +135,7 @@ function status({ isLive, received, skipped, records, progress }: Reading): stri
 }
 
 /** Saves what a search has found as one JSON object per line. The list has only previews, so it searches again. */
-async function save(topic: string, query: Values, max: number) {
+async function save(topic: string, query: MessageQuery, max: number) {
   const lines: string[] = [];
   await readEvents(readAddress(topic, query, { max }), new AbortController().signal, ({ event, data }) => {
     if (event === "record" && data) lines.push(`${data.replace(/\n/g, " ")}\n`);
@@ -113,7 +146,7 @@ async function save(topic: string, query: Values, max: number) {
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
-function Results({ topic, query }: { topic: string; query: Values }) {
+function Results({ topic, query }: { topic: string; query: MessageQuery }) {
   const reading = useReading(topic, query);
   const [saveError, setSaveError] = useState("");
   const { isLive, isRunning, records, cursor, failures } = reading;
@@ -176,15 +209,16 @@ function Results({ topic, query }: { topic: string; query: Values }) {
 
 export function Messages({ topic, partitions }: Props) {
   const parameters = useRoute().query;
-  const query = Object.fromEntries(parameters);
-  // Counts the reasons to run the same query again: the button, and a record that the user has produced.
+  const { transactions } = useAllowed();
+  const query = queryOf(parameters);
+  // Counts the reasons to run the same query again: the button, and a change by the user, such as a new record.
   const [runs, setRuns] = useState(0);
-  const isNewest = !query.start;
+  const isLive = query.start === "live";
   useEffect(() => {
-    const again = () => isNewest && setRuns((runs) => runs + 1);
+    const again = () => isLive || setRuns((runs) => runs + 1);
     document.addEventListener(CHANGED, again);
     return () => document.removeEventListener(CHANGED, again);
-  }, [isNewest]);
+  }, [isLive]);
   // Only a query from elsewhere, such as a link, replaces the form. Its own queries leave the focus where it is.
   const form = useRef({ key: 0, shows: `${parameters}`, submitted: "" }).current;
   if (form.shows !== `${parameters}` && form.submitted !== location.hash)
@@ -196,7 +230,7 @@ export function Messages({ topic, partitions }: Props) {
         open_transaction && (!query.partition || query.partition.split(",").includes(`${index}`)),
     )
     .map(({ index, open_transaction }) => `offset ${number(open_transaction)} of partition ${index}`);
-  const search = (wanted: Values) => {
+  const search = (wanted: MessageQuery) => {
     const before = location.hash;
     go(["topics", topic, "messages"], wanted);
     form.submitted = location.hash;
@@ -207,7 +241,8 @@ export function Messages({ topic, partitions }: Props) {
       <QueryForm key={form.key} partitions={partitions.length} query={query} search={search} />
       {stops.length > 0 && (
         <Notice tone="warning">
-          The list stops at an open transaction: {stops.join(", ")}. Later records appear when it has ended.
+          The list stops at an open transaction: {stops.join(", ")}. Later records appear when it has ended.{" "}
+          {transactions && <a href={link(["transactions"], { filter: topic, open: 1 })}>Show the transactions</a>}
         </Notice>
       )}
       <Results key={`${runs}?${parameters}`} topic={topic} query={query} />

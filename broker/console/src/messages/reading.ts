@@ -2,8 +2,7 @@
 
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { messageOf, Rejection } from "../api";
-import type { Values } from "../ui/form";
-import { PREVIEW_BYTES, readAddress } from "./query";
+import { type MessageQuery, PREVIEW_BYTES, readAddress } from "./query";
 import type { KafkaRecord } from "./record";
 import { readEvents, type ServerEvent } from "./stream";
 
@@ -37,7 +36,7 @@ export class Reading {
 
   constructor(
     private topic: string,
-    private query: Values,
+    private query: MessageQuery,
     private draw: () => void,
   ) {
     this.isLive = query.start === "live";
@@ -99,7 +98,7 @@ export class Reading {
 export const recordId = ({ partition, offset }: KafkaRecord) => `${partition}/${offset}`;
 
 /** Reads until the component is removed. Another query needs another component. */
-export function useReading(topic: string, query: Values): Reading {
+export function useReading(topic: string, query: MessageQuery): Reading {
   const [, setDrawings] = useState(0);
   // biome-ignore lint/correctness/useExhaustiveDependencies: the caller's key holds topic and query
   const reading = useMemo(() => new Reading(topic, query, () => setDrawings((count) => count + 1)), []);

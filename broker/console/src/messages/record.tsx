@@ -6,6 +6,7 @@ import { size, time, UNKNOWN } from "../format";
 import { link } from "../router";
 import { Icon } from "../ui/icon";
 import { Badge, Notice } from "../ui/parts";
+import { beginning, bytesOf, type Content, contentOf, dump, integerOf, visible } from "./bytes";
 import { indented, isJson } from "./json";
 import { PREVIEW_BYTES, topicAddress } from "./query";
 
@@ -29,38 +30,38 @@ export type KafkaRecord = {
   headers?: [string, string | null | { base64: string }][];
 };
 
-const fromBase64 = (text: string) => Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
-const hex = (bytes: Uint8Array) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
-const cut = (text: string, length: number) => (text.length > length ? `${text.slice(0, length)}…` : text);
-/** Shows the beginning of bytes that are not text. Base64 has groups of four letters. */
-const binary = (base64: string, length: number) => cut(hex(fromBase64(base64.slice(0, 4 * length))), length);
+const keyOf = ({ key, key_base64 }: KafkaRecord) => contentOf(key, key_base64);
 
-function dump(bytes: Uint8Array): string {
-  return Array.from({ length: Math.ceil(bytes.length / 16) }, (_, line) => {
-    const part = bytes.subarray(line * 16, line * 16 + 16);
-    const letters = String.fromCharCode(...part).replace(/[^ -~]/g, ".");
-    return `${(line * 16).toString(16).padStart(6, "0")}  ${hex(part).padEnd(47)}  ${letters}`;
-  }).join("\n");
+/** Returns text, or bytes in hex with the integer that they may be. */
+function described(content: Content, length: number): string {
+  const integer = integerOf(content);
+  return beginning(content, length) + (integer ? ` (${integer.value} as ${integer.type})` : "");
 }
 
-function keyOf({ key, key_base64 }: KafkaRecord, length: number): string | undefined {
-  return key_base64 === undefined ? (key == null ? undefined : cut(key, length)) : binary(key_base64, length);
-}
-
-function Value({ record }: { record: KafkaRecord }) {
-  const { topic, partition, offset, value_text, value_base64, value_bytes } = record;
-  const [bytes, setBytes] = useState(() =>
-    value_base64 === undefined ? new TextEncoder().encode(value_text) : fromBase64(value_base64),
+/** A key or value in the closed line, which has room for only the leading zeros of an integer in hex. */
+function Brief({ content }: { content: Content }) {
+  const integer = integerOf(content);
+  return (
+    <>
+      {typeof content !== "string" && <Badge>{integer?.type ?? "hex"}</Badge>}
+      {integer?.value ?? beginning(content, LINE_LENGTH)}
+    </>
   );
+}
+
+function Value({ record, content }: { record: KafkaRecord; content: Content }) {
+  const { topic, partition, offset, value_bytes } = record;
+  const isText = typeof content === "string";
+  const [bytes, setBytes] = useState(() => bytesOf(content));
   const [error, setError] = useState("");
   const total = value_bytes ?? bytes.length;
   const isCut = bytes.length < total;
   const text = useMemo(() => new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes), [bytes]);
   const forms = useMemo(() => (isJson(text, isCut) ? ["JSON", "Text", "Hex"] : ["Text", "Hex"]), [text, isCut]);
-  const [chosen, setChosen] = useState(value_base64 === undefined ? "JSON" : "Hex");
+  const [chosen, setChosen] = useState(isText ? "JSON" : "Hex");
   const form = forms.includes(chosen) ? chosen : "Text";
   const shown = useMemo(
-    () => (form === "JSON" ? indented(text) : form === "Hex" ? dump(bytes) : text),
+    () => (form === "JSON" ? indented(text) : form === "Hex" ? dump(bytes) : visible(text)),
     [form, text, bytes],
   );
   const address = `${topicAddress(topic)}/partitions/${partition}/records/${offset}/value`;
@@ -85,7 +86,7 @@ function Value({ record }: { record: KafkaRecord }) {
               Show {total > SHOWN_BYTES ? size(SHOWN_BYTES) : "all"}
             </button>
           )}
-          {!isCut && value_base64 === undefined && isSecureContext && (
+          {!isCut && isText && isSecureContext && (
             <button type="button" class="small" onClick={() => navigator.clipboard.writeText(text)}>
               Copy
             </button>
@@ -104,15 +105,14 @@ function Value({ record }: { record: KafkaRecord }) {
   );
 }
 
-const isTombstone = (record: KafkaRecord) => record.value_text === undefined && record.value_base64 === undefined;
-
-function Details({ record }: { record: KafkaRecord }) {
+function Details({ record, value }: { record: KafkaRecord; value?: Content }) {
   const { topic, partition, offset, headers = [] } = record;
   const lines = headers.map(([name, value]) => {
-    const text = typeof value === "object" && value ? binary(value.base64, LINE_LENGTH) : value;
-    return text === null ? name : `${name}: ${text}`;
+    const content = typeof value === "object" && value ? contentOf(null, value.base64) : contentOf(value);
+    const length = typeof content === "string" ? 4 * PREVIEW_BYTES : LINE_LENGTH;
+    return content === undefined ? name : `${name}: ${described(content, length)}`;
   });
-  const key = keyOf(record, PREVIEW_BYTES);
+  const key = keyOf(record);
   return (
     <div class="record-details">
       <dl>
@@ -123,24 +123,33 @@ function Details({ record }: { record: KafkaRecord }) {
           </a>
         </dd>
         <dt>Key</dt>
-        <dd>{key === undefined ? <span class="muted">none</span> : key ? <code>{key}</code> : <Badge>empty</Badge>}</dd>
+        <dd>
+          {key === undefined ? (
+            <span class="muted">none</span>
+          ) : key ? (
+            <code>{described(key, PREVIEW_BYTES)}</code>
+          ) : (
+            <Badge>empty</Badge>
+          )}
+        </dd>
         {lines.length > 0 && (
           <>
             <dt>Headers</dt>
             <dd>
-              <code>{cut(lines.join("\n"), 4 * PREVIEW_BYTES)}</code>
+              <code>{beginning(lines.join("\n"), 4 * PREVIEW_BYTES)}</code>
             </dd>
           </>
         )}
       </dl>
-      {!isTombstone(record) && <Value record={record} />}
+      {value !== undefined && <Value record={record} content={value} />}
     </div>
   );
 }
 
 export function RecordLine({ record, onOpen }: { record: KafkaRecord; onOpen: () => void }) {
   const [isOpen, setOpen] = useState(false);
-  const { partition, offset, timestamp, value_text = "", value_base64, value_bytes } = record;
+  const { partition, offset, timestamp, value_bytes } = record;
+  const [key, value] = useMemo(() => [keyOf(record), contentOf(record.value_text, record.value_base64)], [record]);
   const toggle = () => {
     if (!isOpen) onOpen();
     setOpen(!isOpen);
@@ -153,16 +162,16 @@ export function RecordLine({ record, onOpen }: { record: KafkaRecord; onOpen: ()
         <span class="record-partition">{partition}</span>
         <span class="record-offset">{offset}</span>
         <code class="record-key">
-          {keyOf(record, LINE_LENGTH) ?? <span class="muted">{UNKNOWN}</span>}
+          {key === undefined ? <span class="muted">{UNKNOWN}</span> : <Brief content={key} />}
           {record.key === "" && <Badge>empty</Badge>}
         </code>
         <code class="record-value">
-          {isTombstone(record) && <Badge>tombstone</Badge>}
+          {value === undefined && <Badge>tombstone</Badge>}
           {value_bytes && <Badge tone="accent">{size(value_bytes)}</Badge>}
-          {value_base64 === undefined ? cut(value_text, LINE_LENGTH) : binary(value_base64, LINE_LENGTH)}
+          {value !== undefined && <Brief content={value} />}
         </code>
       </button>
-      {isOpen && <Details record={record} />}
+      {isOpen && <Details record={record} value={value} />}
     </li>
   );
 }

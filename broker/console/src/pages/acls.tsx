@@ -127,6 +127,7 @@ const COLUMNS: Column<Acl>[] = [
     kind: "buttons",
     cell: (acl) => (
       <FormAction
+        needs="ALTER"
         label="Delete"
         title={`Delete ACL: ${sentence(acl)}`}
         look="small"
@@ -153,7 +154,7 @@ export function Acls() {
             </Action>
           )}
           {acls.data && (
-            <Action label="Create ACL" look="primary">
+            <Action label="Create ACL" needs="ALTER" look="primary">
               {(close) => <Create close={close} />}
             </Action>
           )}

@@ -1,7 +1,7 @@
 // The event log of all nodes, newest first.
 
 import type { ClusterEvent } from "../api";
-import { matches, time } from "../format";
+import { matches, numbered, time } from "../format";
 import { useLoad } from "../load";
 import { useParameter } from "../router";
 import { Answer, Badge, Card, Filter, Heading, Toggle } from "../ui/parts";
@@ -29,7 +29,7 @@ function Message({ event }: { event: ClusterEvent }) {
 
 const COLUMNS: Column<ClusterEvent>[] = [
   { title: "Time", cell: (event) => <time>{time(event.time)}</time> },
-  { title: "Nodes", kind: "number", cell: ({ nodes }) => nodes.join(", ") },
+  { title: "Reported by", kind: "number", cell: ({ nodes }) => numbered("node", nodes) },
   { title: "Event", kind: "long", cell: (event) => <Message event={event} /> },
 ];
 

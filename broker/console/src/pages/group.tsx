@@ -1,7 +1,7 @@
 // One consumer group: its lag, partitions and members.
 
 import { type GroupDetails, type GroupPartition, type Member, send } from "../api";
-import { count, duration, number, UNKNOWN } from "../format";
+import { count, duration, number, numbered, UNKNOWN } from "../format";
 import { useLoad, useTrail } from "../load";
 import { go, link } from "../router";
 import { Chart } from "../ui/chart";
@@ -27,7 +27,8 @@ const MEMBER_COLUMNS: Column<Member>[] = [
   {
     title: "Partitions",
     kind: "long",
-    cell: ({ partitions }) => partitions.map(([topic, all]) => <div key={topic}>{`${topic}: ${all.join(", ")}`}</div>),
+    cell: ({ partitions }) =>
+      partitions.map(([topic, all]) => <div key={topic}>{`${topic}: ${numbered("partition", all)}`}</div>),
   },
 ];
 
@@ -123,10 +124,12 @@ export function GroupPage({ group }: { group: string }) {
       <Heading title={group || "(empty id)"} parent="Groups" about={about?.filter(Boolean).join(" · ")}>
         {data && (
           <>
-            <FormAction label="Delete" title="Delete group" isDangerous confirm={group} submit={remove}>
-              <p>This deletes the group and its committed offsets. It cannot be undone.</p>
-            </FormAction>
-            {data.partitions.length > 0 && (
+            {data.allowed.includes("DELETE") && (
+              <FormAction label="Delete" title="Delete group" isDangerous confirm={group} submit={remove}>
+                <p>This deletes the group and its committed offsets. It cannot be undone.</p>
+              </FormAction>
+            )}
+            {data.partitions.length > 0 && data.allowed.includes("READ") && (
               <Action label="Reset offsets">{(close) => <Reset group={group} details={data} close={close} />}</Action>
             )}
           </>

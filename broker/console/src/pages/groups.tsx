@@ -25,9 +25,9 @@ const COLUMNS: Column<Group>[] = [
     title: "Group",
     kind: "long",
     sort: ({ name }) => name,
-    cell: ({ name, topics }) => (
+    cell: ({ name, may_describe, topics }) => (
       <>
-        <Name path={["groups", name]}>{name || "(empty id)"}</Name>
+        {may_describe ? <Name path={["groups", name]}>{name || "(empty id)"}</Name> : name || "(empty id)"}
         <small>{topics.map(({ topic }) => topic).join(", ")}</small>
       </>
     ),
@@ -38,8 +38,16 @@ const COLUMNS: Column<Group>[] = [
   { title: "State", sort: ({ state }) => state, cell: ({ state }) => <GroupState state={state} /> },
 ];
 
-export function GroupTable({ groups, empty }: { groups: Group[]; empty: string }) {
-  return <Table rows={groups} columns={COLUMNS} id={({ name }) => name} empty={empty} />;
+export function GroupTable({
+  groups,
+  empty,
+  sortedBy = "Lag in records",
+}: {
+  groups: Group[];
+  empty: string;
+  sortedBy?: string;
+}) {
+  return <Table sortedBy={sortedBy} rows={groups} columns={COLUMNS} id={({ name }) => name} empty={empty} />;
 }
 
 export function GroupsPage() {

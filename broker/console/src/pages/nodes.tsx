@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { type ClusterNode, get, type Move, messageOf, send } from "../api";
-import { count, duration, size, sum, UNKNOWN } from "../format";
+import { count, duration, numbered, size, sum, UNKNOWN } from "../format";
 import { type Loaded, useLoad, useTrail } from "../load";
 import { queryText } from "../router";
 import { Action, Form } from "../ui/form";
@@ -26,8 +26,8 @@ const PLAN_COLUMNS: Column<Move>[] = [
     kind: "long",
     cell: (move) => <Name path={["topics", move.topic, "partitions"]}>{moveId(move)}</Name>,
   },
-  { title: "From nodes", cell: ({ from }) => from.join(", ") },
-  { title: "To nodes", cell: ({ to }) => to.join(", ") },
+  { title: "From", cell: ({ from }) => numbered("node", from) },
+  { title: "To", cell: ({ to }) => numbered("node", to) },
   numbers("To copy", ({ bytes }) => bytes, size),
 ];
 
@@ -115,6 +115,7 @@ function Operation({ verb, node, leaders }: OperationProps) {
   return (
     <Action
       label={verb}
+      needs="ALTER"
       title={`${verb} ${isOfNode ? `node ${node}` : verb === "Cancel" ? "all moves" : "the cluster"}`}
       look={verb === "Balance" ? undefined : "small"}
     >
@@ -133,32 +134,38 @@ function Disk({ disk_bytes, free_bytes }: ClusterNode) {
   );
 }
 
+export function NodeState({ state, mode }: ClusterNode) {
+  return (
+    <span class="list">
+      <Badge tone={state === "alive" ? "good" : "bad"}>{state}</Badge>
+      {mode !== "active" && <Badge tone="warning">{mode}</Badge>}
+    </span>
+  );
+}
+
 const NODE_COLUMNS: Column<ClusterNode>[] = [
   {
     title: "Node",
     kind: "long",
     sort: ({ id }) => String(id),
-    cell: ({ id, is_controller, is_voter, address, rack, release }) => (
+    cell: ({ id, is_controller, is_voter, listeners, rack, release }) => (
       <>
         <span class="list">
-          <strong>Node {id}</strong>
+          <Name path={["nodes", String(id)]}>Node {id}</Name>
           {is_controller ? <Badge tone="accent">controller</Badge> : is_voter && <Badge>voter</Badge>}
         </span>
-        <small>{[address, rack && `rack ${rack}`, release].filter(Boolean).join(" · ")}</small>
+        <small>
+          {[...listeners.map(({ address }) => address), rack && `rack ${rack}`, release].filter(Boolean).join(" · ")}
+        </small>
       </>
     ),
   },
   {
     title: "State",
     sort: ({ state, mode }) => state + mode,
-    cell: ({ state, mode }) => (
-      <span class="list">
-        <Badge tone={state === "alive" ? "good" : "bad"}>{state}</Badge>
-        {mode !== "active" && <Badge tone="warning">{mode}</Badge>}
-      </span>
-    ),
+    cell: (node) => <NodeState {...node} />,
   },
-  numbers("Leaders", ({ leaders }) => leaders),
+  numbers("Partitions led", ({ leaders }) => leaders),
   numbers("Replicas", ({ replicas }) => replicas),
   numbers("Stored", ({ log_bytes }) => log_bytes, size),
   { title: "Disk", sort: ({ free_bytes }) => free_bytes, cell: (node) => <Disk {...node} /> },

@@ -1,12 +1,15 @@
 // The first page: health with its reasons, the cluster in figures, and the last hour.
 
-import type { Health, Problem, Sample } from "../api";
+import type { Health, Problem, Sample, Topic } from "../api";
 import { number, size, sum, UNKNOWN } from "../format";
 import { type Loaded, useLoad } from "../load";
 import { link } from "../router";
+import { useAllowed, useMay } from "../session";
+import { ThroughputCharts, useThroughput } from "../throughput";
 import { Chart, type Unit } from "../ui/chart";
 import { Answer, Card, Figures, Heading, Notice, Sentence } from "../ui/parts";
 import { GroupTable, lagOf } from "./groups";
+import { TopicTable } from "./topics";
 
 const CHARTS: [keyof Sample, string, Unit][] = [
   ["records", "Records received per second", "count"],
@@ -59,12 +62,15 @@ function Verdict({ problems, warnings }: Health) {
 }
 
 export function OverviewPage({ health }: { health: Loaded<Health> }) {
-  // A user may lack the right to see some of them. Their own pages say so.
-  const nodes = useLoad("nodes").data?.nodes;
-  const allTopics = useLoad("topics", {}, 15_000).data?.topics;
+  const [allowed, seesCluster] = [useAllowed(), useMay("DESCRIBE")];
+  const nodes = useLoad(seesCluster && "nodes").data?.nodes;
+  const { topics: allTopics, time } = useLoad("topics").data ?? {};
   const topics = allTopics?.filter((topic) => !topic.is_internal);
+  const throughput = useThroughput(time, topics);
+  const rateOf = ({ id }: Topic) => throughput.rates.get(id)?.records ?? 0;
+  const busiest = topics?.filter(rateOf).sort((one, other) => rateOf(other) - rateOf(one)) ?? [];
   const internal = sum(allTopics ?? [], (topic) => (topic.is_internal ? topic.partitions : 0));
-  const listed = useLoad("groups", {}, 15_000);
+  const listed = useLoad(allowed.groups && "groups", {}, 15_000);
   const groups = listed.data?.groups;
   const lacksGroups = !!listed.error || !!listed.data?.missing.length;
   const samples = useLoad("history").data;
@@ -78,7 +84,7 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
       <Answer of={health}>{(data) => <Verdict {...data} />}</Answer>
       <Figures
         of={{
-          "Nodes alive": nodes ? `${alive?.length} of ${nodes.length}` : UNKNOWN,
+          "Nodes alive": seesCluster && (nodes ? `${alive?.length} of ${nodes.length}` : UNKNOWN),
           Topics: number(topics?.length),
           Partitions: (
             <>
@@ -86,7 +92,9 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
               {internal > 0 && <small>and {number(internal)} internal</small>}
             </>
           ),
-          Groups: lacksGroups ? (
+          Groups: !allowed.groups ? (
+            false
+          ) : lacksGroups ? (
             <>
               {groups?.length ? `at least ${number(groups.length)}` : UNKNOWN}
               <small>the list is incomplete</small>
@@ -94,10 +102,22 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
           ) : (
             number(groups?.length)
           ),
-          Stored: size(nodes && sum(nodes, (node) => node.log_bytes)),
-          "Disk free": size(alive && sum(alive, (node) => node.free_bytes)),
+          Stored: seesCluster && size(nodes && sum(nodes, (node) => node.log_bytes)),
+          "Disk free": seesCluster && size(alive && sum(alive, (node) => node.free_bytes)),
         }}
       />
+      <div class="heading">
+        <div>
+          <h2>Throughput of the cluster</h2>
+          <p class="muted">All topics that you may see, without internal ones, since you opened this page.</p>
+        </div>
+      </div>
+      <ThroughputCharts {...throughput} hasBytes={seesCluster} />
+      {busiest.length > 0 && (
+        <Card title="Busiest topics" aside={<a href={link(["topics"])}>All topics</a>}>
+          <TopicTable topics={busiest.slice(0, 5)} throughput={throughput} empty="" />
+        </Card>
+      )}
       {samples && (
         <>
           <div class="heading">
@@ -119,7 +139,7 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
       )}
       {behind && behind.length > 0 && (
         <Card title="Groups that are furthest behind" aside={<a href={link(["groups"])}>All groups</a>}>
-          <GroupTable groups={behind.slice(0, 5)} empty="" />
+          <GroupTable groups={behind.slice(0, 5)} sortedBy="Lag in time" empty="" />
         </Card>
       )}
     </>

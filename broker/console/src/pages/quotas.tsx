@@ -72,6 +72,7 @@ const COLUMNS: Column<Quota>[] = [
     cell: (quota) => (
       <>
         <FormAction
+          needs="ALTER_CONFIGS"
           label="Edit"
           title={`Edit quota of ${nameOf(quota)}`}
           verb="Save"
@@ -81,6 +82,7 @@ const COLUMNS: Column<Quota>[] = [
           <Limits limits={quota.limits} />
         </FormAction>
         <FormAction
+          needs="ALTER_CONFIGS"
           label="Delete"
           title={`Delete quota of ${nameOf(quota)}`}
           look="small"
@@ -102,6 +104,7 @@ export function Quotas() {
         <p class="muted">Limits apply on each node. The name * stands for all without a quota of their own.</p>
         <div class="buttons">
           <FormAction
+            needs="ALTER_CONFIGS"
             label="Set quota"
             verb="Save"
             look="primary"

@@ -18,7 +18,11 @@ const TARGETS = [
 function effect({ old, offset }: NewOffset): string {
   if (old === null) return UNKNOWN;
   const change = BigInt(offset) - BigInt(old);
-  return change === 0n ? "none" : change > 0n ? `skips ${number(change)}` : `repeats ${number(-change)}`;
+  return change === 0n
+    ? "none"
+    : change > 0n
+      ? `skips ${count(Number(change), "record")}`
+      : `repeats ${count(Number(-change), "record")}`;
 }
 
 const COLUMNS: Column<NewOffset>[] = [

@@ -1,9 +1,9 @@
-// The settings of a topic.
+// The settings of a topic or a node.
 
 import { useState } from "preact/hooks";
 import { get, type Setting, send } from "../api";
 import { duration, matches, size } from "../format";
-import { useLoad } from "../load";
+import { type Loaded, useLoad } from "../load";
 import { queryText, useParameter } from "../router";
 import { Action, Field, Form, FormAction, type Values } from "../ui/form";
 import { Answer, Badge, Card, Filter, Notice, Toggle } from "../ui/parts";
@@ -13,6 +13,7 @@ import { type Column, Table } from "../ui/table";
 const INERT = "Has no effect";
 
 const isOwn = (setting: Setting) => setting.source === "topic";
+const isSet = (setting: Setting) => setting.source !== "default";
 
 /** Returns a number of milliseconds or bytes with its unit. */
 function meaning(name: string, value: string | null): string | undefined {
@@ -122,12 +123,27 @@ function Buttons(props: Props) {
   );
 }
 
-export function Settings({ topic }: { topic: string }) {
-  const settings = useLoad("settings", { topic });
+export function Settings({ topic, mayChange }: { topic: string; mayChange: boolean }) {
+  const buttons = (setting: Setting) => <Buttons topic={topic} setting={setting} />;
+  return <SettingTable of={useLoad("settings", { topic })} isFirst={isOwn} buttons={mayChange ? buttons : undefined} />;
+}
+
+export function NodeSettings({ id }: { id: string }) {
+  return <SettingTable of={useLoad("node", { id }, 15_000)} isFirst={isSet} />;
+}
+
+type TableProps = {
+  of: Loaded<Setting[]>;
+  /** Which settings stand out at the top. */
+  isFirst: (setting: Setting) => boolean;
+  buttons?: Column<Setting>["cell"];
+};
+
+function SettingTable({ of: settings, isFirst, buttons }: TableProps) {
   const [filter, setFilter] = useParameter("filter");
   const [all, setAll] = useParameter("all");
   const isShown = (setting: Setting) =>
-    matches(filter, setting.name) && (all || isOwn(setting) || !setting.documentation?.startsWith(INERT));
+    matches(filter, setting.name) && (all || isFirst(setting) || !setting.documentation?.startsWith(INERT));
   const columns: Column<Setting>[] = [
     {
       title: "Setting",
@@ -143,14 +159,14 @@ export function Settings({ topic }: { topic: string }) {
       title: "Value",
       cell: (setting) => (
         <>
-          <code class="value">{setting.value}</code>
+          {setting.is_secret ? <Badge>secret</Badge> : <code class="value">{setting.value}</code>}
           <small>{meaning(setting.name, setting.value)}</small>
         </>
       ),
     },
-    { title: "Set by", cell: (setting) => <Badge tone={isOwn(setting) ? "good" : "plain"}>{setting.source}</Badge> },
-    { title: "Actions", kind: "buttons", cell: (setting) => <Buttons topic={topic} setting={setting} /> },
+    { title: "Set by", cell: (setting) => <Badge tone={isFirst(setting) ? "good" : "plain"}>{setting.source}</Badge> },
   ];
+  if (buttons) columns.push({ title: "Actions", kind: "buttons", cell: buttons });
   return (
     <>
       <div class="toolbar">
@@ -161,7 +177,7 @@ export function Settings({ topic }: { topic: string }) {
         {(settings) => (
           <Card>
             <Table
-              rows={settings.filter(isShown).sort((one, other) => +isOwn(other) - +isOwn(one))}
+              rows={settings.filter(isShown).sort((one, other) => +isFirst(other) - +isFirst(one))}
               columns={columns}
               id={({ name }) => name}
               empty="No setting matches the filter."

@@ -1,11 +1,13 @@
 // One topic: its messages, partitions, settings and groups.
 
-import { type Partition, send } from "../api";
+import { type Partition, send, type TopicDetails } from "../api";
 import { count, number, size, sum } from "../format";
 import { useLoad } from "../load";
 import { Messages } from "../messages/messages";
 import { Produce } from "../messages/produce";
 import { go } from "../router";
+import { useAllowed, useMay } from "../session";
+import { type Log, rateColumns, type Throughput, ThroughputCharts, useThroughput } from "../throughput";
 import { Field, FormAction } from "../ui/form";
 import { Answer, Badge, Card, Heading, Tabs } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
@@ -19,7 +21,7 @@ function Replicas({ replicas, in_sync }: Partition) {
     <span class="list">
       {replicas.map((node) => (
         <Badge key={node} tone={in_sync.includes(node) ? "plain" : "warning"}>
-          {in_sync.includes(node) ? node : `${node} not in sync`}
+          {in_sync.includes(node) ? `node ${node}` : `node ${node} is not in sync`}
         </Badge>
       ))}
     </span>
@@ -38,11 +40,29 @@ const COLUMNS: Column<Partition>[] = [
   { title: "Log start", kind: "number", cell: ({ start }) => number(start) },
   { title: "High watermark", kind: "number", cell: ({ end }) => number(end) },
   numbers("Records", recordsOf),
-  numbers("Size", ({ bytes }) => bytes, size),
 ];
 
-function Partitions({ topic, partitions }: { topic: string; partitions: Partition[] }) {
-  const add = (
+type Props = { topic: string; details: TopicDetails };
+
+const logId = ({ id }: TopicDetails, { index }: Partition) => `${id}/${index}`;
+
+function logsOf(details: TopicDetails): Log[] {
+  return details.partitions.map((partition) => ({
+    ...partition,
+    id: logId(details, partition),
+    records: recordsOf(partition),
+  }));
+}
+
+function Partitions({ topic, details, throughput }: Props & { throughput: Throughput }) {
+  const { partitions, allowed, is_internal } = details;
+  const hasBytes = useMay("DESCRIBE");
+  const columns = [
+    ...COLUMNS,
+    ...(hasBytes ? [numbers<Partition>("Size", ({ bytes }) => bytes, size)] : []),
+    ...rateColumns<Partition>(throughput, (partition) => logId(details, partition), false),
+  ];
+  const add = allowed.includes("ALTER") && !is_internal && (
     <FormAction
       label="Add partitions"
       verb="Add"
@@ -60,9 +80,12 @@ function Partitions({ topic, partitions }: { topic: string; partitions: Partitio
     </FormAction>
   );
   return (
-    <Card title={count(partitions.length, "partition")} aside={add}>
-      <Table rows={partitions} columns={COLUMNS} id={({ index }) => index} empty="" />
-    </Card>
+    <>
+      <ThroughputCharts {...throughput} hasBytes={hasBytes} />
+      <Card title={count(partitions.length, "partition")} aside={add}>
+        <Table rows={partitions} columns={columns} id={({ index }) => index} empty="" />
+      </Card>
+    </>
   );
 }
 
@@ -95,29 +118,58 @@ function summary(partitions: Partition[]): string {
     .join(" · ");
 }
 
-export function TopicPage({ topic, tab }: { topic: string; tab: string }) {
-  const loaded = useLoad("partitions", { topic });
-  const partitions = loaded.data?.partitions;
+/** The cluster alone writes to internal topics, and deletes from them. */
+function Buttons({ topic, details: { partitions, allowed, is_internal } }: Props) {
+  const mayDelete = useMay("DELETE") || allowed.includes("DELETE");
+  if (is_internal) return null;
   const remove = () => send("DELETE", "api/topics", { topic }).then(() => go(["topics"]));
+  const empty = () => send("DELETE", "api/records", { topic });
   return (
     <>
-      <Heading title={topic} parent="Topics" about={partitions && summary(partitions)}>
-        {partitions && (
-          <>
-            <FormAction label="Delete" title="Delete topic" isDangerous confirm={topic} submit={remove}>
-              <p>This deletes the topic with all its records. It cannot be undone.</p>
-            </FormAction>
-            <Produce topic={topic} partitions={partitions.length} />
-          </>
-        )}
+      {allowed.includes("DELETE") && (
+        <FormAction label="Empty" title="Empty topic" isDangerous confirm={topic} submit={empty}>
+          <p>This deletes all records that the topic has when you confirm. It cannot be undone.</p>
+          <p>
+            The topic keeps its partitions and settings, and its offsets continue. Groups lose the records that they
+            have not read.
+          </p>
+        </FormAction>
+      )}
+      {mayDelete && (
+        <FormAction label="Delete" title="Delete topic" isDangerous confirm={topic} submit={remove}>
+          <p>This deletes the topic with all its records. It cannot be undone.</p>
+        </FormAction>
+      )}
+      {allowed.includes("WRITE") && <Produce topic={topic} partitions={partitions.length} />}
+    </>
+  );
+}
+
+export function TopicPage({ topic, tab }: { topic: string; tab?: string }) {
+  const loaded = useLoad("partitions", { topic });
+  const { data } = loaded;
+  const throughput = useThroughput(data?.time, data && logsOf(data));
+  const { groups } = useAllowed();
+  const tabs = [
+    data?.allowed.includes("READ") && "Messages",
+    "Partitions",
+    data?.allowed.includes("DESCRIBE_CONFIGS") && "Settings",
+    groups && "Groups",
+  ].filter((name) => typeof name === "string");
+  const current = tab || (tabs[0] ?? "").toLowerCase();
+  return (
+    <>
+      <Heading title={topic} parent="Topics" about={data && summary(data.partitions)}>
+        {data && <Buttons topic={topic} details={data} />}
       </Heading>
-      <Tabs path={["topics", topic]} names={["Messages", "Partitions", "Settings", "Groups"]} current={tab} />
+      {data && <Tabs path={["topics", topic]} names={tabs} current={current} />}
       <Answer of={loaded}>
-        {({ partitions }) => {
-          if (tab === "partitions") return <Partitions topic={topic} partitions={partitions} />;
-          if (tab === "settings") return <Settings topic={topic} />;
-          if (tab === "groups") return <Groups topic={topic} />;
-          return <Messages topic={topic} partitions={partitions} />;
+        {(details) => {
+          if (current === "partitions") return <Partitions topic={topic} details={details} throughput={throughput} />;
+          if (current === "settings")
+            return <Settings topic={topic} mayChange={details.allowed.includes("ALTER_CONFIGS")} />;
+          if (current === "groups") return <Groups topic={topic} />;
+          return <Messages topic={topic} partitions={details.partitions} />;
         }}
       </Answer>
     </>

@@ -1,27 +1,40 @@
 // The list of topics.
 
 import { send, type Topic } from "../api";
-import { matches, size } from "../format";
+import { count, matches, size } from "../format";
 import { useLoad } from "../load";
 import { go, useParameter } from "../router";
+import { useAllowed, useMay } from "../session";
+import { rateColumns, type Throughput, useThroughput } from "../throughput";
 import { Field, FormAction, Lines, pairsOf, type Values } from "../ui/form";
 import { Answer, Badge, Card, Filter, Heading, Name, Toggle } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
 
 function State({ leaderless, under_replicated }: Topic) {
-  if (leaderless > 0) return <Badge tone="bad">{leaderless} without leader</Badge>;
-  if (under_replicated > 0) return <Badge tone="warning">{under_replicated} under-replicated</Badge>;
+  if (leaderless > 0) return <Badge tone="bad">{count(leaderless, "partition")} without a leader</Badge>;
+  if (under_replicated > 0)
+    return <Badge tone="warning">{count(under_replicated, "partition")} under-replicated</Badge>;
   return <Badge tone="good">in sync</Badge>;
 }
 
-const COLUMNS: Column<Topic>[] = [
-  { title: "Topic", kind: "long", sort: (topic) => topic.name, cell: ({ name }) => <Name path={["topics", name]} /> },
-  numbers("Partitions", (topic) => topic.partitions),
-  numbers("Replicas", (topic) => topic.replicas),
-  numbers("Records", (topic) => topic.records),
-  numbers("Size", (topic) => topic.bytes, size),
-  { title: "State", sort: (topic) => topic.leaderless + topic.under_replicated, cell: (topic) => <State {...topic} /> },
-];
+export function TopicTable({ topics, throughput, empty }: { topics: Topic[]; throughput: Throughput; empty: string }) {
+  const hasBytes = useMay("DESCRIBE");
+  const columns: Column<Topic>[] = [
+    { title: "Topic", kind: "long", sort: (topic) => topic.name, cell: ({ name }) => <Name path={["topics", name]} /> },
+    numbers("Partitions", (topic) => topic.partitions),
+    numbers("Replicas", (topic) => topic.replicas),
+    numbers("Records", (topic) => topic.records),
+    ...(hasBytes ? [numbers<Topic>("Size", (topic) => topic.bytes, size)] : []),
+    ...rateColumns<Topic>(throughput, ({ id }) => id, hasBytes),
+    {
+      title: "State",
+      kind: "long",
+      sort: (topic) => topic.leaderless + topic.under_replicated,
+      cell: (topic) => <State {...topic} />,
+    },
+  ];
+  return <Table rows={topics} columns={columns} id={(topic) => topic.name} empty={empty} />;
+}
 
 async function create({ name = "", partitions, replicas, settings }: Values) {
   const topic = name.trim();
@@ -37,26 +50,30 @@ async function create({ name = "", partitions, replicas, settings }: Values) {
 
 export function TopicsPage() {
   const topics = useLoad("topics");
+  const throughput = useThroughput(topics.data?.time, topics.data?.topics);
+  const { create_topics } = useAllowed();
   const [filter, setFilter] = useParameter("filter");
   const [internal, setInternal] = useParameter("internal");
   const isShown = (topic: Topic) => (internal || !topic.is_internal) && matches(filter, topic.name);
   return (
     <>
       <Heading title="Topics">
-        <FormAction label="Create topic" verb="Create" look="primary" submit={create}>
-          <Field label="Name" name="name" required hint="Letters, digits, dots, underscores and hyphens." />
-          <div class="row">
-            <Field label="Partitions" name="partitions" type="number" min={1} max={1_000_000} placeholder="default" />
-            <Field label="Replicas" name="replicas" type="number" min={1} max={1000} placeholder="default" />
-          </div>
-          <Lines
-            label="Settings"
-            name="settings"
-            rows={3}
-            placeholder="retention.ms=7d"
-            hint="One NAME=VALUE per line."
-          />
-        </FormAction>
+        {create_topics && (
+          <FormAction label="Create topic" verb="Create" look="primary" submit={create}>
+            <Field label="Name" name="name" required hint="Letters, digits, dots, underscores and hyphens." />
+            <div class="row">
+              <Field label="Partitions" name="partitions" type="number" min={1} max={1_000_000} placeholder="default" />
+              <Field label="Replicas" name="replicas" type="number" min={1} max={1000} placeholder="default" />
+            </div>
+            <Lines
+              label="Settings"
+              name="settings"
+              rows={3}
+              placeholder="retention.ms=7d"
+              hint="One NAME=VALUE per line."
+            />
+          </FormAction>
+        )}
       </Heading>
       <div class="toolbar">
         <Filter label="Filter topics" value={filter} onInput={setFilter} />
@@ -65,10 +82,9 @@ export function TopicsPage() {
       <Answer of={topics}>
         {({ topics }) => (
           <Card>
-            <Table
-              rows={topics.filter(isShown)}
-              columns={COLUMNS}
-              id={(topic) => topic.name}
+            <TopicTable
+              topics={topics.filter(isShown)}
+              throughput={throughput}
               empty={filter ? "No topic matches the filter." : "There are no topics yet."}
             />
           </Card>

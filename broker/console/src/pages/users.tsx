@@ -16,6 +16,7 @@ function Buttons({ name: user }: User) {
   return (
     <>
       <FormAction
+        needs="ALTER"
         label="Change password"
         title={`Change password of ${user}`}
         verb="Change"
@@ -25,6 +26,7 @@ function Buttons({ name: user }: User) {
         <Password />
       </FormAction>
       <FormAction
+        needs="ALTER"
         label="Delete"
         title={`Delete user ${user}`}
         look="small"
@@ -58,6 +60,7 @@ export function Users() {
         <Filter label="Filter users" value={filter} onInput={setFilter} />
         <div class="buttons">
           <FormAction
+            needs="ALTER"
             label="Create user"
             verb="Create"
             look="primary"

@@ -75,7 +75,7 @@ function options(box: HTMLElement, unit: Unit): uPlot.Options {
         space: 70,
         incrs: TIME_STEPS,
         grid: { show: false },
-        values: (_, all, _a, _s, step) => all.map((at) => clock(at, step)),
+        values: ({ data: [times] }, all, _a, _s, step) => all.map((at) => (times.length > 0 ? clock(at, step) : "")),
       },
       {
         ...axis,

@@ -2,8 +2,8 @@
 
 import type { ComponentChildren, InputHTMLAttributes } from "preact";
 import { useContext, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { messageOf } from "../api";
-import { SessionContext } from "../session";
+import { messageOf, type Operations } from "../api";
+import { SessionContext, useAllowed } from "../session";
 import { Icon } from "./icon";
 import { type Children, Notice, Sentence } from "./parts";
 
@@ -168,14 +168,20 @@ type ActionProps = {
   title?: string;
   look?: "primary" | "small";
   onlyReads?: boolean;
+  /** Kafka's name of what the user must be allowed to do with the cluster. */
+  needs?: Operations[number];
   children: (close: () => void) => ComponentChildren;
 };
 
-/** A button that opens a dialog. One that changes something is left out where the console may only read. */
-export function Action({ label, title = label, look, onlyReads, children }: ActionProps) {
+/**
+ * A button that opens a dialog. It is left out if the user lacks what it `needs`, or if it changes something where the
+ * console may only read.
+ */
+export function Action({ label, title = label, look, onlyReads, needs, children }: ActionProps) {
   const [isOpen, setOpen] = useState(false);
   const close = () => setOpen(false);
-  if (!useContext(SessionContext).may_change && !onlyReads) return null;
+  const [{ may_change }, { cluster }] = [useContext(SessionContext), useAllowed()];
+  if ((!may_change && !onlyReads) || (needs && !cluster.includes(needs))) return null;
   return (
     <>
       <button

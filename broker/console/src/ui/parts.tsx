@@ -97,21 +97,24 @@ export function Answer<T extends object>(props: { of: Loaded<T>; children: (data
   );
 }
 
-/** A row of figures, each with its name. */
+/** A row of figures, each with its name. Those that are `false` are left out. */
 export function Figures({ of }: { of: Record<string, ComponentChildren> }) {
   return (
     <dl class="figures">
-      {Object.entries(of).map(([name, value]) => (
-        <div key={name}>
-          <dt>{name}</dt>
-          <dd>{value}</dd>
-        </div>
-      ))}
+      {Object.entries(of)
+        .filter(([, value]) => value !== false)
+        .map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
     </dl>
   );
 }
 
 export function Tabs({ path, names, current }: { path: string[]; names: string[]; current: string }) {
+  if (names.length === 0) return null;
   return (
     <nav class="tabs" aria-label="Parts of this page">
       {names.map((name) => (

@@ -24,6 +24,8 @@ type Props<T> = {
   empty: ComponentChildren;
   /** Shows only a few rows at first, so that the buttons of a dialog stay in view. */
   isShort?: boolean;
+  /** The title of the column that sorts the rows at first. */
+  sortedBy?: string;
 };
 
 function compare(one: string | number | null, other: string | number | null): number {
@@ -40,8 +42,8 @@ export function numbers<T>(
   return { title, kind: "number", sort: value, cell: (row) => format(value(row)) };
 }
 
-export function Table<T>({ rows, columns, id, empty, isShort }: Props<T>) {
-  const [order, setOrder] = useState({ title: "", sign: 1 });
+export function Table<T>({ rows, columns, id, empty, isShort, sortedBy = "" }: Props<T>) {
+  const [order, setOrder] = useState({ title: sortedBy, sign: 1 });
   const [limit, setLimit] = useState(isShort ? 5 : STEP);
   if (rows.length === 0) return <Empty>{empty}</Empty>;
   const key = columns.find((column) => column.title === order.title)?.sort;
@@ -82,7 +84,7 @@ export function Table<T>({ rows, columns, id, empty, isShort }: Props<T>) {
       </table>
       {rows.length > limit && (
         <p class="more">
-          {number(limit)} of {number(rows.length)}
+          {number(limit)} of {number(rows.length)} shown
           <button type="button" onClick={() => setLimit(limit + STEP)}>
             Show more
           </button>

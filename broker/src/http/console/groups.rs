@@ -11,7 +11,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, part, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
 use crate::lag;
 
 /// A group with its committed offsets.
@@ -72,6 +72,7 @@ pub(super) async fn list(caller: Caller) -> Answer {
         let topics = topics.iter().map(|(topic, lag)| json!({ "topic": topic, "records": lag.records, "ms": lag.ms }));
         json!({
             "name": listing.group,
+            "may_describe": may_describe(&listing.group),
             "state": listing.state,
             "members": loaded.as_ref().map(|(group, _)| group.members.len()),
             "topics": topics.collect::<Vec<_>>(),
@@ -109,6 +110,7 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     });
     Ok(Json(json!({
         "state": group.state,
+        "allowed": allowed::operations(&caller, ResourceType::Group, &group.group),
         "kind": group.kind,
         "assignor": group.protocol,
         "coordinator": group.coordinator,

@@ -6,6 +6,8 @@ use std::time::Duration;
 pub(super) const PART_WAIT: Duration = Duration::from_secs(2);
 /// Groups that are described at the same time.
 pub(super) const CONCURRENT_GROUPS: usize = 16;
+/// Transactions that are described at the same time.
+pub(super) const CONCURRENT_TRANSACTIONS: usize = 16;
 /// The newest events that the console shows.
 pub(super) const EVENTS: usize = 1000;
 /// The charts cover one hour.

@@ -5,6 +5,7 @@
 //! like any other client. Every GET only reads. Offsets are strings, because JavaScript rounds numbers above 2^53.
 
 mod access;
+mod allowed;
 mod cluster;
 mod files;
 mod groups;
@@ -12,13 +13,14 @@ mod history;
 mod limits;
 mod nodes;
 mod topics;
+mod transactions;
 
 use std::sync::Arc;
 
 use axum::Router;
 use axum::http::StatusCode;
 use axum::response::Redirect;
-use axum::routing::{get, post};
+use axum::routing::{delete, get, post};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
@@ -41,17 +43,22 @@ pub(super) fn router(port: &Port) -> Router<Port> {
     tokio::spawn(Arc::clone(&history).record(port.clone()));
     let api = Router::new()
         .route("/health", get(cluster::health))
+        .route("/allowed", get(allowed::overview))
         .route("/history", get(async move |_: Caller| Json(history.samples())))
         .route("/nodes", get(nodes::list))
+        .route("/node", get(nodes::settings))
         .route("/moves", get(nodes::preview).post(nodes::start))
         .route("/events", get(cluster::events))
         .route("/topics", get(topics::list).post(topics::create).delete(topics::delete))
         .route("/partitions", get(topics::partitions).post(topics::add_partitions))
+        .route("/records", delete(topics::empty))
         .route("/settings", get(topics::settings).post(topics::change_setting))
         .route("/setting", get(topics::preview_setting))
         .route("/groups", get(groups::list))
         .route("/group", get(groups::describe).delete(groups::delete))
         .route("/offsets", get(groups::preview_reset).post(groups::reset))
+        .route("/transactions", get(transactions::list))
+        .route("/transaction", get(transactions::describe).delete(transactions::abort))
         .route("/users", get(access::users).post(access::create_user).delete(access::delete_user))
         .route("/password", post(access::change_password))
         .route("/acls", get(access::acls).post(access::create_acl).delete(access::delete_acl))

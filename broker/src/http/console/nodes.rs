@@ -1,17 +1,22 @@
 //! Nodes, and the moves of partitions between them.
 
-use highwater_client::admin::{NodeChange, PartitionMove};
+use highwater_client::admin::{ConfigResource, NodeChange, PartitionMove};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, required, topics};
+use crate::config::address::joined;
 
 pub(super) async fn list(caller: Caller) -> Answer {
     let found = caller.client().await?.admin().describe_nodes().await?;
+    let image = caller.shell.image();
     let nodes = found.nodes.iter().map(|node| {
+        let listeners = image.brokers.get(&node.id).into_iter().flat_map(|broker| &broker.listeners);
+        let listeners = listeners.map(|one| json!({ "name": one.name, "address": joined(&one.host, one.port) }));
         json!({
             "id": node.id,
             "address": node.peer_address,
+            "listeners": listeners.collect::<Vec<_>>(),
             "rack": node.rack,
             "release": node.release,
             "state": if node.is_alive { "alive" } else { "silent" },
@@ -26,6 +31,12 @@ pub(super) async fn list(caller: Caller) -> Answer {
         })
     });
     Ok(Json(json!({ "nodes": nodes.collect::<Vec<_>>(), "moves": describe_moves(&found.moves) })))
+}
+
+/// Returns the settings that a node uses. It leaves out the values of secrets.
+pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
+    let id = query.number("id")?.ok_or_else(|| HttpError::invalid("the query has no id"))?;
+    topics::settings_of(&caller, &ConfigResource::Broker(id)).await
 }
 
 fn describe_moves(moves: &[PartitionMove]) -> Value {

@@ -11,7 +11,10 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::limits::PART_WAIT;
-use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, part, required};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
+
+/// In DeleteRecords, this offset stands for the high watermark.
+const HIGH_WATERMARK: i64 = -1;
 
 /// What the leaders know about partitions, by topic and partition.
 #[derive(Default)]
@@ -60,12 +63,15 @@ impl Logs {
 pub(super) async fn list(caller: Caller) -> Answer {
     let admin = caller.client().await?.admin();
     let topics = admin.list_topics().await?;
+    let time = caller.shell.clock().wall.0;
     let logs = Logs::of(&caller, &admin, &topics).await;
     let describe = |topic: &Topic| {
         let keys = || topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index));
         let count = |has: fn(&Partition) -> bool| topic.partitions.iter().filter(|one| has(one)).count();
         json!({
             "name": topic.name,
+            "id": topic.id.to_string(),
+            "end": keys().map(|key| Some(logs.offsets.get(&key)?.1)).sum::<Option<i64>>().map(|end| end.to_string()),
             "is_internal": topic.is_internal,
             "partitions": topic.partitions.len(),
             "replicas": topic.partitions.first().map_or(0, |partition| partition.replicas.len()),
@@ -75,7 +81,9 @@ pub(super) async fn list(caller: Caller) -> Answer {
             "bytes": keys().map(|key| logs.bytes.get(&key)).sum::<Option<i64>>(),
         })
     };
-    Ok(Json(json!({ "topics": topics.iter().map(describe).collect::<Vec<_>>(), "missing": logs.missing })))
+    Ok(Json(
+        json!({ "topics": topics.iter().map(describe).collect::<Vec<_>>(), "time": time, "missing": logs.missing }),
+    ))
 }
 
 pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
@@ -85,6 +93,7 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
         Some(code @ ErrorCode::UnknownTopicOrPartition) => HttpError::new(code, format!("topic {name} does not exist")),
         _ => error.into(),
     })?;
+    let time = caller.shell.clock().wall.0;
     let mut logs = Logs::of(&caller, &admin, std::slice::from_ref(&topic)).await;
     // These are read after the high watermarks, so only an open transaction makes one of them lower.
     let ends: Vec<_> = logs.offsets.keys().map(|(topic, index)| (topic.clone(), *index, StartFrom::Latest)).collect();
@@ -111,7 +120,14 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
         })
     };
     let partitions: Vec<_> = topic.partitions.iter().map(describe).collect();
-    Ok(Json(json!({ "partitions": partitions, "missing": logs.missing })))
+    Ok(Json(json!({
+        "id": topic.id.to_string(),
+        "is_internal": topic.is_internal,
+        "partitions": partitions,
+        "time": time,
+        "allowed": allowed::operations(&caller, ResourceType::Topic, name),
+        "missing": logs.missing,
+    })))
 }
 
 #[derive(Deserialize)]
@@ -144,6 +160,15 @@ pub(super) async fn delete(caller: Caller, Json(Deletion { topic }): Json<Deleti
     DONE
 }
 
+/// Deletes all records, and keeps the topic with its offsets.
+pub(super) async fn empty(caller: Caller, Json(Deletion { topic }): Json<Deletion>) -> Changed {
+    let admin = caller.client().await?.admin();
+    let partitions = admin.describe_topic(&topic).await?.partitions;
+    let ends: Vec<_> = partitions.iter().map(|partition| (partition.index, HIGH_WATERMARK)).collect();
+    admin.delete_records(&topic, &ends).await?;
+    DONE
+}
+
 #[derive(Deserialize)]
 pub(super) struct Growth {
     topic: String,
@@ -156,11 +181,17 @@ pub(super) async fn add_partitions(caller: Caller, Json(Growth { topic, total })
 }
 
 pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
-    let topic = ConfigResource::Topic(required(&query, "topic")?.to_owned());
-    let settings = caller.client().await?.admin().describe_configs(&topic, None, true).await?;
-    let settings = settings.into_iter().map(
-        |one| json!({ "name": one.name, "value": one.value, "source": one.source, "documentation": one.documentation }),
-    );
+    settings_of(&caller, &ConfigResource::Topic(required(&query, "topic")?.to_owned())).await
+}
+
+pub(super) async fn settings_of(caller: &Caller, resource: &ConfigResource) -> Answer {
+    let settings = caller.client().await?.admin().describe_configs(resource, None, true).await?;
+    let settings = settings.into_iter().map(|one| {
+        json!({
+            "name": one.name, "value": one.value, "source": one.source, "documentation": one.documentation,
+            "is_secret": one.is_sensitive,
+        })
+    });
     Ok(Json(settings.collect()))
 }
 

@@ -1,0 +1,25 @@
+//! What ACLs allow the caller, so that pages can leave out the rest. Each request is still checked when it is made.
+
+use highwater_client::admin::{CLUSTER, Operation, ResourceType};
+use serde_json::{Value, json};
+
+use super::{Caller, Json};
+
+/// Returns the names of the operations that the caller may do with a resource.
+pub(super) fn operations(caller: &Caller, kind: ResourceType, name: &str) -> Vec<&'static str> {
+    let allowed = Operation::ALL.iter().filter(|operation| caller.allows(**operation, kind, name));
+    allowed.map(|operation| operation.name()).collect()
+}
+
+/// Returns what decides the menu, and the buttons that belong to no topic, group or transaction.
+pub(super) async fn overview(caller: Caller) -> Json<Value> {
+    let image = caller.shell.image();
+    let on_cluster = |operation| caller.allows(operation, ResourceType::Cluster, CLUSTER);
+    let on_any = |operation, kind| caller.shell.authorizer.allows_any(&image, &caller.session, operation, kind);
+    Json(json!({
+        "cluster": operations(&caller, ResourceType::Cluster, CLUSTER),
+        "create_topics": on_cluster(Operation::Create) || on_any(Operation::Create, ResourceType::Topic),
+        "groups": on_cluster(Operation::Describe) || on_any(Operation::Describe, ResourceType::Group),
+        "transactions": on_any(Operation::Describe, ResourceType::TransactionalId),
+    }))
+}

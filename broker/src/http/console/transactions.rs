@@ -1,0 +1,101 @@
+//! Transactional ids and their transactions.
+
+use std::collections::BTreeSet;
+
+use futures_util::{StreamExt, stream};
+use highwater_client::admin::{ResourceType, TransactionDescription, TransactionListing};
+use highwater_core::txn::TRANSACTIONS_TOPIC;
+use highwater_protocol::error_code::ErrorCode;
+use serde::Deserialize;
+use serde_json::json;
+use tokio::time::Instant;
+
+use super::limits::{CONCURRENT_TRANSACTIONS, PART_WAIT};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
+use crate::api::PartitionLeader;
+
+/// Whether a transaction in this state holds up consumers: it is open, or some of its partitions lack their markers.
+fn is_unfinished(state: &str) -> bool {
+    state == "Ongoing" || state.starts_with("Prepare")
+}
+
+/// Returns the age of a transaction that is unfinished.
+fn open_ms(caller: &Caller, transaction: &TransactionDescription) -> Option<i64> {
+    let started = transaction.started_at.filter(|_| is_unfinished(&transaction.state))?;
+    Some(caller.shell.clock().wall.0.saturating_sub(started).max(0))
+}
+
+/// Says how many coordinators are missing. No node lists their ids.
+fn missing_coordinators(caller: &Caller) -> Option<String> {
+    let image = caller.shell.image();
+    let topic = image.topic(TRANSACTIONS_TOPIC)?;
+    let leaders = topic.partitions.iter().map(|partition| PartitionLeader::of(&caller.shell, topic, partition.index));
+    let count = leaders.filter(|leader| !leader.error.is_none()).count();
+    (count > 0)
+        .then(|| format!("{count} of {} partitions of {TRANSACTIONS_TOPIC} have no leader", topic.partitions.len()))
+}
+
+pub(super) async fn list(caller: Caller) -> Answer {
+    let admin = caller.client().await?.admin();
+    let listed = admin.list_transactions().await?;
+    let deadline = Instant::now() + PART_WAIT;
+    let requests = listed.iter().map(|listing| async {
+        if !is_unfinished(&listing.state) {
+            return None;
+        }
+        Some(part(deadline, "some transactions", admin.describe_transaction(&listing.id)).await)
+    });
+    let answers: Vec<_> = stream::iter(requests.collect::<Vec<_>>()).buffered(CONCURRENT_TRANSACTIONS).collect().await;
+
+    let mut missing: BTreeSet<String> = missing_coordinators(&caller).into_iter().collect();
+    let mut transactions = Vec::new();
+    for (TransactionListing { id, state, coordinator, .. }, answer) in listed.iter().zip(answers) {
+        let described = answer.and_then(|answer| answer.map_err(|why| missing.insert(why)).ok());
+        let topics = described.iter().flat_map(|described| &described.partitions).map(|(topic, _)| topic);
+        transactions.push(json!({
+            "id": id,
+            "state": described.as_ref().map_or(state, |described| &described.state),
+            "coordinator": coordinator,
+            "open_ms": described.as_ref().and_then(|described| open_ms(&caller, described)),
+            "topics": topics.collect::<Vec<_>>(),
+        }));
+    }
+    Ok(Json(json!({ "transactions": transactions, "missing": missing })))
+}
+
+pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
+    let admin = caller.client().await?.admin();
+    let id = required(&query, "id")?;
+    let found = admin.describe_transaction(id).await.map_err(|error| match error.code() {
+        Some(code @ ErrorCode::TransactionalIdNotFound) => {
+            HttpError::new(code, format!("transactional id {id} does not exist"))
+        }
+        _ => error.into(),
+    })?;
+    let groups = part(Instant::now() + PART_WAIT, "its groups", admin.transaction_groups(&found)).await;
+    Ok(Json(json!({
+        "state": found.state,
+        "producer_id": found.producer_id.to_string(),
+        "epoch": found.producer_epoch,
+        "coordinator": found.coordinator,
+        "timeout_ms": found.timeout.as_millis(),
+        "open_ms": open_ms(&caller, &found),
+        "partitions": found.partitions,
+        "groups": groups.as_deref().unwrap_or_default(),
+        "missing": groups.as_ref().err().as_slice(),
+        "allowed": allowed::operations(&caller, ResourceType::TransactionalId, id),
+    })))
+}
+
+#[derive(Deserialize)]
+pub(super) struct Abort {
+    id: String,
+}
+
+pub(super) async fn abort(caller: Caller, Json(Abort { id }): Json<Abort>) -> Changed {
+    if caller.client().await?.admin().abort_transaction(&id).await? {
+        return DONE;
+    }
+    let message = format!("{id} has no open transaction, or its result is decided already; nothing was changed");
+    Err(HttpError::new(ErrorCode::InvalidTxnState, message))
+}
