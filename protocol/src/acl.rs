@@ -1,5 +1,8 @@
 //! ACLs: which principal may do what with which resource, in the terms of Kafka's requests.
 
+use crate::acl_host::AclHost;
+use crate::capacity::check_length;
+
 /// Defines an enum with Kafka's numbers and names.
 macro_rules! numbered {
     ($(#[$about:meta])* $name:ident { $($(#[$doc:meta])* $variant:ident = $number:literal $text:literal,)* }) => {
@@ -153,12 +156,53 @@ pub struct Acl {
     pub pattern_type: PatternType,
     /// The principal, as in `User:orders`.
     pub principal: String,
-    /// The client's address, or `*`.
+    /// The client's address, its network as in `10.0.0.0/8`, or `*`.
     pub host: String,
     /// The operation.
     pub operation: Operation,
     /// Whether it is permitted or forbidden.
     pub permission: Permission,
+}
+
+impl Acl {
+    /// Checks that a Highwater broker can store and honour it. The error says why no request can ever match it.
+    pub fn check(&self) -> Result<(), String> {
+        let Self { resource_name, principal, .. } = self;
+        check_length("the name of the resource", resource_name)?;
+        check_length("the principal", principal)?;
+        self.host.parse::<AclHost>()?;
+        if principal.strip_prefix("User:").is_none_or(str::is_empty) {
+            return Err(format!("no client can match the principal {principal:?}: write User:NAME, or {EVERYONE}"));
+        }
+
+        let is_of_topics = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-');
+        let names_topics = resource_name.chars().all(is_of_topics)
+            || (self.pattern_type == PatternType::Literal && resource_name == WILDCARD);
+        if self.resource_type == ResourceType::Topic && self.permission == Permission::Deny && !names_topics {
+            return Err(format!(
+                "no topic can match {resource_name:?}, so this would deny nothing: write one name, a literal * for all, or a prefix without *"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Returns the addresses that its host stands for, or `None` if no client can match it.
+    pub fn addresses(&self) -> Option<AclHost> {
+        AclHost::of_rule(&self.host, self.permission)
+    }
+
+    /// Returns the filter that finds only this rule.
+    pub fn filter(&self) -> AclFilter {
+        AclFilter {
+            resource_type: Some(self.resource_type),
+            resource_name: Some(self.resource_name.clone()),
+            pattern: PatternFilter::Only(self.pattern_type),
+            principal: Some(self.principal.clone()),
+            host: Some(self.host.clone()),
+            operation: Some(self.operation),
+            permission: Some(self.permission),
+        }
+    }
 }
 
 /// Which kinds of patterns a filter finds.
@@ -204,7 +248,7 @@ pub struct AclFilter {
     pub pattern: PatternFilter,
     /// The principal.
     pub principal: Option<String>,
-    /// The host.
+    /// The host, spelt as in the rule.
     pub host: Option<String>,
     /// The operation.
     pub operation: Option<Operation>,

@@ -4,7 +4,9 @@
 //! ([`frame`]), the table of API keys ([`api`]), the terms of ACLs ([`acl`]), salts of passwords ([`scram`]), error codes, and record batches ([`records`]).
 
 pub mod acl;
+pub mod acl_host;
 pub mod api;
+pub mod capacity;
 pub mod coordinator_record;
 pub mod error;
 pub mod error_code;

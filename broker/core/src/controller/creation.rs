@@ -12,7 +12,7 @@ use super::change::{Change, Kind, PartitionChange, TopicChange};
 use super::deletion::check_protection;
 use super::image::{Image, ResourceType};
 use super::placement::{Placement, check_new_partition};
-use super::topics::{ExistingNames, check_absent, check_name, duplicates};
+use super::topics::{check_absent, check_name, duplicates};
 use super::{Rejection, Reply, error_fields};
 use crate::config::describe::{BrokerSettings, Source, broker_value, topic_values};
 use crate::config::{Settings, check, check_topic, find, table};
@@ -30,8 +30,7 @@ pub(super) fn create(
     fixed: &Settings,
     placement: Placement<'_>,
 ) -> (Vec<Change>, Reply) {
-    let names = ExistingNames::of(image);
-    create_all(image, request, ids, fixed, placement, |name| check_name(image, &names, name))
+    create_all(image, request, ids, fixed, placement, |name| check_name(image, name))
 }
 
 fn create_all(

@@ -1,10 +1,10 @@
 //! The controller's state, which every broker has a copy of.
 
-use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
+use rpds::RedBlackTreeMapSync;
 use uuid::Uuid;
 
 use super::change::{
@@ -14,6 +14,8 @@ use super::change::{
 use super::features::{FORMATS, OPERATIONS_LEVEL, SECURITY_LEVEL, Supported, TRANSACTIONS_LEVEL};
 use super::operations::{Mode, Operations};
 use super::security::Security;
+use super::topic_summary::TopicSummary;
+use super::tracked_map::TrackedMap;
 use crate::config::describe::{BrokerSettings, broker_value, topic_values};
 use crate::config::topic::TopicConfig;
 use crate::config::{Settings, find, table};
@@ -153,6 +155,8 @@ impl ReplicaId {
 }
 
 /// The image: the state of the controller, as of one entry.
+///
+/// Each entry makes a new image. Whatever clients can pile up is in persistent maps, so that it costs only its own size.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Image {
     /// Cluster id.
@@ -167,9 +171,12 @@ pub struct Image {
     pub(super) next_replica: u32,
     /// The controller's own Raft group, once a broker has registered.
     pub controllers: Option<Partition>,
-    topics: BTreeMap<String, Arc<Topic>>,
-    names: BTreeMap<Uuid, String>,
-    configs: BTreeMap<(ResourceType, String), Settings>,
+    topics: TrackedMap<String, Arc<Topic>>,
+    names: RedBlackTreeMapSync<Uuid, String>,
+    pub(super) summary: TopicSummary,
+    configs: TrackedMap<(ResourceType, String), Settings>,
+    /// The number of resources in `configs`, for the types that have any.
+    configured: BTreeMap<ResourceType, usize>,
     /// Users and ACLs.
     pub security: Arc<Security>,
     /// The list of nodes, and planned moves.
@@ -275,27 +282,24 @@ impl LogEnd {
 impl Image {
     /// Returns all topics, sorted by name.
     pub fn topics(&self) -> impl Iterator<Item = &Arc<Topic>> {
-        self.topics.values()
+        self.topics.iter().map(|(_, topic)| topic)
+    }
+
+    /// Returns the topics with replicas to add or remove, sorted by name.
+    pub fn changing_topics(&self) -> impl Iterator<Item = &Arc<Topic>> {
+        self.summary.changing().filter_map(|name| self.topic(name))
     }
 
     /// Returns the topics that differ from an earlier image, sorted by name: each as it was and as it is.
     pub fn topics_changed_since<'a>(&'a self, before: &'a Self) -> Vec<(Option<&'a Topic>, Option<&'a Topic>)> {
-        let (mut then, mut now) = (before.topics.values().peekable(), self.topics.values().peekable());
-        let mut changed = Vec::new();
-        loop {
-            let order = match (then.peek(), now.peek()) {
-                (None, None) => return changed,
-                (Some(_), None) => Ordering::Less,
-                (None, Some(_)) => Ordering::Greater,
-                (Some(then), Some(now)) if Arc::ptr_eq(then, now) => Ordering::Equal,
-                (Some(then), Some(now)) => then.name.cmp(&now.name),
-            };
-            let old = if order == Ordering::Greater { None } else { then.next() };
-            let new = if order == Ordering::Less { None } else { now.next() };
-            if !matches!((old, new), (Some(old), Some(new)) if Arc::ptr_eq(old, new)) {
-                changed.push((old.map(Arc::as_ref), new.map(Arc::as_ref)));
-            }
-        }
+        let versions = |name: &String| (before.topic(name).map(Arc::as_ref), self.topic(name).map(Arc::as_ref));
+        self.topics.changed_since(&before.topics).into_iter().map(versions).collect()
+    }
+
+    /// Returns the names of the resources of a type whose settings differ from an earlier image, sorted.
+    pub fn settings_changed_since<'a>(&'a self, before: &'a Self, kind: ResourceType) -> Vec<&'a str> {
+        let changed = self.configs.changed_since(&before.configs).into_iter();
+        changed.filter(|(of, _)| *of == kind).map(|(_, name)| name.as_str()).collect()
     }
 
     /// Finds a topic by its name.
@@ -356,7 +360,13 @@ impl Image {
 
     /// Returns the names of the resources of a type that have settings.
     pub fn configured_resources(&self, kind: ResourceType) -> impl Iterator<Item = &str> {
-        self.configs.iter().filter(move |((of, _), _)| *of == kind).map(|((_, name), _)| name.as_str())
+        let from = self.configs.keys_from((kind, String::new()));
+        from.take_while(move |(of, _)| *of == kind).map(|(_, name)| name.as_str())
+    }
+
+    /// Returns how many resources of a type have settings.
+    pub(super) fn configured_count(&self, kind: ResourceType) -> usize {
+        self.configured.get(&kind).copied().unwrap_or(0)
     }
 
     /// Returns the settings of a broker, including those that its process was started with.
@@ -390,12 +400,7 @@ impl Image {
                 self.brokers.remove(&node_id);
             }
             Some(Kind::Topic(topic)) => self.fold_topic(topic),
-            Some(Kind::TopicDeleted(id)) => {
-                if let Some(name) = self.names.remove(&uuid_of(&id)) {
-                    self.topics.remove(&name);
-                    self.configs.remove(&(ResourceType::Topic, name));
-                }
-            }
+            Some(Kind::TopicDeleted(id)) => self.fold_deletion(uuid_of(&id)),
             Some(Kind::Config(config)) => self.fold_config(config),
             Some(Kind::NextProducerId(id)) => self.next_producer_id = id,
             Some(Kind::NextReplica(number)) => self.next_replica = number,
@@ -432,8 +437,8 @@ impl Image {
         ];
         changes.extend(self.controllers.iter().map(|group| Kind::Controllers(group.as_change()).into()));
         changes.extend(self.brokers.values().map(|broker| Kind::Broker(broker.as_change()).into()));
-        changes.extend(self.topics.values().map(|topic| Kind::Topic(topic.as_change()).into()));
-        for ((kind, resource), settings) in &self.configs {
+        changes.extend(self.topics().map(|topic| Kind::Topic(topic.as_change()).into()));
+        for ((kind, resource), settings) in self.configs.iter() {
             changes.extend(settings.iter().map(|(name, value)| {
                 Kind::Config(ConfigChange {
                     resource_type: i32::from(kind.number()),
@@ -459,18 +464,32 @@ impl Image {
         let id = uuid_of(&topic.id);
         let partitions =
             (0..).zip(topic.partitions).map(|(index, change)| Partition::from_change(index, change)).collect();
-        self.names.insert(id, topic.name.clone());
-        self.topics.insert(
-            topic.name.clone(),
-            Arc::new(Topic { name: topic.name, id, partitions, target_replicas: topic.target_replicas }),
-        );
+        let topic = Topic { name: topic.name, id, partitions, target_replicas: topic.target_replicas };
+        if let Some(before) = self.topics.get(&topic.name) {
+            self.summary.remove_topic(before);
+        }
+        self.summary.add_topic(&topic);
+        self.names.insert_mut(id, topic.name.clone());
+        self.topics.insert(topic.name.clone(), Arc::new(topic));
+    }
+
+    fn fold_deletion(&mut self, id: Uuid) {
+        let Some(topic) = self.topic_by_id(id).cloned() else { return };
+        self.summary.remove_topic(&topic);
+        self.names.remove_mut(&id);
+        self.topics.remove(&topic.name);
+        self.remove_settings(&(ResourceType::Topic, topic.name.clone()));
     }
 
     fn fold_partition(&mut self, at: ChangedPartition) {
-        let topic = self.names.get(&uuid_of(&at.topic_id)).and_then(|name| self.topics.get_mut(name));
+        let Some(name) = self.names.get(&uuid_of(&at.topic_id)) else { return };
         let index = usize::try_from(at.index).unwrap_or(usize::MAX);
-        if let Some(partition) = topic.and_then(|topic| Arc::make_mut(topic).partitions.get_mut(index)) {
+        if let Some(partition) =
+            self.topics.get_mut(name).and_then(|topic| Arc::make_mut(topic).partitions.get_mut(index))
+        {
+            self.summary.remove_partition(name, partition);
             *partition = Partition::from_change(partition.index, at.partition);
+            self.summary.add_partition(name, partition);
         }
     }
 
@@ -478,13 +497,25 @@ impl Image {
         let kind = i8::try_from(config.resource_type).ok().and_then(ResourceType::from_number);
         let Some(kind) = kind else { return };
         let place = (kind, config.resource);
-        let settings = self.configs.entry(place.clone()).or_default();
+        if self.configs.get(&place).is_none() {
+            self.configs.insert(place.clone(), Settings::new());
+            *self.configured.entry(kind).or_default() += 1;
+        }
+        let settings = self.configs.get_mut(&place).expect("it was just inserted");
         match config.value {
             Some(value) => settings.insert(config.name, value),
             None => settings.remove(&config.name),
         };
         if settings.is_empty() {
-            self.configs.remove(&place);
+            self.remove_settings(&place);
+        }
+    }
+
+    fn remove_settings(&mut self, place: &(ResourceType, String)) {
+        if self.configs.get(place).is_some() {
+            self.configs.remove(place);
+            self.configured.entry(place.0).and_modify(|count| *count -= 1);
+            self.configured.retain(|_, count| *count > 0);
         }
     }
 }

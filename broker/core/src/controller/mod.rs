@@ -22,8 +22,11 @@ pub mod reassignment;
 mod recovery;
 pub mod registration;
 mod replace_replica;
+mod room;
 pub mod security;
+mod topic_summary;
 pub mod topics;
+mod tracked_map;
 mod unregistration;
 
 use std::sync::Arc;

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
 use highwater_protocol::error_code::ErrorCode;
 
 use super::Rejection;
 use super::change::PartitionChange;
 use super::image::{Broker, Image, Partition, ReplicaId};
 use super::operations::Mode;
+use super::topic_summary::ReplicaCounts;
 
 /// Limit of new partitions per request.
 const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
-/// Limit of replicas per broker, on average. Any client can create topics through a metadata request.
-const MAX_REPLICAS_PER_BROKER: usize = 50_000;
 
 /// Chooses brokers for one partition after another, and counts what they get.
 ///
@@ -37,12 +37,6 @@ struct BrokerLoad<'a> {
     of_all: ReplicaCounts,
 }
 
-#[derive(Clone, Copy, Default)]
-struct ReplicaCounts {
-    leaders: usize,
-    replicas: usize,
-}
-
 /// The partitions that this request may still create, and the replicas that the cluster may still get.
 struct Capacity {
     partitions: usize,
@@ -58,19 +52,14 @@ impl<'a> Placement<'a> {
             is_full: false,
             is_drained: image.operations.mode(broker.node_id) == Mode::Drained,
             of_topic: ReplicaCounts::default(),
-            of_all: ReplicaCounts::default(),
+            of_all: image.summary.counts(broker.node_id),
         };
         let places: Vec<BrokerLoad<'a>> = image.staying_brokers().map(place).collect();
         let room = Capacity {
             partitions: MAX_PARTITIONS_PER_REQUEST,
-            replicas: MAX_REPLICAS_PER_BROKER.saturating_mul(places.len()),
+            replicas: MAX_REPLICAS_PER_BROKER.saturating_mul(places.len()).saturating_sub(image.summary.replicas()),
         };
-        let mut placement = Self { brokers: places, capacity: room, next_replica: image.next_replica };
-        for partition in image.topics().flat_map(|topic| &topic.partitions) {
-            placement.count(partition.nodes().enumerate(), |place| &mut place.of_all);
-            placement.capacity.replicas = placement.capacity.replicas.saturating_sub(partition.replicas.len());
-        }
-        placement
+        Self { brokers: places, capacity: room, next_replica: image.next_replica }
     }
 
     /// Marks the brokers whose disks are full.

@@ -1,6 +1,6 @@
 //! Rules for topic names.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use highwater_protocol::error_code::ErrorCode;
 
@@ -40,40 +40,25 @@ pub fn check_topic_name(name: &str) -> Result<(), (ErrorCode, String)> {
     Ok(())
 }
 
-pub(super) fn check_name(image: &Image, names: &ExistingNames, name: &str) -> Result<(), Rejection> {
+/// Checks the name of a new topic. As in Kafka, the names in one request may collide with each other.
+pub(super) fn check_name(image: &Image, name: &str) -> Result<(), Rejection> {
     check_topic_name(name)?;
     if is_internal(name) {
         return Err((ErrorCode::InvalidRequest, format!("Creation of internal topic {name} is prohibited.")));
     }
     check_absent(image, name)?;
-    names.check(name)
+    match image.summary.colliding(name) {
+        None => Ok(()),
+        Some(other) => {
+            Err((ErrorCode::InvalidTopicException, format!("Topic '{name}' collides with existing topic: {other}")))
+        }
+    }
 }
 
 pub(super) fn check_absent(image: &Image, name: &str) -> Result<(), Rejection> {
     match image.topic(name) {
         Some(_) => Err((ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists."))),
         None => Ok(()),
-    }
-}
-
-/// Existing names that a new one may collide with, because metrics do not distinguish '.' and '_'. It is built once per
-/// request, which may contain thousands of names. As in Kafka, those are not compared with each other.
-pub(super) struct ExistingNames(BTreeMap<String, String>);
-
-impl ExistingNames {
-    pub(super) fn of(image: &Image) -> Self {
-        let may_collide = image.topics().filter(|topic| topic.name.contains(['.', '_']));
-        Self(may_collide.map(|topic| (topic.name.replace('.', "_"), topic.name.clone())).collect())
-    }
-
-    fn check(&self, name: &str) -> Result<(), Rejection> {
-        match self.0.get(&name.replace('.', "_")) {
-            None => Ok(()),
-            Some(other) => {
-                let message = format!("Topic '{name}' collides with existing topic: {other}");
-                Err((ErrorCode::InvalidTopicException, message))
-            }
-        }
     }
 }
 

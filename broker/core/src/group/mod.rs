@@ -675,14 +675,21 @@ impl GroupMachine {
             return;
         }
         let before = std::mem::replace(&mut self.soft.image, Arc::clone(image));
-        let deleted: Vec<&Arc<Topic>> = before.topics().filter(|topic| image.topic_by_id(topic.id).is_none()).collect();
-        let is_new = |topic: &&Arc<Topic>| before.topic_by_id(topic.id).is_none();
-        let has_grown = |topic: &&Arc<Topic>| {
-            before.topic_by_id(topic.id).is_some_and(|then| then.partitions.len() != topic.partitions.len())
-        };
-        let has_new = image.topics().any(|topic| is_new(&topic)) || !Arc::ptr_eq(&before.security, &image.security);
-        let changed = image.topics().filter(|topic| is_new(topic) || has_grown(topic));
-        let changed: BTreeSet<&str> = changed.chain(deleted.iter().copied()).map(|topic| topic.name.as_str()).collect();
+        let mut has_new = !Arc::ptr_eq(&before.security, &image.security);
+        let mut deleted: Vec<&Topic> = Vec::new();
+        let mut changed: Vec<&str> = Vec::new();
+        for (then, now) in image.topics_changed_since(&before) {
+            match then.zip(now) {
+                Some((then, now)) if then.id == now.id => {
+                    changed.extend((then.partitions.len() != now.partitions.len()).then_some(now.name.as_str()));
+                }
+                _ => {
+                    has_new |= now.is_some();
+                    deleted.extend(then);
+                    changed.extend(then.or(now).map(|topic| topic.name.as_str()));
+                }
+            }
+        }
         let deleted_ids: BTreeSet<Uuid> = deleted.iter().map(|topic| topic.id).collect();
         for group in self.groups.values_mut() {
             let Group::Consumer(group, soft) = group else { continue };

@@ -1,7 +1,7 @@
 //! Log lines about topics and replicas. Events that happen together share one line, so that starting with 10,000
 //! partitions does not write 10,000 lines.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use highwater_core::config::Settings;
@@ -142,13 +142,11 @@ pub(crate) fn log_topic_changes(before: &Image, image: &Image) {
             }
         }
     }
-    let configured: BTreeSet<&str> =
-        [before, image].into_iter().flat_map(|image| image.configured_resources(ResourceType::Topic)).collect();
-    for name in configured {
+    for name in image.settings_changed_since(before, ResourceType::Topic) {
         let id = |image: &Image| image.topic(name).map(|topic| topic.id);
         let settings = [before, image].map(|image| image.settings(ResourceType::Topic, name));
         // A new topic's settings belong to its creation.
-        if id(before) == id(image) && settings[0] != settings[1] {
+        if id(before) == id(image) {
             reconfigured.add(|| format!("{name} ({})", difference(settings)));
         }
     }

@@ -1,10 +1,15 @@
-//! What a new image changes for the replicas of this node. With 10,000 topics, creating one more must not require a
+//! What a new image changes for the replicas of this node. With 10,000 topics, creating or deleting one must not require a
 //! look at every replica.
 
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use highwater_core::controller::image::{Image, ResourceType, Topic};
 use highwater_core::group::OFFSETS_TOPIC;
+use uuid::Uuid;
+
+use crate::base::ids::PartitionId;
 
 /// The difference between two images.
 pub(crate) struct ChangedTopics<'a> {
@@ -13,25 +18,37 @@ pub(crate) struct ChangedTopics<'a> {
     pub(crate) topics: Vec<&'a Arc<Topic>>,
     /// Whether partitions may be gone or have other replicas.
     pub(crate) removes: bool,
+    /// The topics of those partitions. `None` stands for all.
+    replaced: Option<BTreeSet<Uuid>>,
 }
 
 impl<'a> ChangedTopics<'a> {
     /// Compares an image with the previous one. Without a previous one, everything has changed.
     pub(crate) fn since(before: Option<&Image>, image: &'a Image, node_id: i32) -> Self {
         let Some(before) = before.filter(|before| has_same_settings(before, image, node_id)) else {
-            return Self { topics: image.topics().collect(), removes: true };
+            return Self { topics: image.topics().collect(), removes: true, replaced: None };
         };
-        let is_same = |topic: &Arc<Topic>| before.topic(&topic.name).is_some_and(|known| Arc::ptr_eq(known, topic));
-        let follows = |topic: &Arc<Topic>| {
-            let settings = |image: &'a Image| image.settings(ResourceType::Topic, &topic.name);
-            topic.name == OFFSETS_TOPIC
-                || !is_same(topic)
-                || settings(image) != before.settings(ResourceType::Topic, &topic.name)
-        };
-        let kept = image.topics().filter(|topic| is_same(topic)).count();
-        Self {
-            topics: image.topics().filter(|topic| follows(topic)).collect(),
-            removes: kept < before.topics().count(),
+        let mut names = BTreeSet::from([OFFSETS_TOPIC]);
+        names.extend(image.settings_changed_since(before, ResourceType::Topic));
+        let mut replaced = BTreeSet::new();
+        for (then, now) in image.topics_changed_since(before) {
+            replaced.extend(then.map(|topic| topic.id));
+            names.extend(now.map(|topic| topic.name.as_str()));
+        }
+        let topics = names.into_iter().filter_map(|name| image.topic(name)).collect();
+        Self { topics, removes: !replaced.is_empty(), replaced: Some(replaced) }
+    }
+
+    /// Whether partitions of a topic may be gone or have other replicas.
+    pub(crate) fn may_remove(&self, topic: Uuid) -> bool {
+        self.replaced.as_ref().is_none_or(|replaced| replaced.contains(&topic))
+    }
+
+    /// Returns the partitions that may be gone or have other replicas, in order.
+    pub(crate) fn removable(&self) -> Vec<RangeInclusive<PartitionId>> {
+        match &self.replaced {
+            Some(replaced) => replaced.iter().map(|topic| (*topic, 0)..=(*topic, i32::MAX)).collect(),
+            None => vec![(Uuid::nil(), 0)..=(Uuid::max(), i32::MAX)],
         }
     }
 }

@@ -286,9 +286,9 @@ impl Hosting {
         let changed = ChangedTopics::since(known, &image, node.identity.node_id);
         let mut removed = Ok(());
         if changed.removes {
-            removed = self.remove_absent::<DataMachine>(node, &image, found, outbox);
-            removed = removed.and(self.remove_absent::<GroupMachine>(node, &image, found, outbox));
-            removed = removed.and(self.remove_absent::<TxnMachine>(node, &image, found, outbox));
+            removed = self.remove_absent::<DataMachine>(node, &image, &changed, found, outbox);
+            removed = removed.and(self.remove_absent::<GroupMachine>(node, &image, &changed, found, outbox));
+            removed = removed.and(self.remove_absent::<TxnMachine>(node, &image, &changed, found, outbox));
         }
         let new = self.update_replicas(node, &image, &changed.topics, clock, outbox);
         missing.update(&self.create_replicas(node, new, before.is_none(), found, clock, outbox), clock.now);
@@ -296,7 +296,8 @@ impl Hosting {
             // A leader announces itself once, possibly before the image with its partition arrives here. So only
             // partitions that the previous image had are removed.
             let is_gone = |topic, partition| {
-                let was_there = before.as_ref().is_some_and(|before| before.partition(topic, partition).is_some());
+                let was_there = changed.may_remove(topic)
+                    && before.as_ref().is_some_and(|before| before.partition(topic, partition).is_some());
                 (was_there || planted!(LeaderForgotten)) && image.partition(topic, partition).is_none()
             };
             node.context.leaders.retain(|topic, partition| topic.is_nil() || !is_gone(topic, partition));
@@ -542,6 +543,7 @@ impl Hosting {
         &self,
         node: &Node,
         image: &Image,
+        changed: &ChangedTopics<'_>,
         found: &mut RecoveredLogs,
         outbox: &mut dyn Outbox,
     ) -> Result<(), NodeError> {
@@ -550,8 +552,8 @@ impl Hosting {
         };
         let gone: Vec<_> = {
             let mut replicas = M::replicas(self).write();
-            let unwanted =
-                replicas.iter().filter(|(partition_id, replica)| named(**partition_id) != Some(replica.raft_id()));
+            let removable = changed.removable().into_iter().flat_map(|range| replicas.range(range));
+            let unwanted = removable.filter(|(partition_id, replica)| named(**partition_id) != Some(replica.raft_id()));
             let partition_ids: Vec<_> = unwanted.map(|(partition_id, _)| *partition_id).collect();
             partition_ids
                 .into_iter()

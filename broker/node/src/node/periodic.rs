@@ -215,7 +215,7 @@ fn takes_leaderships(image: &Image, node_id: i32) -> bool {
 
 /// The partitions with replicas to add or remove that have one on a node.
 fn partitions_to_change(image: &Image, node_id: i32) -> Vec<PartitionId> {
-    let all = image.topics().flat_map(|topic| topic.partitions.iter().map(|partition| (topic.id, partition)));
+    let all = image.changing_topics().flat_map(|topic| topic.partitions.iter().map(|partition| (topic.id, partition)));
     let changes =
         |one: &Partition| !(one.joining.is_empty() && one.leaving.is_empty()) && one.raft_id_on(node_id).is_some();
     all.filter(|(_, partition)| changes(partition)).map(|(topic_id, partition)| (topic_id, partition.index)).collect()

@@ -1,0 +1,98 @@
+//! What decisions need to know of all topics. The image keeps it up to date, so that no decision has to read them all.
+
+use std::collections::BTreeMap;
+
+use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
+
+use super::image::{Partition, Topic};
+
+/// A function of the topics alone: snapshots do not contain it.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct TopicSummary {
+    /// By node id, for the nodes that have replicas.
+    counts: BTreeMap<i32, ReplicaCounts>,
+    /// Each name with '.' or '_', after the name that metrics make of it.
+    metric_names: RedBlackTreeSetSync<(String, String)>,
+    /// For each topic that has any: the number of its partitions with replicas to add or remove.
+    changing: RedBlackTreeMapSync<String, usize>,
+}
+
+/// What is assigned to a node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct ReplicaCounts {
+    /// Partitions whose preferred leader it is.
+    pub(super) leaders: usize,
+    pub(super) replicas: usize,
+}
+
+impl TopicSummary {
+    pub(super) fn counts(&self, node_id: i32) -> ReplicaCounts {
+        self.counts.get(&node_id).copied().unwrap_or_default()
+    }
+
+    /// Returns the number of assigned replicas of all topics.
+    pub(super) fn replicas(&self) -> usize {
+        self.counts.values().map(|counts| counts.replicas).sum()
+    }
+
+    /// Finds a topic whose name is the same as this one to metrics, which do not distinguish '.' and '_'.
+    pub(super) fn colliding(&self, name: &str) -> Option<&str> {
+        let wanted = metric_name(name);
+        let (found, topic) = self.metric_names.range((wanted.clone(), String::new())..).next()?;
+        (*found == wanted).then_some(topic.as_str())
+    }
+
+    /// Returns the names of the topics with replicas to add or remove, sorted.
+    pub(super) fn changing(&self) -> impl Iterator<Item = &String> {
+        self.changing.keys()
+    }
+
+    pub(super) fn add_topic(&mut self, topic: &Topic) {
+        if topic.name.contains(['.', '_']) {
+            self.metric_names.insert_mut((metric_name(&topic.name), topic.name.clone()));
+        }
+        topic.partitions.iter().for_each(|partition| self.add_partition(&topic.name, partition));
+    }
+
+    pub(super) fn remove_topic(&mut self, topic: &Topic) {
+        self.metric_names.remove_mut(&(metric_name(&topic.name), topic.name.clone()));
+        topic.partitions.iter().for_each(|partition| self.remove_partition(&topic.name, partition));
+    }
+
+    pub(super) fn add_partition(&mut self, topic: &str, partition: &Partition) {
+        for (position, node_id) in partition.nodes().enumerate() {
+            let counts = self.counts.entry(node_id).or_default();
+            counts.replicas += 1;
+            counts.leaders += usize::from(position == 0);
+        }
+        if is_changing(partition) {
+            let count = self.changing.get(topic).map_or(1, |count| count + 1);
+            self.changing.insert_mut(topic.to_owned(), count);
+        }
+    }
+
+    pub(super) fn remove_partition(&mut self, topic: &str, partition: &Partition) {
+        for (position, node_id) in partition.nodes().enumerate() {
+            let counts = self.counts.get_mut(&node_id).expect("the partition was added");
+            counts.replicas -= 1;
+            counts.leaders -= usize::from(position == 0);
+            if counts.replicas == 0 {
+                self.counts.remove(&node_id);
+            }
+        }
+        if is_changing(partition) {
+            match self.changing[topic] - 1 {
+                0 => drop(self.changing.remove_mut(topic)),
+                count => self.changing.insert_mut(topic.to_owned(), count),
+            }
+        }
+    }
+}
+
+fn metric_name(topic: &str) -> String {
+    topic.replace('.', "_")
+}
+
+fn is_changing(partition: &Partition) -> bool {
+    !(partition.joining.is_empty() && partition.leaving.is_empty())
+}

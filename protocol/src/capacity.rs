@@ -1,0 +1,21 @@
+//! How much a Highwater cluster stores. The controller refuses more, and loads whatever is stored already. Clients can check
+//! a whole plan against these before its first change.
+
+/// Most ACLs of a cluster.
+pub const MAX_ACLS: usize = 200_000;
+/// Most users with a password.
+pub const MAX_USERS: usize = 100_000;
+/// Most users, client ids, pairs of both and addresses that have quotas.
+pub const MAX_QUOTAS: usize = 100_000;
+/// Length limit of the names in an ACL or a quota, of a user's name, and of the name of a group with settings.
+pub const NAME_BYTES: usize = 1024;
+/// Limit of replicas per broker, on average. Any client can create topics through a metadata request.
+pub const MAX_REPLICAS_PER_BROKER: usize = 50_000;
+
+/// Checks the length of a name. The error says what it names, and does not repeat it.
+pub fn check_length(what: &str, name: &str) -> Result<(), String> {
+    if name.len() <= NAME_BYTES {
+        return Ok(());
+    }
+    Err(format!("{what} has {} bytes, and the limit is {NAME_BYTES}: choose a shorter one", name.len()))
+}
