@@ -6,6 +6,7 @@ use highwater_core::controller::security::check_level;
 use highwater_core::controller::security::quotas::{Entity, Name, QuotaKey, Rate, address_name};
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
+use highwater_protocol::acl_host::parse_address;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_client_quotas_request::EntryData as Change;
 use highwater_protocol::message::describe_client_quotas_request::ComponentData;
@@ -85,7 +86,7 @@ fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, 
         }
         let wanted = match (*match_type, name) {
             (EXACT, Some(name)) => {
-                let address = name.parse().ok().filter(|_| entity_type == "ip").map(address_name);
+                let address = parse_address(name).filter(|_| entity_type == "ip").map(address_name);
                 Wanted::Exactly(Name::Only(address.unwrap_or_else(|| name.clone())))
             }
             (DEFAULT, None) => Wanted::Exactly(Name::Default),

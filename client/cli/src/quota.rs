@@ -111,12 +111,19 @@ pub(crate) fn entity(text: &str) -> Result<QuotaEntity, String> {
             None => parts.push(piece.to_owned()),
         }
     }
-    let parts: Option<QuotaEntity> = parts.iter().map(|one| part(one)).collect();
-    parts.ok_or_else(|| {
+    let entity: Option<QuotaEntity> = parts.iter().map(|one| part(one)).collect();
+    let mut entity = entity.filter(|entity| entity.len() == parts.len()).ok_or_else(|| {
         format!(
             "{text} is not a user, client or address: write user:NAME, client:ID, user:NAME,client:ID or address:IP"
         )
-    })
+    })?;
+    // Brokers report an address in its shortest spelling.
+    if let Some(Some(address)) = entity.get_mut("ip")
+        && let Some(parsed) = highwater_protocol::acl_host::parse_address(address)
+    {
+        *address = parsed.to_canonical().to_string();
+    }
+    Ok(entity)
 }
 
 pub(crate) fn entity_text(entity: &QuotaEntity) -> String {

@@ -4,6 +4,7 @@
 //! a null value, an unknown resource type; then the operation, each value, and all settings together; and last whether the
 //! resource exists.
 
+use highwater_protocol::capacity::check_length;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_configs_response::AlterConfigsResourceResponse;
 use highwater_protocol::message::incremental_alter_configs_response::AlterConfigsResourceResponse as IncrementalResponse;
@@ -14,6 +15,7 @@ use highwater_protocol::message::{
 use super::change::Change;
 use super::deletion::check_protection;
 use super::image::{Image, ResourceType};
+use super::room::Room;
 use super::topics::{check_topic_name, duplicates};
 use super::{Rejection, Reply, error_fields};
 use crate::config::address_limits::{ADDRESS_LIMITS, address_limits};
@@ -21,6 +23,12 @@ use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, t
 
 /// Length limit of a value.
 const VALUE_BYTES: usize = 32_767;
+/// Most groups with settings of their own. A group need not exist to get some.
+const MAX_CONFIGURED_GROUPS: usize = 100_000;
+/// Most subscriptions to client metrics.
+const MAX_SUBSCRIPTIONS: usize = 1000;
+/// Most settings of a broker, which accepts unknown names.
+const MAX_SETTINGS: usize = 1000;
 
 /// An admin client keeps the connection to its bootstrap server while it opens the next one.
 const LEAST_CONNECTIONS: i64 = 2;
@@ -44,11 +52,52 @@ struct Operation<'a> {
     value: Option<&'a str>,
 }
 
+/// The room for resources that exist only because they have settings.
+struct Rooms {
+    groups: Room,
+    subscriptions: Room,
+}
+
+impl Rooms {
+    fn of(image: &Image) -> Self {
+        let room = |kind, limit, what| Room::new(image.configured_count(kind), limit, what);
+        Self {
+            groups: room(ResourceType::Group, MAX_CONFIGURED_GROUPS, "groups with settings"),
+            subscriptions: room(ResourceType::ClientMetrics, MAX_SUBSCRIPTIONS, "subscriptions to client metrics"),
+        }
+    }
+
+    /// Checks the settings that a resource gets in addition to those that it has `now`.
+    fn take(&mut self, kind: ResourceType, resource: &str, now: &Settings, after: &Settings) -> Result<(), Rejection> {
+        let invalid = |message| (ErrorCode::InvalidRequest, message);
+        let added: Vec<&String> = after.keys().filter(|name| !now.contains_key(*name)).collect();
+        if added.is_empty() {
+            return Ok(());
+        }
+        check_length("the name of the resource", resource).map_err(invalid)?;
+        added.iter().try_for_each(|name| check_length("the name of a setting", name)).map_err(invalid)?;
+        if after.len() > MAX_SETTINGS {
+            let message = format!("this makes {} settings, and the limit is {MAX_SETTINGS}: remove some", after.len());
+            return Err((ErrorCode::PolicyViolation, message));
+        }
+        match (kind, resource.parse::<i32>()) {
+            // No broker would read them.
+            (ResourceType::Broker, Ok(id)) if id.to_string() != resource => {
+                Err(invalid(format!("write the broker's id as {id}, not as {resource}")))
+            }
+            (ResourceType::Group, _) if now.is_empty() => self.groups.take(),
+            (ResourceType::ClientMetrics, _) if now.is_empty() => self.subscriptions.take(),
+            _ => Ok(()),
+        }
+    }
+}
+
 /// AlterConfigs: removes all settings that the request does not name.
 pub(super) fn alter(image: &Image, request: &AlterConfigsRequest) -> (Vec<Change>, Reply) {
     let repeated = duplicates(request.resources.iter().map(|one| (one.resource_type, one.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
+    let mut rooms = Rooms::of(image);
     for resource in &request.resources {
         let set = |name, value| Operation { name, operation: SET, value };
         let wanted = ResourceUpdate {
@@ -57,7 +106,7 @@ pub(super) fn alter(image: &Image, request: &AlterConfigsRequest) -> (Vec<Change
             operations: resource.configs.iter().map(|config| set(&config.name, config.value.as_deref())).collect(),
         };
         let is_repeated = repeated.contains(&(wanted.kind, wanted.resource));
-        let verdict = config_changes(image, &wanted, is_repeated, |_| Settings::new());
+        let verdict = config_changes(image, &wanted, is_repeated, &mut rooms, |_| Settings::new());
         let mut response = AlterConfigsResourceResponse {
             resource_type: resource.resource_type,
             resource_name: resource.resource_name.clone(),
@@ -74,6 +123,7 @@ pub(super) fn incremental_alter(image: &Image, request: &IncrementalAlterConfigs
     let repeated = duplicates(request.resources.iter().map(|one| (one.resource_type, one.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
+    let mut rooms = Rooms::of(image);
     for resource in &request.resources {
         let operation = |name, operation, value| Operation { name, operation, value };
         let wanted = ResourceUpdate {
@@ -86,7 +136,7 @@ pub(super) fn incremental_alter(image: &Image, request: &IncrementalAlterConfigs
                 .collect(),
         };
         let is_repeated = repeated.contains(&(wanted.kind, wanted.resource));
-        let verdict = config_changes(image, &wanted, is_repeated, Settings::clone);
+        let verdict = config_changes(image, &wanted, is_repeated, &mut rooms, Settings::clone);
         let mut response = IncrementalResponse {
             resource_type: resource.resource_type,
             resource_name: resource.resource_name.clone(),
@@ -119,6 +169,7 @@ fn config_changes(
     image: &Image,
     wanted: &ResourceUpdate<'_>,
     is_repeated: bool,
+    rooms: &mut Rooms,
     before: impl FnOnce(&Settings) -> Settings,
 ) -> Result<Vec<Change>, Rejection> {
     let invalid = |message: String| (ErrorCode::InvalidRequest, message);
@@ -155,6 +206,7 @@ fn config_changes(
         check_protection(image, &after)?;
     }
     check_existence(image, kind, wanted.resource)?;
+    rooms.take(kind, wanted.resource, now, &after)?;
     let removed = now.keys().filter(|name| !after.contains_key(*name)).map(|name| (name, None));
     let new = after.iter().filter(|(name, value)| now.get(*name) != Some(*value));
     let changed = removed.chain(new.map(|(name, value)| (name, Some(value.clone()))));

@@ -2,7 +2,9 @@
 
 use highwater_core::controller::Request;
 use highwater_core::controller::security::acls::{Acls, Subject, Verdict};
-use highwater_protocol::acl::{Acl, EVERYONE, Operation, PatternType, Permission, ResourceType, WILDCARD};
+use highwater_protocol::acl::{
+    Acl, AclFilter, EVERYONE, Operation, PatternFilter, PatternType, Permission, ResourceType, WILDCARD,
+};
 use highwater_protocol::message::CreateAclsRequest;
 use highwater_protocol::message::create_acls_request::AclCreation;
 use proptest::prelude::*;
@@ -12,13 +14,23 @@ use crate::TestController;
 
 /// Names that are prefixes of each other, one inside a character of another, and the one that stands for all.
 const NAMES: &[&str] = &["a", "ab", "abc", "b", "ä", "äb", "*", "*a"];
-const PRINCIPALS: &[&str] = &["User:a", "User:b", "User:*", "Group:a"];
+const PRINCIPALS: &[&str] = &["User:a", "User:b", "User:*", "User:Group:a"];
 const HOSTS: &[&str] = &["10.0.0.1", "10.0.0.2"];
-const TYPES: &[ResourceType] = &[ResourceType::Topic, ResourceType::Group];
+/// What rules say, each with those of [`HOSTS`] that it stands for.
+const RULE_HOSTS: &[(&str, &[&str])] = &[
+    ("10.0.0.1", &["10.0.0.1"]),
+    ("10.0.0.2", &["10.0.0.2"]),
+    ("::ffff:a00:2", &["10.0.0.2"]),
+    ("10.0.0.0/31", &["10.0.0.1"]),
+    ("10.0.0.0/8", HOSTS),
+    ("::/0", &[]),
+];
+/// Types whose names may have any character.
+const TYPES: &[ResourceType] = &[ResourceType::TransactionalId, ResourceType::Group];
 
 fn rule() -> impl Strategy<Value = Acl> {
     let resource = (select(TYPES), select(NAMES), select(PatternType::ALL));
-    let host = prop_oneof![3 => Just(WILDCARD), 1 => select(HOSTS)];
+    let host = prop_oneof![3 => Just(WILDCARD), 1 => select(RULE_HOSTS).prop_map(|(host, _)| host)];
     let permission = prop_oneof![3 => Just(Permission::Allow), 1 => Just(Permission::Deny)];
     (resource, select(PRINCIPALS), host, select(Operation::ALL), permission).prop_map(
         |((resource_type, name, pattern_type), principal, host, operation, permission)| Acl {
@@ -48,7 +60,7 @@ fn applies(rule: &Acl, who: &Subject<'_>, operation: Operation) -> bool {
         _ => None,
     };
     [who.principal, EVERYONE].contains(&rule.principal.as_str())
-        && [who.host, WILDCARD].contains(&rule.host.as_str())
+        && (rule.host == WILDCARD || RULE_HOSTS.iter().any(|(host, all)| *host == rule.host && all.contains(&who.host)))
         && ([operation, Operation::All].contains(&rule.operation)
             || rule.permission == Permission::Allow && implied == Some(operation))
 }
@@ -73,7 +85,7 @@ fn stored(rules: &[Acl]) -> Acls {
 #[test]
 fn denying_the_prefix_star_leaves_the_other_names_of_a_wildcard() {
     let rule = |pattern_type, permission| Acl {
-        resource_type: ResourceType::Topic,
+        resource_type: ResourceType::Group,
         resource_name: WILDCARD.to_owned(),
         pattern_type,
         principal: "User:a".to_owned(),
@@ -82,7 +94,7 @@ fn denying_the_prefix_star_leaves_the_other_names_of_a_wildcard() {
         permission,
     };
     let acls = stored(&[rule(PatternType::Prefixed, Permission::Deny), rule(PatternType::Literal, Permission::Allow)]);
-    assert!(acls.allows_any(&Subject { principal: "User:a", host: HOSTS[0] }, Operation::Write, ResourceType::Topic));
+    assert!(acls.allows_any(&Subject { principal: "User:a", host: HOSTS[0] }, Operation::Write, ResourceType::Group));
 }
 
 fn cases() -> u32 {
@@ -91,6 +103,24 @@ fn cases() -> u32 {
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: cases(), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn filters_find_what_a_look_at_each_rule_finds(
+        rules in proptest::collection::vec(rule(), 0..12),
+        name in proptest::option::of(select(NAMES)),
+        principal in proptest::option::of(select(PRINCIPALS)),
+        pattern in 1..=4_i8,
+    ) {
+        let acls = stored(&rules);
+        let filter = AclFilter {
+            resource_name: name.map(str::to_owned),
+            principal: principal.map(str::to_owned),
+            pattern: PatternFilter::from_number(pattern).expect("a type of pattern"),
+            ..AclFilter::default()
+        };
+        let expected: Vec<Acl> = acls.iter().filter(|acl| filter.fits(acl)).collect();
+        prop_assert_eq!(acls.find(&filter).collect::<Vec<_>>(), expected);
+    }
 
     #[test]
     fn acls_decide_as_the_model_does(rules in proptest::collection::vec(rule(), 0..12)) {

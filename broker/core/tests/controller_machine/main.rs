@@ -1,7 +1,10 @@
 //! The controller machine: transcripts, and properties of its snapshots and replicas.
 
 mod acl_model;
+mod capacity;
+mod cost;
 mod golden;
+mod hosts;
 mod operations;
 mod parse;
 mod print;
@@ -41,11 +44,32 @@ struct TestController {
     log: Vec<Bytes>,
     fixed: Arc<Settings>,
     next_id: u128,
+    /// Whether each decision is followed by a snapshot, which must contain the whole image.
+    checks_snapshots: bool,
 }
 
 impl TestController {
     fn new() -> Self {
-        Self { machine: ControllerMachine::default(), log: Vec::new(), fixed: Arc::default(), next_id: 0 }
+        Self {
+            machine: ControllerMachine::default(),
+            log: Vec::new(),
+            fixed: Arc::default(),
+            next_id: 0,
+            checks_snapshots: true,
+        }
+    }
+
+    /// Returns a controller with one broker, for large images.
+    fn large() -> Self {
+        let mut bench = Self { checks_snapshots: false, ..Self::new() };
+        bench.run(&Command::parse("register 1"));
+        bench
+    }
+
+    /// Sends one request with a part for each number, which replaces `#`.
+    fn run_for_each(&mut self, command: &str, part: &str, numbers: std::ops::Range<usize>) -> String {
+        let parts: Vec<String> = numbers.map(|number| part.replace('#', &number.to_string())).collect();
+        self.run(&Command::parse(&format!("{command} {}", parts.join(" + "))))
     }
 
     fn image(&self) -> Arc<Image> {
@@ -78,9 +102,11 @@ impl TestController {
             let view = self.machine.fold(self.last(), Entry::Command(&bytes)).expect("a command yields an image");
             assert_eq!(view, self.machine.view());
         }
-        let loaded = ControllerMachine::load(&saved(&self.machine)).expect("a snapshot loads");
-        assert_eq!(loaded.view(), self.machine.view(), "a snapshot is the image");
-        assert_eq!(saved(&loaded), saved(&self.machine));
+        if self.checks_snapshots {
+            let loaded = ControllerMachine::load(&saved(&self.machine)).expect("a snapshot loads");
+            assert_eq!(loaded.view(), self.machine.view(), "a snapshot is the image");
+            assert_eq!(saved(&loaded), saved(&self.machine));
+        }
         let mut out = String::new();
         for (token, until, reply) in outcome.replies {
             assert_eq!(token, Token(3));

@@ -1,9 +1,7 @@
 //! `acl allow`, `acl deny` and `acl remove`.
 
-use std::net::IpAddr;
-
 use clap::builder::NonEmptyStringValueParser;
-use highwater_client::admin::{AclFilter, PatternFilter, Permission};
+use highwater_client::admin::{Acl, AclFilter, AclHost, PatternFilter, Permission};
 
 use super::terms::{self, AccessArguments, Resource};
 use super::why::{Decision, decide};
@@ -18,9 +16,9 @@ pub struct ChangeArguments {
     connect: Connect,
     #[command(flatten)]
     access: AccessArguments,
-    /// Only for clients with this address.
+    /// Only for clients with this address, or in this network, as in 10.0.0.0/8.
     #[arg(long, value_name = "ADDRESS")]
-    host: Option<IpAddr>,
+    host: Option<AclHost>,
     /// Print JSON, one object per ACL.
     #[arg(long)]
     json: bool,
@@ -43,9 +41,9 @@ pub struct RemoveArguments {
     /// Delete only ACLs that allow something, or only those that deny it.
     #[arg(long, value_name = "allow|deny", value_parser = permission)]
     permission: Option<Permission>,
-    /// Delete only ACLs for clients with this address.
+    /// Delete only ACLs for this address or network, in any spelling.
     #[arg(long, value_name = "ADDRESS")]
-    host: Option<IpAddr>,
+    host: Option<String>,
     /// Skip the confirmation prompt.
     #[arg(short, long)]
     yes: bool,
@@ -65,14 +63,19 @@ fn permission(name: &str) -> Result<Permission, String> {
 /// Runs `acl allow` and `acl deny`.
 pub(super) async fn create(arguments: ChangeArguments, permission: Permission) -> Result<(), Failure> {
     let (user, pairs) = (&arguments.access.user, arguments.access.pairs()?);
-    let acls = arguments.access.rules(permission, arguments.host)?;
+    let host = arguments.host.unwrap_or(AclHost::All);
+    let acls = arguments.access.rules(permission, host)?;
     let admin = arguments.connect.client().await?.admin();
     admin.create_acls(&acls).await?;
     acls.iter().try_for_each(|acl| output::changed(arguments.json, &super::object(acl), &super::sentence(acl)))?;
     super::mention_unknown_user(&admin, user).await;
     if permission == Permission::Allow {
+        let address = match host {
+            AclHost::All => None,
+            AclHost::Network { first, .. } => Some(first),
+        };
         for (operation, resource) in pairs {
-            let decision = decide(&admin, user, arguments.host, operation, resource).await;
+            let decision = decide(&admin, user, address, operation, resource).await;
             if let Some(decision) = decision.ok().filter(Decision::is_forbidden) {
                 eprintln!("still {}", crate::output::escaped(&decision.explain(user, operation, resource)));
             }
@@ -85,7 +88,6 @@ pub(super) async fn create(arguments: ChangeArguments, permission: Permission) -
 pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
     let of_user = AclFilter {
         principal: Some(terms::principal(&arguments.user)),
-        host: arguments.host.map(|host| host.to_string()),
         permission: arguments.permission,
         ..AclFilter::default()
     };
@@ -107,16 +109,23 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
     for filter in &filters {
         found.extend(admin.list_acls(filter).await?);
     }
+    found.retain(|acl| arguments.host.as_deref().is_none_or(|host| has_host(acl, host)));
     if found.is_empty() {
         return Err(Failure::NotFound(format!("{} has no such ACL", arguments.user)));
     }
     let sentences: Vec<String> = found.iter().map(super::sentence).collect();
     confirm::destruction(&format!("delete these ACLs: {}", sentences.join("; ")), arguments.yes)?;
-    for filter in &filters {
-        for acl in admin.delete_acls(filter).await? {
+    let filters: Vec<AclFilter> = found.iter().map(Acl::filter).collect();
+    for deleted in admin.delete_each_acl(&filters).await? {
+        for acl in deleted? {
             let sentence = format!("deleted: {}", super::sentence(&acl));
             output::changed(arguments.json, &super::object(&acl), &sentence)?;
         }
     }
     Ok(())
+}
+
+/// The text counts too, so that an ACL can be deleted whose host is no address.
+fn has_host(acl: &Acl, host: &str) -> bool {
+    acl.host == host || host.parse().is_ok_and(|host| acl.addresses() == Some(host))
 }

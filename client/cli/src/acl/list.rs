@@ -1,6 +1,6 @@
 //! `acl list`: lists ACLs.
 
-use highwater_client::admin::{AclFilter, PatternFilter, PatternType};
+use highwater_client::admin::{Acl, AclFilter, PatternFilter, PatternType};
 
 use super::terms::{self, Resource};
 use crate::connect::Connect;
@@ -38,14 +38,25 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
         ..AclFilter::default()
     };
     let acls = arguments.connect.client().await?.admin().list_acls(&filter).await?;
+    for (acl, reason) in acls.iter().filter_map(|acl| Some((acl, never_applies(acl)?))) {
+        eprintln!("{}", output::escaped(&format!("without effect in Highwater: {}: {reason}", super::sentence(acl))));
+    }
     if arguments.json {
         return acls.iter().try_for_each(|acl| output::object(&super::object(acl)));
     }
-    let row = |acl: &highwater_client::admin::Acl| {
+    let row = |acl: &Acl| {
         let user = terms::user(&acl.principal).to_owned();
         let permission = acl.permission.name().to_lowercase();
         vec![permission, user, terms::operation_name(acl.operation), Resource::from(acl).to_string(), acl.host.clone()]
     };
     let names = ["PERMISSION", "USER", "OPERATION", "RESOURCE", "HOST"];
     output::table(&names, &acls.iter().map(row).collect::<Vec<_>>())
+}
+
+/// Returns why no client can match an ACL. Earlier releases stored such ones.
+fn never_applies(acl: &Acl) -> Option<&'static str> {
+    if acl.addresses().is_none() {
+        return Some("its host is no IP address or network");
+    }
+    acl.principal.strip_prefix("User:").is_none_or(str::is_empty).then_some("its principal is not User:NAME")
 }

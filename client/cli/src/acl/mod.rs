@@ -8,7 +8,7 @@ mod why;
 use highwater_client::admin::{Acl, Admin, Operation, Permission, WILDCARD};
 use serde_json::{Value, json};
 
-pub(crate) use terms::{Resource, operation_name, principal, quoted, rules, user};
+pub(crate) use terms::{Resource, check_user, operation_name, principal, quoted, rules, user};
 
 use crate::failure::Failure;
 

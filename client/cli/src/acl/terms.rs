@@ -1,10 +1,9 @@
 //! The words of `highwater acl`: users, operations and resources.
 
 use std::borrow::Cow;
-use std::net::IpAddr;
 
 use clap::builder::NonEmptyStringValueParser;
-use highwater_client::admin::{Acl, CLUSTER, Operation, PatternType, Permission, ResourceType, WILDCARD};
+use highwater_client::admin::{Acl, AclHost, CLUSTER, Operation, PatternType, Permission, ResourceType, WILDCARD};
 
 use crate::failure::Failure;
 
@@ -32,7 +31,7 @@ impl AccessArguments {
     }
 
     /// Returns the ACLs that allow or deny it.
-    pub(super) fn rules(&self, permission: Permission, host: Option<IpAddr>) -> Result<Vec<Acl>, Failure> {
+    pub(super) fn rules(&self, permission: Permission, host: AclHost) -> Result<Vec<Acl>, Failure> {
         rules(permission, &self.user, &self.operations, &self.resources, host)
     }
 }
@@ -143,18 +142,48 @@ pub(crate) fn rules(
     user: &str,
     operations: &str,
     resources: &[Resource],
-    host: Option<IpAddr>,
+    host: AclHost,
 ) -> Result<Vec<Acl>, Failure> {
+    check_user(user).map_err(Failure::Usage)?;
+    resources.iter().try_for_each(check_single).map_err(Failure::Usage)?;
     let rule = |(operation, resource): (Operation, &Resource)| Acl {
         resource_type: resource.kind,
         resource_name: resource.name.clone(),
         pattern_type: resource.pattern,
         principal: principal(user),
-        host: host.map_or_else(|| WILDCARD.to_owned(), |host| host.to_string()),
+        host: host.to_string(),
         operation,
         permission,
     };
-    Ok(pairs(operations, resources)?.into_iter().map(rule).collect())
+    let acls: Vec<Acl> = pairs(operations, resources)?.into_iter().map(rule).collect();
+    acls.iter().try_for_each(Acl::check).map_err(Failure::Usage)?;
+    Ok(acls)
+}
+
+/// Rejects a name that is almost certainly meant as something else, for which a DENY would deny nobody. After `User:`, every name
+/// counts as it is.
+pub(crate) fn check_user(user: &str) -> Result<(), String> {
+    let kind = user.split_once(':').map(|(kind, _)| kind.to_lowercase());
+    let is_of_certificate = user.contains('=');
+    let reason = match kind.as_deref() {
+        _ if user.starts_with(USER) || user == WILDCARD => return Ok(()),
+        Some("user") => "leave out user:",
+        Some("group") => "ACLs name single users, not groups",
+        _ if user.trim() != user => "remove the spaces around it",
+        _ if user.ends_with(WILDCARD) => "* stands for all users only on its own",
+        _ if user.contains(',') && !is_of_certificate => "each ACL names one user",
+        _ if user.contains(", ") && is_of_certificate => "the name in a certificate has no spaces after its commas",
+        _ => return Ok(()),
+    };
+    Err(format!("{user:?} names no user: {reason}. If a user has just this name, write {:?}", principal(user)))
+}
+
+/// Rejects `group:a,group:b`, which would be one group.
+fn check_single(resource: &Resource) -> Result<(), String> {
+    match resource.name.split(',').skip(1).find(|rest| rest.contains(':') && rest.trim().parse::<Resource>().is_ok()) {
+        Some(_) => Err(format!("{resource} would be one resource: write each on its own")),
+        None => Ok(()),
+    }
 }
 
 /// Fails with the first error if there is nothing else.

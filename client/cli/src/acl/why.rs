@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use highwater_client::admin::{Acl, AclFilter, Admin, EVERYONE, Operation, PatternFilter, Permission, WILDCARD};
+use highwater_protocol::acl_host::parse_address;
 use serde_json::json;
 
 use super::terms::{self, AccessArguments, Resource};
@@ -17,12 +18,16 @@ pub struct WhyArguments {
     connect: Connect,
     #[command(flatten)]
     access: AccessArguments,
-    /// Decide for a client with this address. Without it, ACLs for single addresses do not count.
-    #[arg(long, value_name = "ADDRESS")]
+    /// Decide for a client with this address. Without it, ACLs for addresses and networks do not count.
+    #[arg(long, value_name = "ADDRESS", value_parser = address)]
     host: Option<IpAddr>,
     /// Print JSON, one object per operation and resource.
     #[arg(long)]
     json: bool,
+}
+
+fn address(text: &str) -> Result<IpAddr, String> {
+    parse_address(text).ok_or_else(|| "write the IP address of one client".to_owned())
 }
 
 /// Runs `acl why`.
@@ -35,18 +40,26 @@ pub(super) async fn run(arguments: WhyArguments) -> Result<(), Failure> {
             output::object(&json!({
                 "principal": terms::principal(&arguments.access.user), "operation": operation.name(),
                 "resource_type": resource.kind.name(), "resource": resource.name,
-                "allowed": decision.is_allowed(), "acl": decision.0.as_ref().map(super::object),
+                "allowed": decision.is_allowed(), "acl": decision.acl.as_ref().map(super::object),
             }))?;
         } else {
             output::line(&output::escaped(&decision.explain(&arguments.access.user, operation, resource)))?;
+        }
+        if let Some(acl) = decision.for_other_hosts.as_ref().filter(|_| arguments.host.is_none()) {
+            eprintln!("but {}: add --host to decide for an address", output::escaped(&super::sentence(acl)));
         }
     }
     super::mention_unknown_user(&admin, &arguments.access.user).await;
     Ok(())
 }
 
-/// The ACL that decides, if there is one.
-pub(super) struct Decision(Option<Acl>);
+/// What the ACLs say.
+pub(super) struct Decision {
+    /// The one that decides, if there is one.
+    acl: Option<Acl>,
+    /// One that decides otherwise for other addresses.
+    for_other_hosts: Option<Acl>,
+}
 
 /// As a broker does: one ACL that forbids wins over all others.
 pub(super) async fn decide(
@@ -62,28 +75,36 @@ pub(super) async fn decide(
         pattern: PatternFilter::Match,
         ..AclFilter::default()
     };
-    let (principal, host) = (terms::principal(user), host.map(|host| host.to_string()));
+    let principal = terms::principal(user);
     let applies = |acl: &Acl| {
         (acl.principal == principal || acl.principal == EVERYONE)
-            && (acl.host == WILDCARD || Some(&acl.host) == host.as_ref())
+            && acl.addresses().is_some()
             && acl.operation.covers(operation, acl.permission)
     };
     let found = admin.list_acls(&filter).await?.into_iter().filter(applies);
-    Ok(Decision(found.min_by_key(|acl| acl.permission)))
+    let (here, elsewhere): (Vec<Acl>, Vec<Acl>) =
+        found.partition(|acl| acl.addresses().is_some_and(|addresses| addresses.contains(host)));
+    let acl = here.into_iter().min_by_key(|acl| acl.permission);
+    let overrules = |other: &Acl| match &acl {
+        Some(acl) => other.permission < acl.permission,
+        None => other.permission == Permission::Allow,
+    };
+    let for_other_hosts = elsewhere.into_iter().find(overrules);
+    Ok(Decision { acl, for_other_hosts })
 }
 
 impl Decision {
     /// Whether an ACL forbids it, rather than none allowing it.
     pub(super) fn is_forbidden(&self) -> bool {
-        self.0.as_ref().is_some_and(|acl| acl.permission == Permission::Deny)
+        self.acl.as_ref().is_some_and(|acl| acl.permission == Permission::Deny)
     }
 
     fn is_allowed(&self) -> bool {
-        self.0.as_ref().is_some_and(|acl| acl.permission == Permission::Allow)
+        self.acl.as_ref().is_some_and(|acl| acl.permission == Permission::Allow)
     }
 
     pub(super) fn explain(&self, user: &str, operation: Operation, resource: &Resource) -> String {
-        match &self.0 {
+        match &self.acl {
             None => {
                 let allow = terms::command("allow", user, operation, resource, "");
                 format!("denied, unless {user} is a super user or a node: no ACL allows it. {allow}")
@@ -93,7 +114,8 @@ impl Decision {
                 if self.is_allowed() {
                     return format!("allowed: {decided}");
                 }
-                let host = if acl.host == WILDCARD { String::new() } else { format!(" --host {}", acl.host) };
+                let host =
+                    if acl.host == WILDCARD { String::new() } else { format!(" --host {}", terms::quoted(&acl.host)) };
                 let options = format!(" --permission deny{host}");
                 let denied = terms::user(&acl.principal);
                 let remove = terms::command("remove", denied, acl.operation, &Resource::from(acl), &options);

@@ -1,45 +1,69 @@
 //! The rules of who may do what, and how they decide: as in Apache Kafka, a single DENY wins over every ALLOW.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use highwater_protocol::acl::{
     Acl, AclFilter, CLUSTER, EVERYONE, Operation, PatternFilter, PatternType, Permission, ResourceType, WILDCARD,
 };
+use highwater_protocol::acl_host::AclHost;
+use highwater_protocol::capacity::MAX_ACLS;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::create_acls_request::AclCreation;
 use highwater_protocol::message::create_acls_response::AclCreationResult;
 use highwater_protocol::message::delete_acls_request::DeleteAclsFilter;
 use highwater_protocol::message::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
 use highwater_protocol::message::{CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse};
+use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
 use super::super::change::{AclChange, Change, Kind};
 use super::super::image::Image;
+use super::super::room::Room;
 use super::super::{Rejection, Reply, error_fields};
 use super::check_level;
 
-/// What a rule says about its resource.
+/// Once the filters of a DeleteAcls request have read this many rules, the others are rejected.
+const RULES_READ_PER_REQUEST: usize = 2 * MAX_ACLS;
+
+/// What a rule says about its resource and its principal.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Entry {
-    principal: String,
+    /// As the client wrote it: tools that manage ACLs compare the text.
     host: String,
     operation: Operation,
     permission: Permission,
+    /// What `host` stands for. `None` if no client can match it, which earlier releases stored.
+    addresses: Option<AclHost>,
 }
 
-/// The rules of one name or prefix.
-type Entries = BTreeSet<Entry>;
+/// The rules of one name or prefix, by principal.
+type Entries = RedBlackTreeMapSync<String, RedBlackTreeSetSync<Entry>>;
+
+/// A name or prefix, with its rules.
+#[derive(Clone, Copy)]
+struct Pattern<'a> {
+    kind: ResourceType,
+    pattern_type: PatternType,
+    name: &'a str,
+    entries: &'a Entries,
+}
 
 /// The rules for one type of resource. A name falls under a literal pattern, `*`, and every prefix of it: one look for
 /// each length that prefixes have.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct OfType {
-    literal: BTreeMap<String, Entries>,
-    prefixed: BTreeMap<usize, BTreeMap<String, Entries>>,
+    literal: RedBlackTreeMapSync<String, Entries>,
+    prefixed: RedBlackTreeMapSync<usize, RedBlackTreeMapSync<String, Entries>>,
 }
 
-/// All rules.
+/// All rules. A decision reads only those of its resource and its principal.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Acls(BTreeMap<ResourceType, OfType>);
+pub struct Acls {
+    by_type: BTreeMap<ResourceType, OfType>,
+    /// The patterns in which each principal has rules.
+    by_principal: RedBlackTreeMapSync<String, RedBlackTreeSetSync<(ResourceType, PatternType, String)>>,
+    count: usize,
+}
 
 /// Who wants something.
 #[derive(Clone, Copy, Debug)]
@@ -87,85 +111,102 @@ pub enum Verdict {
 }
 
 impl Entry {
-    fn is_about(&self, who: &Subject<'_>) -> bool {
-        (self.principal == who.principal || self.principal == EVERYONE)
-            && (self.host == who.host || self.host == WILDCARD)
+    fn of(acl: &Acl) -> Self {
+        Self {
+            host: acl.host.clone(),
+            operation: acl.operation,
+            permission: acl.permission,
+            addresses: acl.addresses(),
+        }
     }
 
-    fn of(&self, resource_type: ResourceType, name: &str, pattern_type: PatternType) -> Acl {
-        Acl {
-            resource_type,
-            resource_name: name.to_owned(),
-            pattern_type,
-            principal: self.principal.clone(),
-            host: self.host.clone(),
-            operation: self.operation,
-            permission: self.permission,
-        }
+    fn is_about(&self, address: Option<IpAddr>, operation: Operation) -> bool {
+        self.operation.covers(operation, self.permission) && self.addresses.is_some_and(|all| all.contains(address))
     }
 }
 
-impl OfType {
-    /// Returns the rules that a name falls under, each group with its pattern.
-    fn of_name<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, PatternType, &'a Entries)> {
-        let wildcard = (name != WILDCARD).then_some(WILDCARD);
-        let literal = std::iter::once(name).chain(wildcard).filter_map(|name| self.literal.get_key_value(name));
-        let prefixed = self.prefixed.iter().filter_map(|(length, of_length)| {
-            // A length inside a character fits no prefix.
-            of_length.get_key_value(name.get(..*length)?)
-        });
-        literal
-            .map(|(name, entries)| (name.as_str(), PatternType::Literal, entries))
-            .chain(prefixed.map(|(name, entries)| (name.as_str(), PatternType::Prefixed, entries)))
+impl<'a> Pattern<'a> {
+    /// Returns the rules that speak about a client and an operation, each with its principal.
+    fn about(
+        self,
+        principal: &str,
+        address: Option<IpAddr>,
+        operation: Operation,
+    ) -> impl Iterator<Item = (&'a String, &'a Entry)> {
+        let principals = [EVERYONE, principal].into_iter().filter_map(move |name| self.entries.get_key_value(name));
+        let entries = principals.flat_map(|(principal, entries)| entries.iter().map(move |entry| (principal, entry)));
+        entries.filter(move |(_, entry)| entry.is_about(address, operation))
     }
 
-    fn all(&self) -> impl Iterator<Item = (&String, PatternType, &Entries)> {
-        let literal = self.literal.iter().map(|(name, entries)| (name, PatternType::Literal, entries));
-        let prefixed = self.prefixed.values().flatten();
-        literal.chain(prefixed.map(|(name, entries)| (name, PatternType::Prefixed, entries)))
+    /// Returns the rules of one principal, or of all.
+    fn rules(self, principal: Option<&str>) -> impl Iterator<Item = Acl> {
+        let of_one = principal.and_then(|principal| self.entries.get_key_value(principal));
+        let of_all = principal.is_none().then(|| self.entries.iter()).into_iter().flatten();
+        let principals = of_one.into_iter().chain(of_all);
+        principals.flat_map(move |(principal, entries)| entries.iter().map(move |entry| self.rule(principal, entry)))
+    }
+
+    fn rule(self, principal: &str, entry: &Entry) -> Acl {
+        Acl {
+            resource_type: self.kind,
+            resource_name: self.name.to_owned(),
+            pattern_type: self.pattern_type,
+            principal: principal.to_owned(),
+            host: entry.host.clone(),
+            operation: entry.operation,
+            permission: entry.permission,
+        }
+    }
+
+    /// Returns what sorts patterns in the order of [`Acls::iter`].
+    fn order(&self) -> (ResourceType, PatternType, usize, &'a str) {
+        let length = if self.pattern_type == PatternType::Prefixed { self.name.len() } else { 0 };
+        (self.kind, self.pattern_type, length, self.name)
     }
 }
 
 impl Acls {
     /// Whether there is no rule at all.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.count == 0
     }
 
     /// Returns all rules, in order.
-    pub fn iter<'a>(&'a self) -> impl Iterator<Item = Acl> + 'a {
-        self.0.iter().flat_map(|(kind, rules)| {
-            let of_name = move |(name, pattern, entries): (&'a String, PatternType, &'a Entries)| {
-                entries.iter().map(move |one| one.of(*kind, name, pattern))
-            };
-            rules.all().flat_map(of_name)
-        })
+    pub fn iter(&self) -> impl Iterator<Item = Acl> {
+        self.patterns().flat_map(|pattern| pattern.rules(None))
     }
 
-    /// Returns the rules that a filter finds.
+    /// Returns the rules that a filter finds, in order. Reads all patterns only if it names neither resource nor principal.
     pub fn find<'a>(&'a self, filter: &'a AclFilter) -> impl Iterator<Item = Acl> + 'a {
-        self.iter().filter(|acl| filter.fits(acl))
+        let mut patterns: Vec<Pattern<'_>> = match (&filter.resource_name, &filter.principal) {
+            (Some(name), _) => self.by_type.keys().flat_map(|kind| self.of_name(*kind, name)).collect(),
+            (None, Some(principal)) => self.of_principal(principal).collect(),
+            (None, None) => self.patterns().collect(),
+        };
+        if let (Some(name), PatternFilter::Any | PatternFilter::Only(_)) = (&filter.resource_name, filter.pattern) {
+            patterns.retain(|pattern| pattern.name == name);
+        }
+        patterns.sort_by_key(Pattern::order);
+        let rules = patterns.into_iter().flat_map(|pattern| pattern.rules(filter.principal.as_deref()));
+        rules.filter(|acl| filter.fits(acl))
     }
 
     /// Decides whether somebody may do something with a resource.
     pub fn decide(&self, who: &Subject<'_>, operation: Operation, kind: ResourceType, name: &str) -> Verdict {
-        let Some(rules) = self.0.get(&kind) else { return Verdict::NoRules };
+        let address = who.host.parse().ok();
         let mut allowed = None;
         let mut has_rules = false;
-        for (pattern, pattern_type, entries) in rules.of_name(name) {
+        for pattern in self.of_name(kind, name) {
             has_rules = true;
-            for entry in entries
-                .iter()
-                .filter(|entry| entry.is_about(who) && entry.operation.covers(operation, entry.permission))
-            {
+            for (principal, entry) in pattern.about(who.principal, address, operation) {
                 match entry.permission {
-                    Permission::Deny => return Verdict::Denied(entry.of(kind, pattern, pattern_type)),
-                    Permission::Allow => allowed = allowed.or(Some((entry, pattern, pattern_type))),
+                    Permission::Deny => return Verdict::Denied(pattern.rule(principal, entry)),
+                    Permission::Allow => allowed = allowed.or(Some((pattern, principal, entry))),
                 }
             }
         }
         match allowed {
-            Some((entry, pattern, pattern_type)) => Verdict::Allowed(entry.of(kind, pattern, pattern_type)),
+            Some((pattern, principal, entry)) => Verdict::Allowed(pattern.rule(principal, entry)),
             None if has_rules => Verdict::NotAllowed,
             None => Verdict::NoRules,
         }
@@ -173,69 +214,138 @@ impl Acls {
 
     /// Whether somebody may do something with at least one resource of a type, existing or not.
     pub fn allows_any(&self, who: &Subject<'_>, operation: Operation, kind: ResourceType) -> bool {
-        let Some(rules) = self.0.get(&kind) else { return false };
-        let has = |entries: &Entries, permission| {
-            entries.iter().any(|one| {
-                one.permission == permission && one.is_about(who) && one.operation.covers(operation, permission)
-            })
+        let address = who.host.parse().ok();
+        let has = |pattern: Pattern<'_>, permission| {
+            pattern.about(who.principal, address, operation).any(|(_, entry)| entry.permission == permission)
         };
         // A permission counts unless a rule forbids all that it permits.
-        let is_forbidden = |name: &str, pattern: PatternType| {
-            rules.of_name(name).any(|(other, other_pattern, entries)| {
-                let covers_all = match (pattern, other_pattern) {
-                    (PatternType::Prefixed, PatternType::Literal) => other == WILDCARD,
+        let is_forbidden = |allowed: Pattern<'_>| {
+            self.of_name(kind, allowed.name).any(|other| {
+                let covers_all = match (allowed.pattern_type, other.pattern_type) {
+                    (PatternType::Prefixed, PatternType::Literal) => other.name == WILDCARD,
                     // A literal `*` stands for all names, but the prefix `*` only for those that start with it.
-                    (PatternType::Literal, PatternType::Prefixed) => name != WILDCARD,
+                    (PatternType::Literal, PatternType::Prefixed) => allowed.name != WILDCARD,
                     _ => true,
                 };
-                covers_all && has(entries, Permission::Deny)
+                covers_all && has(other, Permission::Deny)
             })
         };
-        rules.all().any(|(name, pattern, entries)| has(entries, Permission::Allow) && !is_forbidden(name, pattern))
+        let mut patterns = self.of_principal(who.principal).chain(self.of_principal(EVERYONE));
+        patterns.any(|pattern| pattern.kind == kind && has(pattern, Permission::Allow) && !is_forbidden(pattern))
+    }
+
+    fn patterns(&self) -> impl Iterator<Item = Pattern<'_>> {
+        self.by_type.iter().flat_map(|(&kind, rules)| {
+            let literal = std::iter::once((PatternType::Literal, &rules.literal));
+            let prefixed = rules.prefixed.values().map(|names| (PatternType::Prefixed, names));
+            literal.chain(prefixed).flat_map(move |(pattern_type, names)| {
+                names.iter().map(move |(name, entries)| Pattern { kind, pattern_type, name, entries })
+            })
+        })
+    }
+
+    fn pattern(&self, kind: ResourceType, pattern_type: PatternType, name: &str) -> Option<Pattern<'_>> {
+        let rules = self.by_type.get(&kind)?;
+        let names = match pattern_type {
+            PatternType::Literal => &rules.literal,
+            PatternType::Prefixed => rules.prefixed.get(&name.len())?,
+        };
+        names.get_key_value(name).map(|(name, entries)| Pattern { kind, pattern_type, name, entries })
+    }
+
+    /// Returns the patterns that a name falls under.
+    fn of_name(&self, kind: ResourceType, name: &str) -> impl Iterator<Item = Pattern<'_>> {
+        let wildcard = (name != WILDCARD).then_some(WILDCARD);
+        let literal = std::iter::once(name).chain(wildcard).map(|name| (PatternType::Literal, name));
+        let lengths = self.by_type.get(&kind).into_iter().flat_map(|rules| rules.prefixed.keys());
+        // A length inside a character fits no prefix.
+        let prefixes = lengths.take_while(|length| **length <= name.len()).filter_map(|length| name.get(..*length));
+        let all = literal.chain(prefixes.map(|prefix| (PatternType::Prefixed, prefix)));
+        all.filter_map(move |(pattern_type, name)| self.pattern(kind, pattern_type, name))
+    }
+
+    fn of_principal(&self, principal: &str) -> impl Iterator<Item = Pattern<'_>> {
+        let patterns = self.by_principal.get(principal).into_iter().flatten();
+        patterns.filter_map(|(kind, pattern_type, name)| self.pattern(*kind, *pattern_type, name))
+    }
+
+    fn contains(&self, acl: &Acl) -> bool {
+        let pattern = self.pattern(acl.resource_type, acl.pattern_type, &acl.resource_name);
+        let entries = pattern.and_then(|pattern| pattern.entries.get(&acl.principal));
+        entries.is_some_and(|entries| entries.contains(&Entry::of(acl)))
     }
 
     pub(super) fn fold(&mut self, change: &AclChange, is_added: bool) {
-        let Some(acl) = read(change) else { return };
-        let of_type = self.0.entry(acl.resource_type).or_default();
-        let name = acl.resource_name;
-        let entry =
-            Entry { principal: acl.principal, host: acl.host, operation: acl.operation, permission: acl.permission };
-        let length = name.len();
-        let names = match acl.pattern_type {
-            PatternType::Literal => &mut of_type.literal,
-            PatternType::Prefixed => of_type.prefixed.entry(length).or_default(),
+        let Some(acl) = read(change).filter(|acl| self.contains(acl) != is_added) else { return };
+        self.count = if is_added { self.count + 1 } else { self.count - 1 };
+
+        let mut has_principal = false;
+        let mut in_names = |names: &mut RedBlackTreeMapSync<String, Entries>| {
+            update(names, &acl.resource_name, |principals| {
+                update(principals, &acl.principal, |entries| {
+                    has_principal = set_member(entries, Entry::of(&acl), is_added);
+                    has_principal
+                })
+            })
         };
-        if is_added {
-            names.entry(name).or_default().insert(entry);
-        } else if let Some(entries) = names.get_mut(&name) {
-            entries.remove(&entry);
-            if entries.is_empty() {
-                names.remove(&name);
-            }
+        let rules = self.by_type.entry(acl.resource_type).or_default();
+        match acl.pattern_type {
+            PatternType::Literal => in_names(&mut rules.literal),
+            PatternType::Prefixed => update(&mut rules.prefixed, &acl.resource_name.len(), in_names),
+        };
+        if rules.literal.is_empty() && rules.prefixed.is_empty() {
+            self.by_type.remove(&acl.resource_type);
         }
-        of_type.prefixed.retain(|_, names| !names.is_empty());
-        if of_type.literal.is_empty() && of_type.prefixed.is_empty() {
-            self.0.remove(&acl.resource_type);
-        }
+
+        let pattern = (acl.resource_type, acl.pattern_type, acl.resource_name);
+        update(&mut self.by_principal, &acl.principal, |patterns| set_member(patterns, pattern, has_principal));
     }
+}
+
+/// Changes the collection under a key, and removes it unless `change` says that it has elements. Returns whether the map has any.
+fn update<K: Ord + Clone, V: Clone + Default>(
+    map: &mut RedBlackTreeMapSync<K, V>,
+    key: &K,
+    change: impl FnOnce(&mut V) -> bool,
+) -> bool {
+    if !map.contains_key(key) {
+        map.insert_mut(key.clone(), V::default());
+    }
+    if !change(map.get_mut(key).expect("it was just inserted")) {
+        map.remove_mut(key);
+    }
+    !map.is_empty()
+}
+
+/// Inserts or removes an element. Returns whether the set has any.
+fn set_member<T: Ord>(set: &mut RedBlackTreeSetSync<T>, element: T, is_member: bool) -> bool {
+    if is_member {
+        set.insert_mut(element);
+    } else {
+        set.remove_mut(&element);
+    }
+    !set.is_empty()
 }
 
 /// CreateAcls. Each rule is checked on its own, and one that exists already is no error.
 pub(in super::super) fn create(image: &Image, request: &CreateAclsRequest) -> (Vec<Change>, Reply) {
+    let acls = &image.security.acls;
     let mut changes = Vec::new();
-    let mut known: BTreeSet<Acl> = BTreeSet::new();
-    let result = |creation: &AclCreation| {
-        let checked = check_level(image).and_then(|()| checked(creation));
-        let (error_code, error_message) = match checked {
-            Ok(acl) => {
-                let filter = exactly(&acl);
-                if image.security.acls.find(&filter).next().is_none() && known.insert(acl.clone()) {
-                    changes.push(Kind::Acl(change(&acl)).into());
-                }
-                (0, None)
-            }
-            Err(rejection) => error_fields(rejection),
-        };
+    let mut added: BTreeSet<Acl> = BTreeSet::new();
+    let mut room = Room::new(acls.count, MAX_ACLS, "ACLs");
+    let mut add = |creation: &AclCreation| -> Result<(), Rejection> {
+        check_level(image)?;
+        let acl = parse(creation)?;
+        check_effect(image, &acl)?;
+        if !acls.contains(&acl) && !added.contains(&acl) {
+            room.take()?;
+            changes.push(Kind::Acl(change(&acl)).into());
+            added.insert(acl);
+        }
+        Ok(())
+    };
+    let result = |creation| {
+        let (error_code, error_message) = add(creation).map_or_else(error_fields, |()| (0, None));
         AclCreationResult { error_code, error_message }
     };
     let results = request.creations.iter().map(result).collect();
@@ -244,13 +354,18 @@ pub(in super::super) fn create(image: &Image, request: &CreateAclsRequest) -> (V
 
 /// DeleteAcls: removes what each filter finds.
 pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest) -> (Vec<Change>, Reply) {
+    let acls = &image.security.acls;
     let mut removed: BTreeSet<Acl> = BTreeSet::new();
+    let mut rules_read = 0;
     let result = |filter: &DeleteAclsFilter| {
-        let found = check_level(image).and_then(|()| deletion_filter(filter));
+        let found =
+            check_level(image).and_then(|()| check_rules_read(rules_read)).and_then(|()| deletion_filter(filter));
         let mut result = DeleteAclsFilterResult { error_message: None, ..DeleteAclsFilterResult::default() };
         match found {
             Ok(filter) => {
-                let found: Vec<Acl> = image.security.acls.find(&filter).collect();
+                let found: Vec<Acl> = acls.find(&filter).collect();
+                let reads_all = filter.resource_name.is_none() && filter.principal.is_none();
+                rules_read += if reads_all { acls.count } else { found.len() };
                 result.matching_acls = found.iter().map(matching).collect();
                 removed.extend(found);
             }
@@ -263,11 +378,35 @@ pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest) -> (V
     (changes, Reply::DeleteAcls(DeleteAclsResponse { filter_results, ..DeleteAclsResponse::default() }))
 }
 
+fn check_rules_read(count: usize) -> Result<(), Rejection> {
+    if count < RULES_READ_PER_REQUEST {
+        return Ok(());
+    }
+    let message = format!(
+        "the filters before this one have read {count} ACLs, and the limit is {RULES_READ_PER_REQUEST}: send it in another request"
+    );
+    Err((ErrorCode::PolicyViolation, message))
+}
+
+/// Rejects a rule that would be stored and never apply.
+fn check_effect(image: &Image, acl: &Acl) -> Result<(), Rejection> {
+    acl.check().or_else(|reason| invalid(&reason))?;
+    let principal = &acl.principal;
+    let user = principal.strip_prefix("User:").unwrap_or(principal);
+    let reason = match user {
+        _ if user == WILDCARD || image.security.credentials.of_user(user).is_some() => return Ok(()),
+        _ if user.trim() != user => "remove the spaces around the name",
+        _ if user.ends_with(WILDCARD) => "* stands for all users only on its own: name each user",
+        _ => return Ok(()),
+    };
+    invalid(&format!("no user matches the principal {principal:?}: {reason}"))
+}
+
 fn invalid<T>(message: &str) -> Result<T, Rejection> {
     Err((ErrorCode::InvalidRequest, message.to_owned()))
 }
 
-fn checked(creation: &AclCreation) -> Result<Acl, Rejection> {
+fn parse(creation: &AclCreation) -> Result<Acl, Rejection> {
     let Some(resource_type) = ResourceType::from_number(creation.resource_type) else {
         return invalid("Invalid resource type");
     };
@@ -330,18 +469,6 @@ pub fn parse_filter(numbers: [i8; 4], names: [Option<&String>; 3]) -> Result<Acl
         operation: part(operation, Operation::from_number(operation), "operation")?,
         permission: part(permission, Permission::from_number(permission), "permission type")?,
     })
-}
-
-fn exactly(acl: &Acl) -> AclFilter {
-    AclFilter {
-        resource_type: Some(acl.resource_type),
-        resource_name: Some(acl.resource_name.clone()),
-        pattern: PatternFilter::Only(acl.pattern_type),
-        principal: Some(acl.principal.clone()),
-        host: Some(acl.host.clone()),
-        operation: Some(acl.operation),
-        permission: Some(acl.permission),
-    }
 }
 
 fn matching(acl: &Acl) -> DeleteAclsMatchingAcl {

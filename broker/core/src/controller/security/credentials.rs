@@ -3,17 +3,22 @@
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::fmt;
 
+use highwater_protocol::capacity::{MAX_USERS, check_length};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::AlterUserScramCredentialsResponse;
 use highwater_protocol::message::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
+use rpds::RedBlackTreeMapSync;
 
 use super::super::change::{Change, CredentialChange, CredentialRemovedChange, Kind};
 use super::super::image::Image;
+use super::super::room::Room;
 use super::super::{Rejection, Reply, error_fields};
 use super::check_level;
 
 /// Number of hash iterations that Kafka allows.
 pub const ITERATIONS: std::ops::RangeInclusive<i32> = 4096..=16384;
+/// Length limit of a salt.
+const SALT_BYTES: usize = 1024;
 
 /// A SCRAM mechanism.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -74,7 +79,7 @@ impl fmt::Debug for Credential {
 
 /// The credentials of all users.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Credentials(BTreeMap<String, BTreeMap<ScramMechanism, Credential>>);
+pub struct Credentials(RedBlackTreeMapSync<String, BTreeMap<ScramMechanism, Credential>>);
 
 /// A change of one credential.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -114,15 +119,16 @@ impl Credentials {
 
     pub(super) fn fold(&mut self, change: CredentialChange, epoch: u64) {
         let Some(mechanism) = i8::try_from(change.mechanism).ok().and_then(ScramMechanism::from_number) else { return };
-        let of_user = self.0.entry(change.user).or_default();
+        let mut of_user = self.0.get(&change.user).cloned().unwrap_or_default();
         let since = match of_user.entry(mechanism) {
             // In a snapshot it is given.
             _ if change.since > 0 => change.since,
             Entry::Occupied(before) => before.get().since,
             Entry::Vacant(_) => epoch,
         };
-        let CredentialChange { salt, stored_key, server_key, iterations, .. } = change;
+        let CredentialChange { user, salt, stored_key, server_key, iterations, .. } = change;
         of_user.insert(mechanism, Credential { salt, stored_key, server_key, iterations, since });
+        self.0.insert_mut(user, of_user);
     }
 
     pub(super) fn remove(&mut self, change: &CredentialRemovedChange) {
@@ -130,7 +136,7 @@ impl Credentials {
         if let (Some(mechanism), Some(of_user)) = (mechanism, self.0.get_mut(&change.user)) {
             of_user.remove(&mechanism);
             if of_user.is_empty() {
-                self.0.remove(&change.user);
+                self.0.remove_mut(&change.user);
             }
         }
     }
@@ -163,7 +169,11 @@ pub(in super::super) fn alter(image: &Image, edits: &[CredentialEdit]) -> (Vec<C
         results.insert(&edit.user, (edit, result));
     }
     let mut changes = Vec::new();
-    let result = |(user, (_, result)): (&str, (&CredentialEdit, Result<Vec<Change>, Rejection>))| {
+    let mut room = Room::new(image.security.credentials.0.size(), MAX_USERS, "users");
+    let result = |(user, (edit, result)): (&str, (&CredentialEdit, Result<Vec<Change>, Rejection>))| {
+        // A user from a node's configuration is the way back into a cluster that nobody can administer.
+        let needs_room = image.security.credentials.of_user(user).is_none() && !edit.only_if_new;
+        let result = result.and_then(|changes| if needs_room { room.take().map(|()| changes) } else { Ok(changes) });
         let (error_code, error_message) = match result {
             Ok(change) => {
                 changes.extend(change);
@@ -198,7 +208,13 @@ fn checked(image: &Image, edit: &CredentialEdit) -> Result<Option<Change>, Rejec
         Some(_) if edit.only_if_new && image.security.credentials.of_user(&edit.user).is_some() => Ok(None),
         Some(new) if new.iterations < *ITERATIONS.start() => unacceptable("Too few iterations"),
         Some(new) if new.iterations > *ITERATIONS.end() => unacceptable("Too many iterations"),
-        Some(new) => Ok(Some(change(&edit.user, mechanism, new, 0))),
+        Some(new) if new.salt.len() > SALT_BYTES => {
+            unacceptable(&format!("the salt has {} bytes, and the limit is {SALT_BYTES}", new.salt.len()))
+        }
+        Some(new) => match check_length("the user's name", &edit.user) {
+            Err(reason) if image.security.credentials.of_user(&edit.user).is_none() => unacceptable(&reason),
+            _ => Ok(Some(change(&edit.user, mechanism, new, 0))),
+        },
     }
 }
 

@@ -3,13 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use highwater_protocol::acl_host::parse_address;
+use highwater_protocol::capacity::{MAX_QUOTAS, check_length};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use highwater_protocol::message::alter_client_quotas_response as altered;
 use highwater_protocol::message::{AlterClientQuotasRequest, AlterClientQuotasResponse};
+use rpds::RedBlackTreeMapSync;
 
 use super::super::change::{Change, Kind, QuotaChange, QuotaSubject};
 use super::super::image::Image;
+use super::super::room::Room;
 use super::super::{Rejection, Reply, error_fields};
 use super::check_level;
 
@@ -100,7 +104,7 @@ impl Eq for Rate {}
 
 /// All quotas.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Quotas(BTreeMap<Entity, BTreeMap<QuotaKey, Rate>>);
+pub struct Quotas(RedBlackTreeMapSync<Entity, BTreeMap<QuotaKey, Rate>>);
 
 impl Name {
     fn from_subject(subject: QuotaSubject) -> Self {
@@ -186,13 +190,15 @@ impl Quotas {
         let Some(key) = QuotaKey::from_name(&change.key) else { return };
         let name = |subject: Option<QuotaSubject>| subject.map(Name::from_subject);
         let entity = Entity { user: name(change.user), client_id: name(change.client_id), ip: name(change.ip) };
-        let values = self.0.entry(entity.clone()).or_default();
+        let mut values = self.0.get(&entity).cloned().unwrap_or_default();
         match change.value {
             Some(value) => values.insert(key, Rate(value)),
             None => values.remove(&key),
         };
         if values.is_empty() {
-            self.0.remove(&entity);
+            self.0.remove_mut(&entity);
+        } else {
+            self.0.insert_mut(entity, values);
         }
     }
 
@@ -218,8 +224,9 @@ fn change(entity: &Entity, key: QuotaKey, value: Option<f64>) -> Change {
 /// AlterClientQuotas. Each entity is changed as a whole or not at all.
 pub(in super::super) fn alter(image: &Image, request: &AlterClientQuotasRequest) -> (Vec<Change>, Reply) {
     let mut changes = Vec::new();
+    let mut room = Room::new(image.security.quotas.0.size(), MAX_QUOTAS, "users, clients and addresses with quotas");
     let result = |entry: &EntryData| {
-        let (error_code, error_message) = match check_level(image).and_then(|()| checked(image, entry)) {
+        let (error_code, error_message) = match check_level(image).and_then(|()| checked(image, entry, &mut room)) {
             Ok(of_entry) => {
                 changes.extend(of_entry);
                 (0, None)
@@ -243,7 +250,7 @@ fn invalid<T>(message: String) -> Result<T, Rejection> {
     Err((ErrorCode::InvalidRequest, message))
 }
 
-fn checked(image: &Image, entry: &EntryData) -> Result<Vec<Change>, Rejection> {
+fn checked(image: &Image, entry: &EntryData, room: &mut Room) -> Result<Vec<Change>, Rejection> {
     let entity = entity_of(&entry.entity)?;
     let (mut changes, mut names) = (Vec::new(), BTreeSet::new());
     for operation in &entry.ops {
@@ -261,7 +268,26 @@ fn checked(image: &Image, entry: &EntryData) -> Result<Vec<Change>, Rejection> {
             changes.push(change(&entity, key, value));
         }
     }
+    if !changes.is_empty() && !image.security.quotas.0.contains_key(&entity) {
+        check_new(image, &entity)?;
+        room.take()?;
+    }
     Ok(changes)
+}
+
+/// Checks the names of an entity that gets its first quota.
+fn check_new(image: &Image, entity: &Entity) -> Result<(), Rejection> {
+    for (kind, name) in entity.parts() {
+        if let Name::Only(name) = name {
+            check_length(&format!("the {kind}"), name).or_else(invalid)?;
+        }
+    }
+    match &entity.user {
+        Some(Name::Only(user)) if user.starts_with("User:") && image.security.credentials.of_user(user).is_none() => {
+            invalid(format!("no client can match the user {user:?}: in a quota, leave out User:"))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn entity_of(parts: &[EntityData]) -> Result<Entity, Rejection> {
@@ -282,9 +308,9 @@ fn entity_of(parts: &[EntityData]) -> Result<Entity, Rejection> {
         *part = Some(entity_name.clone().map_or(Name::Default, Name::Only));
     }
     if let Some(Name::Only(address)) = &mut entity.ip {
-        match address.parse() {
-            Ok(parsed) => *address = address_name(parsed),
-            Err(_) => return invalid(format!("{address} is not a valid IP address")),
+        match parse_address(address) {
+            Some(parsed) => *address = address_name(parsed),
+            None => return invalid(format!("{address} is not a valid IP address")),
         }
     }
     match &entity {
