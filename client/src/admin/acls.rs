@@ -3,9 +3,11 @@
 use highwater_protocol::acl::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType};
 use highwater_protocol::message::create_acls_request::{AclCreation, CreateAclsRequest};
 use highwater_protocol::message::delete_acls_request::{DeleteAclsFilter, DeleteAclsRequest};
+use highwater_protocol::message::delete_acls_response::DeleteAclsFilterResult;
 use highwater_protocol::message::describe_acls_request::DescribeAclsRequest;
 
 use super::Admin;
+use super::results::only;
 use super::topics::missing_result;
 use crate::denial::Needs;
 use crate::error::{Error, Kind, Result, check_code};
@@ -70,6 +72,11 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn create_acls(&self, acls: &[Acl]) -> Result<()> {
+        self.create_each_acl(acls).await?.into_iter().collect()
+    }
+
+    /// Creates ACLs with one request, and returns the result of each.
+    pub async fn create_each_acl(&self, acls: &[Acl]) -> Result<Vec<Result<()>>> {
         let creation = |acl: &Acl| AclCreation {
             resource_type: acl.resource_type.number(),
             resource_name: acl.resource_name.clone(),
@@ -81,14 +88,19 @@ impl Admin {
         };
         let request = CreateAclsRequest { creations: acls.iter().map(creation).collect() };
         let response = self.client.call_controller(&request).await?;
-        for (result, acl) in response.results.iter().zip(acls) {
-            check_code(result.error_code, || format!("creating {acl:?}"), result.error_message.as_deref()).needs(
+        if response.results.len() != acls.len() {
+            return Err(missing_result());
+        }
+        let checked = response.results.iter().zip(acls).map(|(result, acl)| {
+            let Acl { permission, operation, principal, resource_name, .. } = acl;
+            let what = || format!("creating the ACL {permission} {operation} for {principal} on {resource_name}");
+            check_code(result.error_code, what, result.error_message.as_deref()).needs(
                 &self.client,
                 Operation::Alter,
                 "",
-            )?;
-        }
-        if response.results.len() == acls.len() { Ok(()) } else { Err(missing_result()) }
+            )
+        });
+        Ok(checked.collect())
     }
 
     /// Deletes the ACLs that a filter finds, and returns them.
@@ -102,7 +114,12 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn delete_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>> {
-        let filter = DeleteAclsFilter {
+        only(self.delete_each_acl(std::slice::from_ref(filter)).await?)
+    }
+
+    /// Deletes the ACLs that several filters find with one request, and returns the result of each filter.
+    pub async fn delete_each_acl(&self, filters: &[AclFilter]) -> Result<Vec<Result<Vec<Acl>>>> {
+        let deletion = |filter: &AclFilter| DeleteAclsFilter {
             resource_type_filter: filter.resource_type.map_or(ANY, ResourceType::number),
             resource_name_filter: filter.resource_name.clone(),
             pattern_type_filter: filter.pattern.number(),
@@ -111,8 +128,15 @@ impl Admin {
             operation: filter.operation.map_or(ANY, Operation::number),
             permission_type: filter.permission.map_or(ANY, Permission::number),
         };
-        let response = self.client.call_controller(&DeleteAclsRequest { filters: vec![filter] }).await?;
-        let result = response.filter_results.into_iter().next().ok_or_else(missing_result)?;
+        let request = DeleteAclsRequest { filters: filters.iter().map(deletion).collect() };
+        let response = self.client.call_controller(&request).await?;
+        if response.filter_results.len() != filters.len() {
+            return Err(missing_result());
+        }
+        Ok(response.filter_results.into_iter().map(|result| self.deleted_acls(result)).collect())
+    }
+
+    fn deleted_acls(&self, result: DeleteAclsFilterResult) -> Result<Vec<Acl>> {
         let what = || "deleting ACLs".to_owned();
         check_code(result.error_code, what, result.error_message.as_deref()).needs(
             &self.client,

@@ -3,10 +3,13 @@
 use highwater_protocol::acl::Operation;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreateTopicsRequest};
 use highwater_protocol::message::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
+use highwater_protocol::message::describe_configs_response::DescribeConfigsResult;
 use highwater_protocol::message::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
+use highwater_protocol::message::incremental_alter_configs_response::AlterConfigsResourceResponse;
 
+use super::results::in_order;
 use super::topics::missing_result;
 use super::{Admin, TIMEOUT_MS};
 use crate::denial::Needs;
@@ -150,7 +153,26 @@ impl Admin {
             ConfigResource::Broker(id) => self.client.connection(*id).await?.call_versioned(request).await?,
             _ => self.client.call_any_versioned(request).await?,
         };
-        let result = response.results.into_iter().next().ok_or_else(missing_result)?;
+        self.entries(resource, response.results.into_iter().next().ok_or_else(missing_result)?)
+    }
+
+    /// Returns all settings of each of these topics, with one request.
+    pub async fn describe_topic_configs(&self, topics: &[String]) -> Result<Vec<Result<Vec<ConfigEntry>>>> {
+        let resources: Vec<ConfigResource> = topics.iter().cloned().map(ConfigResource::Topic).collect();
+        let wanted = |(resource_type, resource_name)| DescribeConfigsResource {
+            resource_type,
+            resource_name,
+            configuration_keys: None,
+        };
+        let request = DescribeConfigsRequest {
+            resources: resources.iter().map(ConfigResource::parts).map(wanted).collect(),
+            ..DescribeConfigsRequest::default()
+        };
+        let results = in_order(topics, self.client.call_any(&request).await?.results, |one| one.resource_name.clone());
+        Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
+    }
+
+    fn entries(&self, resource: &ConfigResource, result: DescribeConfigsResult) -> Result<Vec<ConfigEntry>> {
         check_code(result.error_code, || format!("settings of {resource}"), result.error_message.as_deref()).needs(
             &self.client,
             Operation::DescribeConfigs,
@@ -226,7 +248,28 @@ impl Admin {
             ConfigResource::Broker(id) => self.client.call(*id, &request).await?,
             _ => self.client.call_controller(&request).await?,
         };
-        let result = response.responses.into_iter().next().ok_or_else(missing_result)?;
+        self.altered(resource, &response.responses.into_iter().next().ok_or_else(missing_result)?)
+    }
+
+    /// Does what [`Admin::alter_configs`] does for several topics with one request, and returns the result of each.
+    pub async fn alter_topic_configs(
+        &self,
+        topics: &[(&str, &[ConfigChange])],
+        validate_only: bool,
+    ) -> Result<Vec<Result<()>>> {
+        let wanted = |(name, changes): &(&str, &[ConfigChange])| {
+            let (resource_type, resource_name) = ConfigResource::Topic((*name).to_owned()).parts();
+            let configs = changes.iter().map(ConfigChange::alterable).collect();
+            AlterConfigsResource { resource_type, resource_name, configs }
+        };
+        let names: Vec<String> = topics.iter().map(|(name, _)| (*name).to_owned()).collect();
+        let request = IncrementalAlterConfigsRequest { resources: topics.iter().map(wanted).collect(), validate_only };
+        let response = self.client.call_controller(&request).await?;
+        let results = in_order(&names, response.responses, |one| one.resource_name.clone()).into_iter().zip(names);
+        Ok(results.map(|(result, name)| self.altered(&ConfigResource::Topic(name), &result?)).collect())
+    }
+
+    fn altered(&self, resource: &ConfigResource, result: &AlterConfigsResourceResponse) -> Result<()> {
         check_code(result.error_code, || format!("changing settings of {resource}"), result.error_message.as_deref())
             .needs(&self.client, Operation::AlterConfigs, &resource.parts().1)
     }

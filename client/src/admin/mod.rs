@@ -12,6 +12,7 @@ mod nodes;
 mod offsets;
 mod partitions;
 mod quotas;
+mod results;
 #[cfg(test)]
 mod tests;
 mod topics;
@@ -24,6 +25,8 @@ mod warnings;
 pub use highwater_protocol::acl::{
     Acl, AclFilter, CLUSTER, EVERYONE, Operation, PatternFilter, PatternType, Permission, ResourceType, WILDCARD,
 };
+
+pub use highwater_protocol::acl_host::AclHost;
 
 pub use cluster::{ClusterDescription, FORMATS, Feature, Quorum, QuorumMember, TRANSACTION_VERSION};
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource};

@@ -7,9 +7,12 @@ use highwater_protocol::message::alter_client_quotas_request::{EntityData, Entry
 use highwater_protocol::message::{AlterClientQuotasRequest, DescribeClientQuotasRequest};
 
 use super::Admin;
-use super::topics::missing_result;
+use super::results::{in_order, only};
 use crate::denial::Needs;
 use crate::error::{Result, check_code};
+
+/// New values of limits, by name. `None` removes a limit.
+type LimitChanges = BTreeMap<String, Option<f64>>;
 
 /// Whom a quota is for: names by type, which is `user`, `client-id` or `ip`. `None` stands for all without a quota of their own.
 ///
@@ -76,7 +79,7 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn alter_quota(&self, entity: &QuotaEntity, limits: &BTreeMap<String, Option<f64>>) -> Result<()> {
-        self.send_quota(entity, limits, false).await
+        only(self.alter_quotas(&[(entity, limits)], false).await?)
     }
 
     /// Checks whether [`Admin::alter_quota`] is possible, and changes nothing.
@@ -91,15 +94,16 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn check_quota(&self, entity: &QuotaEntity, limits: &BTreeMap<String, Option<f64>>) -> Result<()> {
-        self.send_quota(entity, limits, true).await
+        only(self.alter_quotas(&[(entity, limits)], true).await?)
     }
 
-    async fn send_quota(
+    /// Changes the limits of several entities with one request, and returns the result of each. With `validate_only`, only checks
+    /// them.
+    pub async fn alter_quotas(
         &self,
-        entity: &QuotaEntity,
-        limits: &BTreeMap<String, Option<f64>>,
+        changes: &[(&QuotaEntity, &LimitChanges)],
         validate_only: bool,
-    ) -> Result<()> {
+    ) -> Result<Vec<Result<()>>> {
         let part = |(kind, name): (&String, &Option<String>)| EntityData {
             entity_type: kind.clone(),
             entity_name: name.clone(),
@@ -109,15 +113,22 @@ impl Admin {
             value: value.unwrap_or_default(),
             remove: value.is_none(),
         };
-        let entry =
-            EntryData { entity: entity.iter().map(part).collect(), ops: limits.iter().map(operation).collect() };
-        let request = AlterClientQuotasRequest { entries: vec![entry], validate_only };
+        let entry = |(entity, limits): &(&QuotaEntity, &LimitChanges)| EntryData {
+            entity: entity.iter().map(part).collect(),
+            ops: limits.iter().map(operation).collect(),
+        };
+        let request = AlterClientQuotasRequest { entries: changes.iter().map(entry).collect(), validate_only };
         let response = self.client.call_controller(&request).await?;
-        let result = response.entries.into_iter().next().ok_or_else(missing_result)?;
-        check_code(result.error_code, || "changing a quota".to_owned(), result.error_message.as_deref()).needs(
-            &self.client,
-            Operation::AlterConfigs,
-            "",
-        )
+        let entities: Vec<QuotaEntity> = changes.iter().map(|(entity, _)| (*entity).clone()).collect();
+        let results = in_order(&entities, response.entries, |result| {
+            result.entity.iter().map(|part| (part.entity_type.clone(), part.entity_name.clone())).collect()
+        });
+        let checked = results.into_iter().map(|result| {
+            let result = result?;
+            let checked =
+                check_code(result.error_code, || "changing a quota".to_owned(), result.error_message.as_deref());
+            checked.needs(&self.client, Operation::AlterConfigs, "")
+        });
+        Ok(checked.collect())
     }
 }

@@ -12,6 +12,7 @@ use highwater_protocol::message::delete_records_request::{
 use highwater_protocol::message::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
 use uuid::Uuid;
 
+use super::results::{in_order, only};
 use super::{Admin, TIMEOUT_MS};
 use crate::cluster::Topic;
 use crate::denial::Needs;
@@ -80,23 +81,41 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn create_topic(&self, topic: NewTopic, validate_only: bool) -> Result<()> {
-        let name = topic.name.clone();
+        only(self.create_topics(&[&topic], validate_only).await?)
+    }
+
+    /// Creates several topics with one request, and returns the result of each. Brokers accept 10,000 partitions in a request.
+    pub async fn create_topics(&self, topics: &[&NewTopic], validate_only: bool) -> Result<Vec<Result<()>>> {
         let config = |(name, value)| CreatableTopicConfig { name, value: Some(value) };
-        let topic = CreatableTopic {
-            name: topic.name,
+        let creatable = |topic: &&NewTopic| CreatableTopic {
+            name: topic.name.clone(),
             num_partitions: topic.partitions,
             replication_factor: topic.replication,
             assignments: Vec::new(),
-            configs: topic.configs.into_iter().map(config).collect(),
+            configs: topic.configs.iter().cloned().map(config).collect(),
         };
-        let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, validate_only };
+        let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
+        let topics = topics.iter().map(creatable).collect();
+        let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
         let response = self.client.call_controller(&request).await?;
-        let result = response.topics.into_iter().next().ok_or_else(missing_result)?;
-        check_code(result.error_code, || format!("creating topic {name}"), result.error_message.as_deref()).needs(
-            &self.client,
-            Operation::Create,
-            &name,
-        )
+        let results = response.topics.into_iter().map(|one| (one.name, one.error_code, one.error_message));
+        Ok(self.topic_results(&names, results.collect(), "creating topic", Operation::Create))
+    }
+
+    /// Returns the result for each topic, out of the names, codes and messages of a response.
+    fn topic_results(
+        &self,
+        names: &[String],
+        results: Vec<(String, i16, Option<String>)>,
+        doing: &str,
+        operation: Operation,
+    ) -> Vec<Result<()>> {
+        let results = in_order(names, results, |(name, _, _)| name.clone()).into_iter().zip(names);
+        let checked = results.map(|(result, name)| {
+            let (_, code, message) = result?;
+            check_code(code, || format!("{doing} {name}"), message.as_deref()).needs(&self.client, operation, name)
+        });
+        checked.collect()
     }
 
     /// Deletes a topic.
@@ -108,19 +127,23 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
+        only(self.delete_topics(&[name.to_owned()]).await?)
+    }
+
+    /// Deletes several topics with one request, and returns the result of each.
+    pub async fn delete_topics(&self, names: &[String]) -> Result<Vec<Result<()>>> {
+        let state = |name: &String| DeleteTopicState { name: Some(name.clone()), topic_id: Uuid::nil() };
         let request = |version| {
-            let state = DeleteTopicState { name: Some(name.to_owned()), topic_id: Uuid::nil() };
-            let (topics, topic_names) =
-                if version >= 6 { (vec![state], Vec::new()) } else { (Vec::new(), vec![name.to_owned()]) };
+            let (topics, topic_names) = if version >= 6 {
+                (names.iter().map(state).collect(), Vec::new())
+            } else {
+                (Vec::new(), names.to_vec())
+            };
             DeleteTopicsRequest { topics, topic_names, timeout_ms: TIMEOUT_MS }
         };
-        let response = self.client.call_controller_versioned(request).await?;
-        let result = response.responses.into_iter().next().ok_or_else(missing_result)?;
-        check_code(result.error_code, || format!("deleting topic {name}"), result.error_message.as_deref()).needs(
-            &self.client,
-            Operation::Delete,
-            name,
-        )
+        let results = self.client.call_controller_versioned(request).await?.responses.into_iter();
+        let results = results.map(|one| (one.name.unwrap_or_default(), one.error_code, one.error_message));
+        Ok(self.topic_results(names, results.collect(), "deleting topic", Operation::Delete))
     }
 
     /// Returns all topics, ordered by name.
@@ -169,15 +192,19 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn create_partitions(&self, name: &str, total: i32, validate_only: bool) -> Result<()> {
-        let topic = CreatePartitionsTopic { name: name.to_owned(), count: total, assignments: None };
-        let request = CreatePartitionsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, validate_only };
+        only(self.grow_topics(&[(name, total)], validate_only).await?)
+    }
+
+    /// Does what [`Admin::create_partitions`] does for several topics with one request, and returns the result of each.
+    pub async fn grow_topics(&self, totals: &[(&str, i32)], validate_only: bool) -> Result<Vec<Result<()>>> {
+        let topic =
+            |&(name, count): &(&str, i32)| CreatePartitionsTopic { name: name.to_owned(), count, assignments: None };
+        let names: Vec<String> = totals.iter().map(|(name, _)| (*name).to_owned()).collect();
+        let topics = totals.iter().map(topic).collect();
+        let request = CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
         let response = self.client.call_controller(&request).await?;
-        let result = response.results.into_iter().next().ok_or_else(missing_result)?;
-        check_code(result.error_code, || format!("adding partitions to {name}"), result.error_message.as_deref()).needs(
-            &self.client,
-            Operation::Alter,
-            name,
-        )
+        let results = response.results.into_iter().map(|one| (one.name, one.error_code, one.error_message));
+        Ok(self.topic_results(&names, results.collect(), "adding partitions to", Operation::Alter))
     }
 
     /// Deletes the records below an offset in each of these partitions; -1 means the end. Returns the new log start of

@@ -170,6 +170,20 @@ fn mistakes_have_a_line_and_change_nothing() {
         (USAGE, "[topics.a]\npartitions\u{a0}= 1", "a non-breaking space"),
         (USAGE, "[[acls]]\nuser = 'a'\nallow = 'produce'\non = 'group:g'", "line 4: allow: produce is no operation"),
         (USAGE, "[quotas.'user:a']\nproduse = 1", "line 3: unknown key produse in user:a: did you mean produce?"),
+        (USAGE, "[[acls]]\nuser = []\ndeny = 'all'\non = 'cluster'", "line 3: user: the list is empty"),
+        (USAGE, "[[acls]]\nuser = [['a', 'b']]\ndeny = 'all'\non = 'cluster'", "one name in quotes, not an array"),
+        (USAGE, "[[acls]]\nuser = true\ndeny = 'all'\non = 'cluster'", "one name in quotes, not a boolean"),
+        (USAGE, "[[acls]]\nuser = 'a,b'\ndeny = 'all'\non = 'cluster'", "line 3: user: \"a,b\" names no user"),
+        (USAGE, "[[acls]]\nuser = 'user:a'\ndeny = 'all'\non = 'cluster'", "leave out user:"),
+        (USAGE, "[[acls]]\nuser = 'a'\ndeny = 'all'\non = 'group:a,group:b'", "would be one resource"),
+        (USAGE, "[[acls]]\nuser = 'a'\ndeny = 'all'\non = [['group:a', 'group:b']]", "line 5: on: write text"),
+        (USAGE, "[[acls]]\nuser = 'a'\ndeny = 'all'\non = 'cluster'\nhost = []", "line 6: host: the list is empty"),
+        (USAGE, "[[acls]]\nuser = 'a'\ndeny = 'all'\non = 'cluster'\nhost = 'db'", "line 6: host: no client can"),
+        (USAGE, "[users.a]\npassword_env = ['A', 'B']", "line 3: password_env: write one name in quotes"),
+        (USAGE, "[topics.a.settings.retention]", "line 2: retention: write a value"),
+        (USAGE, "[brokers.1]\n[brokers.01]", "line 3: 01: this broker is there twice"),
+        (USAGE, "[quotas.'user:a,user:b']\nproduce = 1", "line 2: user:a,user:b is not a user"),
+        (ERROR, "[topics.'a.b']\n[topics.a_b]", "line 3: topic a_b collides with topic a.b"),
         (ERROR, "[topics.old]\npartitions = 2", "line 3: topic old has 3 partitions, not 2"),
         (ERROR, "[topics.old]\nreplicas = 2", "line 3: topic old cannot have 2 replicas on 1 broker"),
         (ERROR, "[topics.a]\nreplicas = 2", "line 2: creating topic a: INVALID_REPLICATION_FACTOR"),
@@ -193,6 +207,45 @@ fn mistakes_have_a_line_and_change_nothing() {
     }
     assert_eq!(shop.export(), before);
     shop.broker.fails(NOT_FOUND, &["apply", "no-such-file.toml"]);
+}
+
+/// The list of users became the one user `ann,bob`.
+#[test]
+fn lists_of_users_and_hosts_mean_each_of_them() {
+    let shop = Shop::new();
+    let file =
+        "[[acls]]\nuser = ['ann', 'bob']\ndeny = 'consume'\non = 'topic:pay'\nhost = ['10.0.0.0/8', '0:0:0:0:0:0:0:1']";
+    let expected = "+ acl ann may not read topic:pay from 10.0.0.0/8\n+ acl ann may not read topic:pay from ::1\n\
+                    + acl bob may not read topic:pay from 10.0.0.0/8\n+ acl bob may not read topic:pay from ::1\n";
+    assert_eq!(shop.apply(file, &["--yes"], OK).text(), expected);
+    assert_eq!(shop.apply(shop.export(), &["--prune", "acls"], OK).text(), "");
+
+    let why = |host| shop.broker.ok(&["acl", "why", "bob", "read", "topic:pay", "--host", host], "").text().to_owned();
+    assert!(why("::ffff:10.1.2.3").contains("bob may not read topic:pay from 10.0.0.0/8"));
+    assert!(why("11.0.0.1").contains("no ACL allows it"));
+    shop.broker.ok(&["acl", "allow", "bob", "read", "topic:pay"], "");
+    assert!(shop.broker.ok(&["acl", "why", "bob", "read", "topic:pay"], "").stderr.contains("add --host"));
+    assert_eq!(shop.broker.ok(&["acl", "remove", "bob", "--host", "[0::1]", "--yes", "--json"], "").objects().len(), 1);
+}
+
+/// Each change had a request of its own, and was checked as if it were the only one.
+#[test]
+fn many_changes_are_checked_and_made_together() {
+    let shop = Shop::new();
+    let topics = |count, lines: &str| (0..count).map(|n| format!("[topics.t{n}]\n{lines}\n")).collect::<String>();
+    let too_many = shop.apply(topics(6, "partitions = 9000"), &["--yes"], ERROR).stderr;
+    assert!(too_many.contains("nothing was changed") && too_many.contains("54000 replicas"), "{too_many}");
+
+    let users: Vec<String> = (0..600).map(|n| format!("u{n}")).collect();
+    let quotas: String = users.iter().map(|user| format!("quotas.'user:{user}'.produce = 1\n")).collect();
+    let others = format!("acls = [{{ user = {users:?}, allow = 'read', on = 'topic:t0' }}]\n{quotas}");
+    let changes =
+        |file: &str, options: &[&str]| shop.apply(file, &[&["--yes", "--json"], options].concat(), OK).objects().len();
+    assert_eq!(changes(&format!("{others}{}", topics(3, "")), &[]), 1203);
+    let grown = format!("{others}{}", topics(4, "partitions = 2\nsettings.retention.ms = '1d'"));
+    assert_eq!([changes(&grown, &[]), changes(&grown, &[])], [7, 0]);
+    assert_eq!(changes("acls = []\n[topics]\n[quotas]", &["--prune", "topics,acls,quotas"]), 1204);
+    assert_eq!(shop.export(), "[settings]\n");
 }
 
 #[test]

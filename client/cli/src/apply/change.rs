@@ -1,15 +1,10 @@
-//! One difference between a file and a cluster: how it is shown, checked and made.
+//! One difference between a file and a cluster: what it is, and how it is shown.
 
 use std::collections::BTreeMap;
 
-use highwater_client::ScramMechanism;
-use highwater_client::admin::{
-    Acl, AclFilter, Admin, ConfigChange, ConfigResource, NewTopic, PatternFilter, QuotaEntity,
-};
+use highwater_client::admin::{Acl, ConfigChange, ConfigResource, NewTopic, QuotaEntity};
 use serde_json::{Value, json};
 
-use super::replicas;
-use crate::failure::Failure;
 use crate::output;
 
 /// A difference.
@@ -40,7 +35,7 @@ pub(super) struct Detail {
 
 /// What makes a change. It is not `Debug`, because it may hold a password.
 pub(super) enum Step {
-    CreateTopic(NewTopic),
+    CreateTopic { topic: NewTopic, partitions: Option<i32> },
     AddPartitions { topic: String, total: i32 },
     SetReplicas { topic: String, partitions: usize, replicas: usize },
     DeleteTopic(String),
@@ -79,48 +74,5 @@ impl std::fmt::Display for Change {
             let values = if self.action == Action::Create { to.to_owned() } else { format!("{from} -> {to}") };
             write!(out, "\n    {}", output::escaped(&format!("{key}: {values}")))
         })
-    }
-}
-
-impl Step {
-    /// Lets the cluster check the step, if Kafka's protocol has a way to.
-    pub(super) async fn check(&self, admin: &Admin) -> highwater_client::Result<()> {
-        match self {
-            Self::CreateTopic(topic) => admin.create_topic(topic.clone(), true).await,
-            Self::AddPartitions { topic, total } => admin.create_partitions(topic, *total, true).await,
-            Self::AlterSettings(resource, changes) => admin.alter_configs(resource, changes, true).await,
-            Self::AlterQuota(entity, limits) => admin.check_quota(entity, limits).await,
-            _ => Ok(()),
-        }
-    }
-
-    pub(super) async fn run(&self, admin: &Admin) -> Result<(), Failure> {
-        match self {
-            Self::CreateTopic(topic) => admin.create_topic(topic.clone(), false).await?,
-            Self::AddPartitions { topic, total } => admin.create_partitions(topic, *total, false).await?,
-            Self::SetReplicas { topic, partitions, replicas } => {
-                replicas::set(admin, topic, *partitions, *replicas).await?
-            }
-            Self::DeleteTopic(topic) => admin.delete_topic(topic).await?,
-            Self::AlterSettings(resource, changes) => admin.alter_configs(resource, changes, false).await?,
-            Self::SetPassword { user, password } => admin.set_password(user, password, &ScramMechanism::ALL).await?,
-            Self::DeleteUser(user) => admin.delete_user(user).await?,
-            Self::CreateAcl(acl) => admin.create_acls(std::slice::from_ref(acl)).await?,
-            Self::DeleteAcl(acl) => drop(admin.delete_acls(&exactly(acl)).await?),
-            Self::AlterQuota(entity, limits) => admin.alter_quota(entity, limits).await?,
-        }
-        Ok(())
-    }
-}
-
-fn exactly(acl: &Acl) -> AclFilter {
-    AclFilter {
-        resource_type: Some(acl.resource_type),
-        resource_name: Some(acl.resource_name.clone()),
-        pattern: PatternFilter::Only(acl.pattern_type),
-        principal: Some(acl.principal.clone()),
-        host: Some(acl.host.clone()),
-        operation: Some(acl.operation),
-        permission: Some(acl.permission),
     }
 }

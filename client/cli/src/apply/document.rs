@@ -105,6 +105,9 @@ impl<'a> Entry<'a> {
         for entry in self.entries()? {
             if entry.value.is_table() {
                 let below = entry.leaves()?.into_iter();
+                if below.as_slice().is_empty() {
+                    return Err(entry.mistake("write a value, not an empty table"));
+                }
                 leaves.extend(below.map(|leaf| Self { key: format!("{}.{}", entry.key, leaf.key), ..leaf }));
             } else {
                 leaves.push(entry);
@@ -119,8 +122,27 @@ impl<'a> Entry<'a> {
         array.iter().map(|one| Self { key: self.key.clone(), at: one.span().start, value: one.get_ref() }).collect()
     }
 
+    /// Returns the elements of an array, which must have some. A single value is a list of one.
+    pub(super) fn one_or_more(&self) -> Result<Vec<Self>, Mistake> {
+        Some(self.elements()).filter(|all| !all.is_empty()).ok_or_else(|| self.mistake("the list is empty"))
+    }
+
     /// Returns a value as text, and an array with commas between its elements.
-    pub(super) fn text(&self) -> Result<String, Mistake> {
+    pub(super) fn joined(&self) -> Result<String, Mistake> {
+        Ok(self.elements().iter().map(Self::text).collect::<Result<Vec<_>, _>>()?.join(","))
+    }
+
+    /// Returns a name. It needs quotes unless it is a decimal number, because TOML changes the spelling of other values.
+    pub(super) fn name(&self) -> Result<String, Mistake> {
+        match self.value {
+            DeValue::String(_) => self.text(),
+            DeValue::Integer(number) if number.radix() == 10 => self.text(),
+            _ => Err(self.mistake(format!("write one name in quotes, not {}", self.sort()))),
+        }
+    }
+
+    /// Returns a single value as text.
+    fn text(&self) -> Result<String, Mistake> {
         match self.value {
             DeValue::String(text) => Ok(text.trim().to_owned()),
             DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
@@ -128,12 +150,11 @@ impl<'a> Entry<'a> {
                 .map_err(|_| self.mistake("the number is too large")),
             DeValue::Float(number) => Ok(number.as_str().to_owned()),
             DeValue::Boolean(truth) => Ok(truth.to_string()),
-            DeValue::Array(_) => Ok(self.elements().iter().map(Self::text).collect::<Result<Vec<_>, _>>()?.join(",")),
             _ => Err(self.mistake(format!("write text or a number, not {}", self.sort()))),
         }
     }
 
-    /// Parses the value with a parser of the command line.
+    /// Parses a single value with a parser of the command line.
     pub(super) fn parsed<T>(&self, parse: impl Fn(&str) -> Result<T, String>) -> Result<T, Mistake> {
         parse(&self.text()?).map_err(|why| self.mistake(why))
     }

@@ -1,11 +1,11 @@
 //! `highwater export`: prints what a cluster has, as a file for `highwater apply`.
 
 use highwater_client::ErrorCode;
-use highwater_client::admin::{Acl, AclFilter, Admin, ConfigResource, Permission, Quota, WILDCARD};
+use highwater_client::admin::{Acl, AclFilter, Admin, ConfigEntry, ConfigResource, Permission, Quota, WILDCARD};
 
 use super::document::quoted;
-use super::file::Wanted;
-use super::{plan, replicas};
+use super::file::{Wanted, as_in_a_file};
+use super::{plan, replicas, requests};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{acl, output, quota, silence};
@@ -21,19 +21,23 @@ pub struct ExportArguments {
 pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let admin = client.admin();
-    let mut tables = vec![format!("[settings]\n{}", settings(&admin, ConfigResource::Cluster, "").await?)];
+    let mut tables = vec![format!("[settings]\n{}", settings(&admin, ConfigResource::Cluster).await?)];
     let cluster = admin.describe_cluster().await?;
     let silent = silence::silent_brokers(&client, &cluster).await;
     silent.keys().for_each(|id| eprintln!("broker {id} is silent: its own settings are left out"));
     for id in cluster.brokers.iter().map(|broker| broker.id).filter(|id| !silent.contains_key(id)) {
-        let own = settings(&admin, ConfigResource::Broker(id), "").await?;
+        let own = settings(&admin, ConfigResource::Broker(id)).await?;
         tables.extend((!own.is_empty()).then(|| format!("[brokers.{id}.settings]\n{own}")));
     }
     let moves = admin.reassignments().await?;
-    for topic in admin.list_topics().await?.into_iter().filter(|topic| !topic.is_internal) {
+    let topics: Vec<_> = admin.list_topics().await?.into_iter().filter(|topic| !topic.is_internal).collect();
+    let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
+    let of_topic = |name: &str, entries: Vec<_>| lines(&ConfigResource::Topic(name.to_owned()), &entries, "settings.");
+    let of_topics = requests::topic_settings(&admin, &names, of_topic).await?;
+    for topic in topics {
         let (name, partitions) = (key(&topic.name), topic.partitions.len());
         let replicas = replicas::targets(&topic, &moves).iter().map(Vec::len).max().unwrap_or(1);
-        let own = settings(&admin, ConfigResource::Topic(topic.name), "settings.").await?;
+        let own = &of_topics[&topic.name];
         tables.push(format!("[topics.{name}]\npartitions = {partitions}\nreplicas = {replicas}\n{own}"));
     }
     for user in admin.list_users().await? {
@@ -49,18 +53,23 @@ pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
     output::write(tables.join("\n").as_bytes())
 }
 
-async fn settings(admin: &Admin, resource: ConfigResource, prefix: &str) -> Result<String, Failure> {
-    let own = plan::own_settings(&resource, &admin.describe_configs(&resource, None, false).await?);
-    Ok(own.iter().map(|(name, value)| format!("{prefix}{} = {}\n", quoted(name), quoted(value))).collect())
+async fn settings(admin: &Admin, resource: ConfigResource) -> Result<String, Failure> {
+    Ok(lines(&resource, &admin.describe_configs(&resource, None, false).await?, ""))
+}
+
+fn lines(resource: &ConfigResource, entries: &[ConfigEntry], prefix: &str) -> String {
+    let own = plan::own_settings(resource, entries);
+    own.iter().map(|(name, value)| format!("{prefix}{} = {}\n", quoted(name), quoted(value))).collect()
 }
 
 fn acl_table(acl: &Acl) -> Option<String> {
     let permission = if acl.permission == Permission::Allow { "allow" } else { "deny" };
-    let (user, on) = (quoted(acl::user(&acl.principal)), quoted(&acl::Resource::from(acl).to_string()));
+    let user = Some(acl::user(&acl.principal)).filter(|user| acl::check_user(user).is_ok()).unwrap_or(&acl.principal);
+    let (user, on) = (quoted(user), quoted(&acl::Resource::from(acl).to_string()));
     let host = if acl.host == WILDCARD { String::new() } else { format!("host = {}\n", quoted(&acl.host)) };
     let operation = quoted(&acl::operation_name(acl.operation));
     let table = format!("[[acls]]\nuser = {user}\n{permission} = {operation}\non = {on}\n{host}");
-    if_read_back(table, |read| read.acls.contains_key(acl))
+    if_read_back(table, |read| read.acls.contains_key(&as_in_a_file(acl)))
 }
 
 fn quota_table(Quota { entity, limits }: &Quota) -> Option<String> {

@@ -1,10 +1,10 @@
 //! What a file says that a cluster should have. Its words for ACLs, quotas and units are those of the other commands.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use highwater_client::admin::{Acl, ConfigResource, Permission, QuotaEntity};
+use highwater_client::admin::{Acl, AclHost, ConfigResource, Permission, QuotaEntity};
+use highwater_protocol::capacity::{MAX_ACLS, check_length};
 
 use super::Prune;
 use super::document::{self, Entry, Mistake};
@@ -78,6 +78,9 @@ impl Wanted {
             .map_err(|_| entry.mistake("write the id of a broker, as in [brokers.2.settings]"))?;
         let [own] = entry.fields(["settings"])?;
         let own = own.as_ref().map(settings).transpose()?.unwrap_or_default();
+        if self.brokers.iter().any(|(other, _, _)| *other == ConfigResource::Broker(id)) {
+            return Err(entry.mistake("this broker is there twice"));
+        }
         self.brokers.push((ConfigResource::Broker(id), entry.at, own));
         Ok(())
     }
@@ -96,14 +99,15 @@ impl Wanted {
 
     fn add_user(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let name = user::new_user(&entry.key).map_err(|why| entry.mistake(why))?;
+        check_length("the user's name", &name).map_err(|why| Mistake::new(entry.at, why))?;
         if let Some(plain) = entry.entries()?.iter().find(|one| one.key.eq_ignore_ascii_case("password")) {
             return Err(
                 plain.mistake("keep it out of this file: name a variable with password_env, or a password_file")
             );
         }
         let password = match entry.fields(["password_env", "password_file"])? {
-            [Some(variable), None] => Some(Password::Variable(variable.text()?)),
-            [None, Some(file)] => Some(Password::File(file.text()?.into())),
+            [Some(variable), None] => Some(Password::Variable(variable.name()?)),
+            [None, Some(file)] => Some(Password::File(file.name()?.into())),
             [None, None] => None,
             [Some(_), Some(_)] => return Err(entry.mistake("write password_env or password_file, not both")),
         };
@@ -112,11 +116,7 @@ impl Wanted {
     }
 
     fn add_quota(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
-        let mut entity = quota::entity(entry.key.trim()).map_err(|why| Mistake::new(entry.at, why))?;
-        // Brokers report an address in its shortest spelling.
-        if let Some(Some(address)) = entity.get_mut("ip") {
-            *address = address.parse().map_or_else(|_| address.clone(), |ip: IpAddr| ip.to_canonical().to_string());
-        }
+        let entity = quota::entity(entry.key.trim()).map_err(|why| Mistake::new(entry.at, why))?;
         let limits = entry.fields(quota::LIMITS.map(|(own, _)| own))?.into_iter().zip(quota::LIMITS);
         let limits =
             limits.filter_map(|(limit, (own, _))| Some(limit?.parsed(|text| quota::limit(&format!("{own}={text}")))));
@@ -133,19 +133,30 @@ impl Wanted {
             (None, Some(operations)) => (Permission::Deny, operations),
             _ => return Err(entry.mistake("write either allow or deny, as in allow = \"consume\"")),
         };
-        let user = user.map(|user| user.text()).transpose()?.filter(|user| !user.is_empty());
-        let user = user.ok_or_else(|| entry.mistake("name a user, as in user = \"billing\""))?;
+        let no_user = || entry.mistake("name a user, as in user = \"billing\", or several in a list");
+        let mut users = Vec::new();
+        for user in user.ok_or_else(no_user)?.one_or_more()? {
+            let name = Some(user.name()?).filter(|name| !name.is_empty()).ok_or_else(no_user)?;
+            acl::check_user(&name).map_err(|why| user.mistake(why))?;
+            users.push(name);
+        }
         let resources: Vec<acl::Resource> =
             on.iter().flat_map(Entry::elements).map(|one| one.parsed(str::parse)).collect::<Result<_, _>>()?;
         if resources.is_empty() {
             return Err(entry.mistake("name resources, as in on = [\"topic:orders\", \"group:billing\"]"));
         }
-        let address = |text: &str| text.parse::<IpAddr>().map_err(|_| format!("{text} is not an IP address"));
-        let host = host.map(|host| host.parsed(address)).transpose()?;
-        let acls = operations.parsed(|words| {
-            acl::rules(permission, &user, words, &resources, host).map_err(|failure| failure.to_string())
-        })?;
-        self.acls.extend(acls.into_iter().map(|acl| (acl, entry.at)));
+        let hosts: Vec<AclHost> = match host {
+            Some(hosts) => hosts.one_or_more()?.iter().map(|host| host.parsed(str::parse)).collect::<Result<_, _>>()?,
+            None => vec![AclHost::All],
+        };
+        let words = operations.joined()?;
+        for (user, host) in users.iter().flat_map(|user| hosts.iter().map(move |host| (user, *host))) {
+            let acls = acl::rules(permission, user, &words, &resources, host).map_err(|why| operations.mistake(why))?;
+            self.acls.extend(acls.into_iter().map(|acl| (acl, entry.at)));
+            if self.acls.len() > MAX_ACLS {
+                return Err(entry.mistake(format!("the file makes more than {MAX_ACLS} ACLs, which is the limit")));
+            }
+        }
         Ok(())
     }
 }
@@ -154,12 +165,17 @@ fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
     let mut settings = Settings::new();
     for leaf in table.leaves()? {
         let name = leaf.key.trim().to_lowercase();
-        let value = units::setting(&name, &leaf.text()?).map_err(|why| Mistake::new(leaf.at, why))?;
+        let value = units::setting(&name, &leaf.joined()?).map_err(|why| Mistake::new(leaf.at, why))?;
         if settings.insert(name, (leaf.at, value)).is_some() {
             return Err(leaf.mistake("this setting is there twice"));
         }
     }
     Ok(settings)
+}
+
+/// Returns an ACL as a file would make it: with the shortest spelling of its host.
+pub(super) fn as_in_a_file(acl: &Acl) -> Acl {
+    Acl { host: acl.host.parse().map_or_else(|_| acl.host.clone(), |host: AclHost| host.to_string()), ..acl.clone() }
 }
 
 impl Password {

@@ -1,7 +1,7 @@
 //! `highwater apply` and `highwater export`: topics, settings, users, ACLs and quotas as one TOML file.
 //!
 //! `apply` reads the file (`file`), compares it with the cluster (`plan`), lets the cluster check each change, shows them, and only
-//! then makes them (`change`). A second run finds nothing to do, and after a failure it does what is left.
+//! then makes them (`requests`). A second run finds nothing to do, and after a failure it does what is left.
 
 mod change;
 mod document;
@@ -9,8 +9,12 @@ mod export;
 mod file;
 mod plan;
 mod replicas;
+mod requests;
+mod together;
 
 use std::path::PathBuf;
+
+use highwater_client::admin::Admin;
 
 use self::change::{Action, Change};
 pub(crate) use self::export::{ExportArguments, run as export};
@@ -80,11 +84,25 @@ pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
         let among =
             if deletions > 0 { format!(", with {}", output::count(deletions, "deletion")) } else { String::new() };
         confirm::destruction(&format!("make {count}{among}"), arguments.yes)?;
-        for (done, change) in changes.iter().enumerate() {
-            let stopped = |why| Failure::error(format!("made {done} of {count}; run this again for the rest: {why}"));
-            change.step.run(&admin).await.map_err(stopped)?;
-        }
+        make(&admin, &changes).await?;
         eprintln!("made {count}");
+    }
+    Ok(())
+}
+
+/// Makes the changes, and stops after the first request in which one fails.
+async fn make(admin: &Admin, changes: &[Change]) -> Result<(), Failure> {
+    let stopped = |done: usize, why: String| {
+        let count = output::count(changes.len(), "change");
+        Failure::error(format!("made {done} of {count}; run this again for the rest: {why}"))
+    };
+    let mut done = 0;
+    for batch in requests::batches(changes) {
+        let results = batch.run(admin).await.map_err(|why| stopped(done, why.to_string()))?;
+        done += results.iter().filter(|result| result.is_ok()).count();
+        if let Some(error) = results.into_iter().find_map(Result::err) {
+            return Err(stopped(done, Failure::from(error).to_string()));
+        }
     }
     Ok(())
 }

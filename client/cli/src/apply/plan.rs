@@ -8,15 +8,16 @@ use highwater_client::admin::{AclFilter, Admin, ConfigChange, ConfigEntry, Confi
 
 use super::change::{Action, Change, Detail, Step};
 use super::document::Mistake;
-use super::file::{Settings, Wanted, WantedTopic};
-use super::{ApplyArguments, Prune, replicas};
+use super::file::{Settings, Wanted, WantedTopic, as_in_a_file};
+use super::together::{self, Totals};
+use super::{ApplyArguments, Prune, replicas, requests};
 use crate::failure::Failure;
 use crate::{acl, output, quota, suggestion};
 
 /// The result of a comparison. With a mistake, no change may be made.
 #[derive(Default)]
 pub(super) struct Plan {
-    /// In the order in which to make them.
+    /// In the order in which to show them.
     pub(super) changes: Vec<Change>,
     pub(super) mistakes: Vec<Mistake>,
 }
@@ -25,20 +26,36 @@ struct Comparison<'a> {
     admin: &'a Admin,
     arguments: &'a ApplyArguments,
     plan: Plan,
+    /// Where the file says each change that the cluster can check, and its settings, by the change's position.
+    places: BTreeMap<usize, (Option<usize>, Option<&'a Settings>)>,
+    /// The settings that topics have, once they are known.
+    topic_settings: Vec<ConfigEntry>,
+    totals: Totals,
+}
+
+/// What a comparison needs of the settings of an existing topic.
+struct CurrentSettings {
+    own: BTreeMap<String, String>,
+    is_protected: bool,
 }
 
 /// Returns the changes that make the cluster as the file says.
 pub(super) async fn compare(admin: &Admin, wanted: &Wanted, arguments: &ApplyArguments) -> Result<Plan, Failure> {
-    let mut comparison = Comparison { admin, arguments, plan: Plan::default() };
-    // Users and ACLs come first: the right to change them cannot be checked, so its lack should stop the first change.
+    let mut comparison = Comparison {
+        admin,
+        arguments,
+        plan: Plan::default(),
+        places: BTreeMap::new(),
+        topic_settings: Vec::new(),
+        totals: Totals::default(),
+    };
     comparison.users(wanted).await?;
     comparison.acls(wanted).await?;
     comparison.quotas(wanted).await?;
-    // The settings of brokers are the defaults of new topics.
     comparison.brokers(wanted).await?;
     comparison.topics(wanted).await?;
+    comparison.check().await?;
     let mut plan = comparison.plan;
-    // Deletions come last, and among them those that may take this client's own rights.
     plan.changes.sort_by_key(|change| match change.step {
         Step::DeleteTopic(_) => 1,
         Step::DeleteUser(_) => 2,
@@ -60,7 +77,7 @@ pub(super) fn own_settings(resource: &ConfigResource, entries: &[ConfigEntry]) -
     own.filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?))).collect()
 }
 
-impl Comparison<'_> {
+impl<'a> Comparison<'a> {
     fn prunes(&self, kind: Prune) -> bool {
         self.arguments.prune.contains(&kind)
     }
@@ -74,13 +91,30 @@ impl Comparison<'_> {
         self.plan.changes.push(Change { action, kind, name: name.to_owned(), details, step });
     }
 
-    /// Lets the cluster check the last change. A rejection gets the line of the setting that it names, or else `at`.
-    async fn check(&mut self, at: Option<usize>, settings: &Settings) {
-        let Some(change) = self.plan.changes.last() else { return };
-        let Err(error) = change.step.check(self.admin).await else { return };
-        let text = error.to_string();
-        let named = settings.iter().filter(|(name, _)| text.contains(*name)).max_by_key(|(name, _)| name.len());
-        self.reject(named.map(|(_, (at, _))| *at).or(at), text);
+    /// Notes where the file says the last change.
+    fn place(&mut self, at: Option<usize>, settings: Option<&'a Settings>) {
+        self.places.insert(self.plan.changes.len() - 1, (at, settings));
+    }
+
+    /// Lets the cluster check the changes. A rejection gets the line of the setting that it names, or else that of the change.
+    async fn check(&mut self) -> Result<(), Failure> {
+        for batch in requests::batches(&self.plan.changes) {
+            for (position, result) in batch.positions.iter().zip(batch.check(self.admin).await?) {
+                let Err(error) = result else { continue };
+                let text = error.to_string();
+                let (at, settings) = self.places.get(position).copied().unwrap_or_default();
+                let named = settings.into_iter().flatten().filter(|(name, _)| text.contains(*name));
+                let at = named.max_by_key(|(name, _)| name.len()).map(|(_, (at, _))| *at).or(at);
+                self.plan.mistakes.push(Mistake { at, text });
+            }
+        }
+        // Apache Kafka, which has other limits, cannot describe nodes.
+        if self.totals != Totals::default()
+            && let Ok(described) = self.admin.describe_nodes().await
+        {
+            self.plan.mistakes.extend(self.totals.beyond_limits(described.nodes.len().max(1)));
+        }
+        Ok(())
     }
 
     async fn users(&mut self, wanted: &Wanted) -> Result<(), Failure> {
@@ -88,6 +122,8 @@ impl Comparison<'_> {
             return Ok(());
         }
         let existing: BTreeSet<String> = self.admin.list_users().await?.into_iter().map(|user| user.name).collect();
+        let new = wanted.users.keys().filter(|user| !existing.contains(*user)).count();
+        self.totals.users = if new > 0 { existing.len() + new } else { 0 };
         for (user, (at, password)) in &wanted.users {
             let (action, details) = match existing.contains(user) {
                 false => (Action::Create, Vec::new()),
@@ -123,12 +159,14 @@ impl Comparison<'_> {
         if wanted.acls.is_empty() && !self.prunes(Prune::Acls) {
             return Ok(());
         }
-        let existing: BTreeSet<_> = self.admin.list_acls(&AclFilter::default()).await?.into_iter().collect();
-        for new in wanted.acls.keys().filter(|acl| !existing.contains(acl)) {
+        let existing = self.admin.list_acls(&AclFilter::default()).await?;
+        let meanings: BTreeSet<_> = existing.iter().map(as_in_a_file).collect();
+        for new in wanted.acls.keys().filter(|acl| !meanings.contains(acl)) {
+            self.totals.acls = self.totals.acls.max(existing.len()) + 1;
             self.add(Action::Create, "acl", &acl::sentence(new), Vec::new(), Step::CreateAcl(new.clone()));
         }
         let prunes = self.prunes(Prune::Acls);
-        for old in existing.into_iter().filter(|acl| prunes && !wanted.acls.contains_key(acl)) {
+        for old in existing.into_iter().filter(|acl| prunes && !wanted.acls.contains_key(&as_in_a_file(acl))) {
             self.add(Action::Delete, "acl", &acl::sentence(&old), Vec::new(), Step::DeleteAcl(old));
         }
         Ok(())
@@ -158,13 +196,16 @@ impl Comparison<'_> {
                 (_, None) => Action::Delete,
                 _ => Action::Change,
             };
+            if action == Action::Create {
+                self.totals.quotas = self.totals.quotas.max(existing.len()) + 1;
+            }
             self.add(action, "quota", &quota::entity_text(entity), details, Step::AlterQuota(entity.clone(), limits));
-            self.check(after.map(|(at, _)| *at), &Settings::new()).await;
+            self.place(after.map(|(at, _)| *at), None);
         }
         Ok(())
     }
 
-    async fn brokers(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+    async fn brokers(&mut self, wanted: &'a Wanted) -> Result<(), Failure> {
         if wanted.brokers.is_empty() {
             return Ok(());
         }
@@ -183,9 +224,9 @@ impl Comparison<'_> {
                 ConfigResource::Broker(id) => ("broker", id.to_string()),
                 _ => ("settings", "of all brokers".to_owned()),
             };
-            if self.are_known(settings, &known) {
+            if are_known(settings, &known, &mut self.plan.mistakes) {
                 let entries = self.admin.describe_configs(resource, None, false).await?;
-                self.settings(resource, (name.0, &name.1), *at, settings, &entries).await;
+                self.settings(resource, (name.0, &name.1), *at, settings, &own_settings(resource, &entries));
             }
         }
         Ok(())
@@ -202,34 +243,14 @@ impl Comparison<'_> {
         Err(failure)
     }
 
-    /// Rejects settings that do not exist, which brokers may accept, and secret ones, which cannot be compared or shown.
-    fn are_known(&mut self, settings: &Settings, known: &[ConfigEntry]) -> bool {
-        let before = self.plan.mistakes.len();
-        for (name, (at, _)) in settings {
-            match known.iter().find(|entry| entry.name == *name) {
-                Some(entry) if entry.is_sensitive => {
-                    self.reject(Some(*at), format!("{name} is secret: set it in the configuration of each node"));
-                }
-                Some(_) => {}
-                None => {
-                    let near = suggestion::nearest(name, known.iter().map(|entry| entry.name.as_str()));
-                    let hint = near.map(|near| format!(": did you mean {near}?")).unwrap_or_default();
-                    self.reject(Some(*at), format!("unknown setting {name}{hint}"));
-                }
-            }
-        }
-        self.plan.mistakes.len() == before
-    }
-
-    async fn settings(
+    fn settings(
         &mut self,
         resource: &ConfigResource,
         (kind, name): (&'static str, &str),
         at: usize,
-        wanted: &Settings,
-        entries: &[ConfigEntry],
+        wanted: &'a Settings,
+        own: &BTreeMap<String, String>,
     ) {
-        let own = own_settings(resource, entries);
         let (mut details, mut changes) = (Vec::new(), Vec::new());
         for (key, (_, to)) in wanted.iter().filter(|(key, (_, to))| own.get(*key) != Some(to)) {
             details.push(Detail::new(key, own.get(key), Some(to)));
@@ -241,34 +262,61 @@ impl Comparison<'_> {
         }
         if !changes.is_empty() {
             self.add(Action::Change, kind, name, details, Step::AlterSettings(resource.clone(), changes));
-            self.check(Some(at), wanted).await;
+            self.place(Some(at), Some(wanted));
         }
     }
 
-    async fn topics(&mut self, wanted: &Wanted) -> Result<(), Failure> {
+    async fn topics(&mut self, wanted: &'a Wanted) -> Result<(), Failure> {
         let existing = self.admin.list_topics().await?;
         let existing: BTreeMap<&String, &Topic> = existing.iter().map(|topic| (&topic.name, topic)).collect();
+        self.plan.mistakes.extend(together::collisions(wanted, &existing));
+        self.totals.replicas = together::total_replicas(wanted, &existing);
+
+        let is_pruned =
+            |old: &Topic| self.prunes(Prune::Topics) && !old.is_internal && !wanted.topics.contains_key(&old.name);
+        let pruned: Vec<String> = existing.values().filter(|old| is_pruned(old)).map(|old| old.name.clone()).collect();
+        let compared = wanted.topics.iter().filter(|(name, topic)| {
+            existing.contains_key(name) && (!topic.settings.is_empty() || self.prunes(Prune::Settings))
+        });
+        let names: Vec<String> = compared.map(|(name, _)| name).chain(&pruned).cloned().collect();
+        let current = self.current_settings(&names).await?;
+
         for (name, topic) in &wanted.topics {
             match existing.get(name) {
-                Some(now) => self.change_topic(now, topic).await?,
+                Some(now) => self.change_topic(now, current.get(name), topic).await?,
                 None => self.create_topic(name, topic).await,
             }
         }
-        let prunes = self.prunes(Prune::Topics);
-        for old in existing.values().filter(|old| prunes && !old.is_internal && !wanted.topics.contains_key(&old.name))
-        {
-            let entries = self.admin.describe_configs(&ConfigResource::Topic(old.name.clone()), None, false).await?;
-            let is_true =
-                |entry: &ConfigEntry| entry.value.as_ref().is_some_and(|value| value.eq_ignore_ascii_case("true"));
-            if entries.iter().any(|entry| entry.name == "delete.protection" && is_true(entry)) {
-                self.reject(None, format!("--prune would delete topic {}, which has delete.protection=true", old.name));
+        if !pruned.is_empty() && self.is_deletion_disabled().await {
+            self.reject(None, "--prune would delete topics, and the cluster has delete.topic.enable=false".to_owned());
+        }
+        for name in pruned {
+            if current[&name].is_protected {
+                self.reject(None, format!("--prune would delete topic {name}, which has delete.protection=true"));
             }
-            self.add(Action::Delete, "topic", &old.name, Vec::new(), Step::DeleteTopic(old.name.clone()));
+            self.add(Action::Delete, "topic", &name, Vec::new(), Step::DeleteTopic(name.clone()));
         }
         Ok(())
     }
 
-    async fn create_topic(&mut self, name: &str, wanted: &WantedTopic) {
+    async fn current_settings(&mut self, topics: &[String]) -> Result<BTreeMap<String, CurrentSettings>, Failure> {
+        let keep = |name: &str, entries: Vec<ConfigEntry>| {
+            let own = own_settings(&ConfigResource::Topic(name.to_owned()), &entries);
+            let is_protected = has_value(&entries, "delete.protection", "true");
+            self.topic_settings = entries;
+            CurrentSettings { own, is_protected }
+        };
+        requests::topic_settings(self.admin, topics, keep).await
+    }
+
+    /// It is not, as far as a client knows that may not see the settings of brokers.
+    async fn is_deletion_disabled(&self) -> bool {
+        let brokers = replicas::live_brokers(self.admin).await.unwrap_or_default();
+        let entries = self.settings_of_any(&brokers.iter().map(|broker| broker.id).collect::<Vec<_>>()).await;
+        entries.is_ok_and(|entries| has_value(&entries, "delete.topic.enable", "false"))
+    }
+
+    async fn create_topic(&mut self, name: &str, wanted: &'a WantedTopic) {
         let (mut topic, mut details) = (NewTopic::new(name), Vec::new());
         if let Some((_, partitions)) = wanted.partitions {
             topic = topic.partitions(partitions);
@@ -278,27 +326,35 @@ impl Comparison<'_> {
             topic = topic.replication(replicas);
             details.push(Detail::new("replicas", None, Some(replicas)));
         }
-        // If this fails, so does the check below. The list is empty if this client may not see settings.
-        let known = self.admin.settings_of_new_topic(name).await.unwrap_or_default();
-        if !known.is_empty() && !self.are_known(&wanted.settings, &known) {
+        if self.topic_settings.is_empty() && !wanted.settings.is_empty() {
+            // If this fails, so does the check of the topic. The list is empty if this client may not see settings.
+            self.topic_settings = self.admin.settings_of_new_topic(name).await.unwrap_or_default();
+        }
+        let known = &self.topic_settings;
+        if !known.is_empty() && !are_known(&wanted.settings, known, &mut self.plan.mistakes) {
             return;
         }
         for (key, (_, value)) in &wanted.settings {
             topic = topic.config(key, value);
             details.push(Detail::new(key, None, Some(value)));
         }
-        self.add(Action::Create, "topic", name, details, Step::CreateTopic(topic));
-        self.check(Some(wanted.at), &wanted.settings).await;
+        let partitions = wanted.partitions.map(|(_, count)| count);
+        self.add(Action::Create, "topic", name, details, Step::CreateTopic { topic, partitions });
+        self.place(Some(wanted.at), Some(&wanted.settings));
     }
 
-    async fn change_topic(&mut self, now: &Topic, wanted: &WantedTopic) -> Result<(), Failure> {
+    async fn change_topic(
+        &mut self,
+        now: &Topic,
+        current: Option<&CurrentSettings>,
+        wanted: &'a WantedTopic,
+    ) -> Result<(), Failure> {
         let (name, mut partitions) = (&now.name, now.partitions.len());
-        if !wanted.settings.is_empty() || self.prunes(Prune::Settings) {
+        if let Some(current) = current
+            && are_known(&wanted.settings, &self.topic_settings, &mut self.plan.mistakes)
+        {
             let resource = ConfigResource::Topic(name.clone());
-            let entries = self.admin.describe_configs(&resource, None, false).await?;
-            if self.are_known(&wanted.settings, &entries) {
-                self.settings(&resource, ("topic", name), wanted.at, &wanted.settings, &entries).await;
-            }
+            self.settings(&resource, ("topic", name), wanted.at, &wanted.settings, &current.own);
         }
         if let Some((at, total)) = wanted.partitions {
             let before = std::mem::replace(&mut partitions, usize::try_from(total).unwrap_or_default());
@@ -308,7 +364,7 @@ impl Comparison<'_> {
             } else if partitions > before {
                 let details = vec![Detail::new("partitions", Some(before), Some(partitions))];
                 self.add(Action::Change, "topic", name, details, Step::AddPartitions { topic: name.clone(), total });
-                self.check(Some(at), &Settings::new()).await;
+                self.place(Some(at), None);
             }
         }
         match wanted.replicas {
@@ -338,4 +394,28 @@ impl Comparison<'_> {
         self.add(Action::Change, "topic", &now.name, details, Step::SetReplicas { topic, partitions, replicas });
         Ok(())
     }
+}
+
+/// Rejects settings that do not exist, which brokers may accept, and secret ones, which cannot be compared or shown.
+fn are_known(settings: &Settings, known: &[ConfigEntry], mistakes: &mut Vec<Mistake>) -> bool {
+    let before = mistakes.len();
+    for (name, (at, _)) in settings {
+        match known.iter().find(|entry| entry.name == *name) {
+            Some(entry) if entry.is_sensitive => {
+                mistakes.push(Mistake::new(*at, format!("{name} is secret: set it in the configuration of each node")));
+            }
+            Some(_) => {}
+            None => {
+                let near = suggestion::nearest(name, known.iter().map(|entry| entry.name.as_str()));
+                let hint = near.map(|near| format!(": did you mean {near}?")).unwrap_or_default();
+                mistakes.push(Mistake::new(*at, format!("unknown setting {name}{hint}")));
+            }
+        }
+    }
+    mistakes.len() == before
+}
+
+fn has_value(entries: &[ConfigEntry], name: &str, value: &str) -> bool {
+    let found = entries.iter().find(|entry| entry.name == name).and_then(|entry| entry.value.as_ref());
+    found.is_some_and(|found| found.trim().eq_ignore_ascii_case(value))
 }

@@ -1,0 +1,185 @@
+//! Checks and makes changes, and reads settings, with one request for many of a kind.
+
+use std::collections::BTreeMap;
+
+use highwater_client::admin::{Admin, ConfigEntry, ConfigResource};
+use highwater_client::{ErrorCode, ScramMechanism};
+
+use super::change::{Change, Step};
+use super::replicas;
+use crate::failure::Failure;
+
+/// Most changes in one request.
+const CHANGES_PER_REQUEST: usize = 500;
+/// Most new partitions in a request with several topics, so that they get their leaders within its timeout.
+const PARTITIONS_PER_REQUEST: usize = 1000;
+
+/// The kinds of steps, in the order in which they are made. Users and ACLs come first: the right to change them cannot be
+/// checked, so its lack should stop the first change. The settings of brokers are the defaults of new topics. Deletions come last,
+/// and among them those that may take this client's own rights.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    Passwords,
+    NewAcls,
+    Quotas,
+    BrokerSettings,
+    TopicSettings,
+    NewTopics,
+    Partitions,
+    Replicas,
+    OldTopics,
+    OldUsers,
+    OldAcls,
+}
+
+/// Steps of one kind, for one request.
+pub(super) struct Batch<'a> {
+    phase: Phase,
+    steps: Vec<&'a Step>,
+    /// The position of each step among all changes.
+    pub(super) positions: Vec<usize>,
+    partitions: usize,
+}
+
+/// Returns the requests that make these changes, in order.
+pub(super) fn batches(changes: &[Change]) -> Vec<Batch<'_>> {
+    let mut steps: Vec<(usize, &Step)> = changes.iter().map(|change| &change.step).enumerate().collect();
+    steps.sort_by_key(|(_, step)| phase(step));
+    let mut batches: Vec<Batch<'_>> = Vec::new();
+    for (position, step) in steps {
+        let (phase, partitions) = (phase(step), new_partitions(step));
+        match batches.last_mut().filter(|batch| batch.has_room(phase, partitions)) {
+            Some(batch) => {
+                batch.steps.push(step);
+                batch.positions.push(position);
+                batch.partitions += partitions;
+            }
+            None => batches.push(Batch { phase, steps: vec![step], positions: vec![position], partitions }),
+        }
+    }
+    batches
+}
+
+impl Batch<'_> {
+    /// Lets the cluster check the steps, if Kafka's protocol has a way to. Returns the result of each.
+    pub(super) async fn check(&self, admin: &Admin) -> Result<Vec<highwater_client::Result<()>>, Failure> {
+        match self.phase {
+            Phase::Quotas | Phase::BrokerSettings | Phase::TopicSettings | Phase::NewTopics | Phase::Partitions => {
+                self.send(admin, true).await
+            }
+            _ => Ok(vec![Ok(()); self.steps.len()]),
+        }
+    }
+
+    /// Makes the steps. Returns the result of each.
+    pub(super) async fn run(&self, admin: &Admin) -> Result<Vec<highwater_client::Result<()>>, Failure> {
+        self.send(admin, false).await
+    }
+
+    async fn send(&self, admin: &Admin, validate_only: bool) -> Result<Vec<highwater_client::Result<()>>, Failure> {
+        let mut results = send(admin, &self.steps, validate_only).await?;
+        if self.phase == Phase::NewTopics && self.steps.len() > 1 {
+            // With a large default number of partitions, the request had too many.
+            for (step, result) in self.steps.iter().zip(&mut results) {
+                if result.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::PolicyViolation)) {
+                    *result = send(admin, &[step], validate_only).await?.into_iter().collect();
+                }
+            }
+        }
+        Ok(results)
+    }
+
+    fn has_room(&self, phase: Phase, partitions: usize) -> bool {
+        let is_single = matches!(phase, Phase::Passwords | Phase::BrokerSettings | Phase::Replicas | Phase::OldUsers);
+        self.phase == phase
+            && !is_single
+            && self.steps.len() < CHANGES_PER_REQUEST
+            && self.partitions + partitions <= PARTITIONS_PER_REQUEST
+    }
+}
+
+/// Sends steps of one kind. Only those that [`Batch::check`] names heed `validate_only`.
+async fn send(
+    admin: &Admin,
+    steps: &[&Step],
+    validate_only: bool,
+) -> Result<Vec<highwater_client::Result<()>>, Failure> {
+    /// Collects a value out of each step.
+    macro_rules! each {
+        ($pattern:pat => $value:expr) => {
+            steps.iter().filter_map(|step| if let $pattern = step { Some($value) } else { None }).collect::<Vec<_>>()
+        };
+    }
+    let Some(first) = steps.first() else { return Ok(Vec::new()) };
+    Ok(match first {
+        Step::CreateTopic { .. } => {
+            admin.create_topics(&each!(Step::CreateTopic { topic, .. } => topic), validate_only).await?
+        }
+        Step::AddPartitions { .. } => {
+            let totals = each!(Step::AddPartitions { topic, total } => (topic.as_str(), *total));
+            admin.grow_topics(&totals, validate_only).await?
+        }
+        Step::AlterSettings(ConfigResource::Topic(_), _) => {
+            let topics =
+                each!(Step::AlterSettings(ConfigResource::Topic(name), changes) => (name.as_str(), &changes[..]));
+            admin.alter_topic_configs(&topics, validate_only).await?
+        }
+        Step::AlterQuota(..) => {
+            admin.alter_quotas(&each!(Step::AlterQuota(entity, limits) => (entity, limits)), validate_only).await?
+        }
+        Step::DeleteTopic(_) => admin.delete_topics(&each!(Step::DeleteTopic(name) => name.clone())).await?,
+        Step::CreateAcl(_) => admin.create_each_acl(&each!(Step::CreateAcl(acl) => acl.clone())).await?,
+        Step::DeleteAcl(_) => {
+            let deleted = admin.delete_each_acl(&each!(Step::DeleteAcl(acl) => acl.filter())).await?;
+            deleted.into_iter().map(|result| result.map(drop)).collect()
+        }
+        Step::AlterSettings(resource, changes) => vec![admin.alter_configs(resource, changes, validate_only).await],
+        Step::SetPassword { user, password } => vec![admin.set_password(user, password, &ScramMechanism::ALL).await],
+        Step::DeleteUser(user) => vec![admin.delete_user(user).await],
+        Step::SetReplicas { topic, partitions, replicas } => {
+            replicas::set(admin, topic, *partitions, *replicas).await?;
+            vec![Ok(())]
+        }
+    })
+}
+
+fn phase(step: &Step) -> Phase {
+    match step {
+        Step::SetPassword { .. } => Phase::Passwords,
+        Step::CreateAcl(_) => Phase::NewAcls,
+        Step::AlterQuota(..) => Phase::Quotas,
+        Step::AlterSettings(ConfigResource::Topic(_), _) => Phase::TopicSettings,
+        Step::AlterSettings(..) => Phase::BrokerSettings,
+        Step::CreateTopic { .. } => Phase::NewTopics,
+        Step::AddPartitions { .. } => Phase::Partitions,
+        Step::SetReplicas { .. } => Phase::Replicas,
+        Step::DeleteTopic(_) => Phase::OldTopics,
+        Step::DeleteUser(_) => Phase::OldUsers,
+        Step::DeleteAcl(_) => Phase::OldAcls,
+    }
+}
+
+/// Estimates how many partitions a step adds.
+fn new_partitions(step: &Step) -> usize {
+    let count = match step {
+        Step::CreateTopic { partitions, .. } => partitions.unwrap_or(10),
+        Step::AddPartitions { total, .. } => *total,
+        _ => 0,
+    };
+    usize::try_from(count).unwrap_or(0)
+}
+
+/// Returns what `keep` makes of the settings of each topic.
+pub(super) async fn topic_settings<T>(
+    admin: &Admin,
+    topics: &[String],
+    mut keep: impl FnMut(&str, Vec<ConfigEntry>) -> T,
+) -> Result<BTreeMap<String, T>, Failure> {
+    let mut kept = BTreeMap::new();
+    for topics in topics.chunks(CHANGES_PER_REQUEST) {
+        for (topic, entries) in topics.iter().zip(admin.describe_topic_configs(topics).await?) {
+            kept.insert(topic.clone(), keep(topic, entries?));
+        }
+    }
+    Ok(kept)
+}

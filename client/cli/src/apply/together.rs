@@ -1,0 +1,66 @@
+//! Mistakes that show only when changes come together. The cluster checks each change against what it has now, and some not at all.
+
+use std::collections::BTreeMap;
+
+use highwater_client::Topic;
+use highwater_protocol::capacity::{MAX_ACLS, MAX_QUOTAS, MAX_REPLICAS_PER_BROKER, MAX_USERS};
+
+use super::document::Mistake;
+use super::file::Wanted;
+
+/// How much a cluster has once all is created, and before anything is deleted. It is 0 for a kind that does not grow.
+#[derive(Default, PartialEq, Eq)]
+pub(super) struct Totals {
+    pub(super) users: usize,
+    pub(super) acls: usize,
+    pub(super) quotas: usize,
+    /// At least so many: the cluster's defaults count as 1.
+    pub(super) replicas: usize,
+}
+
+impl Totals {
+    /// Returns what a Highwater cluster with this many nodes has no room for.
+    pub(super) fn beyond_limits(&self, nodes: usize) -> Vec<Mistake> {
+        let mut mistakes = Vec::new();
+        for (what, total, limit) in [
+            ("users", self.users, MAX_USERS),
+            ("ACLs", self.acls, MAX_ACLS),
+            ("quotas", self.quotas, MAX_QUOTAS),
+            ("replicas", self.replicas, MAX_REPLICAS_PER_BROKER * nodes),
+        ] {
+            if total > limit {
+                let text = format!("the cluster would have {total} {what}, and its limit is {limit}");
+                mistakes.push(Mistake { at: None, text });
+            }
+        }
+        mistakes
+    }
+}
+
+/// Returns the number of replicas after the changes, or 0 if there are no more than now.
+pub(super) fn total_replicas(wanted: &Wanted, existing: &BTreeMap<&String, &Topic>) -> usize {
+    let replicas = |topic: &Topic| topic.partitions.iter().map(|partition| partition.replicas.len()).sum::<usize>();
+    let mut added = 0;
+    for (name, topic) in &wanted.topics {
+        let now = existing.get(name);
+        let partitions = topic.partitions.and_then(|(_, count)| usize::try_from(count).ok());
+        let partitions = partitions.or(now.map(|now| now.partitions.len())).unwrap_or(1);
+        let of_each = topic.replicas.map(|(_, count)| usize::from(count.unsigned_abs()));
+        let of_each = of_each.or_else(|| Some(now?.partitions.first()?.replicas.len())).unwrap_or(1);
+        added += (partitions * of_each).saturating_sub(now.map_or(0, |now| replicas(now)));
+    }
+    if added == 0 { 0 } else { added + existing.values().map(|topic| replicas(topic)).sum::<usize>() }
+}
+
+/// Returns the new topics whose names differ from that of another new one only in '.' and '_'.
+pub(super) fn collisions(wanted: &Wanted, existing: &BTreeMap<&String, &Topic>) -> Vec<Mistake> {
+    let mut names = BTreeMap::new();
+    let mut mistakes = Vec::new();
+    for (name, topic) in wanted.topics.iter().filter(|(name, _)| !existing.contains_key(name)) {
+        if let Some(other) = names.insert(name.replace('.', "_"), name) {
+            let why = "metrics do not distinguish '.' and '_'. Rename one of them";
+            mistakes.push(Mistake::new(topic.at, format!("topic {name} collides with topic {other}: {why}")));
+        }
+    }
+    mistakes
+}

@@ -1,0 +1,20 @@
+//! The results of a request about several things.
+
+use std::collections::BTreeMap;
+
+use super::topics::missing_result;
+use crate::error::Result;
+
+/// Returns the result for each key, because brokers answer in any order.
+pub(super) fn in_order<K: Ord, R: Clone>(keys: &[K], results: Vec<R>, key_of: impl Fn(&R) -> K) -> Vec<Result<R>> {
+    if let ([_], [_]) = (keys, results.as_slice()) {
+        return results.into_iter().map(Ok).collect();
+    }
+    let by_key: BTreeMap<K, R> = results.into_iter().map(|result| (key_of(&result), result)).collect();
+    keys.iter().map(|key| by_key.get(key).cloned().ok_or_else(missing_result)).collect()
+}
+
+/// Returns the result of a request about one thing.
+pub(super) fn only<T>(results: Vec<Result<T>>) -> Result<T> {
+    results.into_iter().next().ok_or_else(missing_result)?
+}
