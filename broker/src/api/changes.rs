@@ -1,6 +1,7 @@
 //! Reports requests that change something to the audit log, with the outcome for each resource. Changes that were not
 //! rejected are events of the node, too.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use bytes::BytesMut;
@@ -167,6 +168,19 @@ fn change(resource: impl Display, detail: impl Into<String>, code: Option<i16>) 
     Change { resource: resource.to_string(), detail: detail.into(), code }
 }
 
+/// Returns the error codes in a response by what they are about, and none without a response. Of two results for the same, the first
+/// counts.
+fn codes<'a, R, K: Ord, I: Iterator<Item = (K, i16)>>(
+    response: Option<&'a R>,
+    results: impl FnOnce(&'a R) -> I,
+) -> BTreeMap<K, i16> {
+    let mut codes = BTreeMap::new();
+    for (key, code) in response.map(results).into_iter().flatten() {
+        codes.entry(key).or_insert(code);
+    }
+    codes
+}
+
 fn topic(name: &str) -> String {
     format!("topic:{name}")
 }
@@ -217,7 +231,8 @@ fn rule(permission: i8, operation: i8, principal: &str, host: &str) -> String {
 
 impl ChangeRequest for CreateTopicsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |name: &str| Some(response?.topics.iter().find(|one| one.name == name)?.error_code);
+        let codes = codes(response, |all| all.topics.iter().map(|one| (one.name.as_str(), one.error_code)));
+        let code = |name: &str| codes.get(name).copied();
         let topics = self.topics.iter().filter(|_| !self.validate_only);
         let created = topics.map(|one| {
             let configs = settings(one.configs.iter().map(|config| (&config.name, &config.value)));
@@ -245,7 +260,8 @@ impl ChangeRequest for DeleteTopicsRequest {
 
 impl ChangeRequest for CreatePartitionsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |name: &str| Some(response?.results.iter().find(|one| one.name == name)?.error_code);
+        let codes = codes(response, |all| all.results.iter().map(|one| (one.name.as_str(), one.error_code)));
+        let code = |name: &str| codes.get(name).copied();
         let topics = self.topics.iter().filter(|_| !self.validate_only);
         topics.map(|one| change(topic(&one.name), format!("partitions={}", one.count), code(&one.name))).collect()
     }
@@ -253,15 +269,16 @@ impl ChangeRequest for CreatePartitionsRequest {
 
 impl ChangeRequest for DeleteRecordsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |name: &str, index| {
-            let topic = response?.topics.iter().find(|one| one.name == name)?;
-            Some(topic.partitions.iter().find(|one| one.partition_index == index)?.error_code)
-        };
+        let codes = codes(response, |all| {
+            all.topics.iter().flat_map(|topic| {
+                topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one.error_code))
+            })
+        });
         let partitions =
             self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one)));
         let deleted = partitions.map(|(name, one)| {
             let detail = format!("delete records of partition {} before {}", one.partition_index, one.offset);
-            change(topic(name), detail, code(name, one.partition_index))
+            change(topic(name), detail, codes.get(&(name, one.partition_index)).copied())
         });
         deleted.collect()
     }
@@ -269,15 +286,14 @@ impl ChangeRequest for DeleteRecordsRequest {
 
 impl ChangeRequest for AlterConfigsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |kind: i8, name: &str| {
-            let mut all = response?.responses.iter();
-            Some(all.find(|one| one.resource_type == kind && one.resource_name == name)?.error_code)
-        };
+        let codes = codes(response, |all| {
+            all.responses.iter().map(|one| ((one.resource_type, &one.resource_name), one.error_code))
+        });
         let resources = self.resources.iter().filter(|_| !self.validate_only);
         let changed = resources.map(|one| {
             let detail = format!("replace all: {}", settings(one.configs.iter().map(|one| (&one.name, &one.value))));
             let resource = config_resource(one.resource_type, &one.resource_name);
-            change(resource, detail, code(one.resource_type, &one.resource_name))
+            change(resource, detail, codes.get(&(one.resource_type, &one.resource_name)).copied())
         });
         changed.collect()
     }
@@ -285,10 +301,9 @@ impl ChangeRequest for AlterConfigsRequest {
 
 impl ChangeRequest for IncrementalAlterConfigsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |kind: i8, name: &str| {
-            let mut all = response?.responses.iter();
-            Some(all.find(|one| one.resource_type == kind && one.resource_name == name)?.error_code)
-        };
+        let codes = codes(response, |all| {
+            all.responses.iter().map(|one| ((one.resource_type, &one.resource_name), one.error_code))
+        });
         let resources = self.resources.iter().filter(|_| !self.validate_only);
         let changed = resources.map(|one| {
             let configs = one.configs.iter().map(|config| {
@@ -298,7 +313,11 @@ impl ChangeRequest for IncrementalAlterConfigsRequest {
                 format!("{verb} {}", settings(std::iter::once((&config.name, &config.value))))
             });
             let resource = config_resource(one.resource_type, &one.resource_name);
-            change(resource, configs.collect::<Vec<_>>().join(", "), code(one.resource_type, &one.resource_name))
+            change(
+                resource,
+                configs.collect::<Vec<_>>().join(", "),
+                codes.get(&(one.resource_type, &one.resource_name)).copied(),
+            )
         });
         changed.collect()
     }
@@ -306,18 +325,19 @@ impl ChangeRequest for IncrementalAlterConfigsRequest {
 
 impl ChangeRequest for DeleteGroupsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |name: &str| Some(response?.results.iter().find(|one| one.group_id == name)?.error_code);
+        let codes = codes(response, |all| all.results.iter().map(|one| (one.group_id.as_str(), one.error_code)));
+        let code = |name: &str| codes.get(name).copied();
         self.groups_names.iter().map(|name| change(format!("group:{name}"), "delete", code(name))).collect()
     }
 }
 
 impl ChangeRequest for OffsetDeleteRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |name: &str, index| {
-            let response = response.filter(|response| response.error_code == 0)?;
-            let topic = response.topics.iter().find(|one| one.name == name)?;
-            Some(topic.partitions.iter().find(|one| one.partition_index == index)?.error_code)
-        };
+        let codes = codes(response, |all| {
+            all.topics.iter().flat_map(|topic| {
+                topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one.error_code))
+            })
+        });
         let of_all = response.map(|response| response.error_code).filter(|code| *code != 0);
         let partitions = self
             .topics
@@ -325,7 +345,7 @@ impl ChangeRequest for OffsetDeleteRequest {
             .flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one.partition_index)));
         let deleted = partitions.map(|(name, index)| {
             let detail = format!("delete the offset of {name}-{index}");
-            change(format!("group:{}", self.group_id), detail, of_all.or_else(|| code(name, index)))
+            change(format!("group:{}", self.group_id), detail, of_all.or_else(|| codes.get(&(name, index)).copied()))
         });
         deleted.collect()
     }
@@ -333,18 +353,18 @@ impl ChangeRequest for OffsetDeleteRequest {
 
 impl ChangeRequest for AlterPartitionReassignmentsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |name: &str, index| {
-            let response = response?;
-            let topic = response.responses.iter().find(|one| one.name == name);
-            let one = topic.and_then(|topic| topic.partitions.iter().find(|one| one.partition_index == index));
-            Some(one.map_or(response.error_code, |one| one.error_code))
-        };
+        let codes = codes(response, |all| {
+            all.responses.iter().flat_map(|topic| {
+                topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one.error_code))
+            })
+        });
+        let of_all = response.map(|response| response.error_code);
         let partitions =
             self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one)));
         let moved = partitions.map(|(name, one)| {
             let target = one.replicas.as_ref().map_or("cancel".to_owned(), |replicas| format!("to {replicas:?}"));
             let detail = format!("move partition {}: {target}", one.partition_index);
-            change(topic(name), detail, code(name, one.partition_index))
+            change(topic(name), detail, codes.get(&(name, one.partition_index)).copied().or(of_all))
         });
         moved.collect()
     }
@@ -391,7 +411,8 @@ impl ChangeRequest for DeleteAclsRequest {
 
 impl ChangeRequest for AlterUserScramCredentialsRequest {
     fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
-        let code = |user: &str| Some(response?.results.iter().find(|one| one.user == user)?.error_code);
+        let codes = codes(response, |all| all.results.iter().map(|one| (one.user.as_str(), one.error_code)));
+        let code = |name: &str| codes.get(name).copied();
         let deleted = self.deletions.iter().map(|one| (&one.name, "delete the password"));
         let set = self.upsertions.iter().map(|one| (&one.name, "set the password"));
         deleted.chain(set).map(|(user, detail)| change(format!("user:{user}"), detail, code(user))).collect()
