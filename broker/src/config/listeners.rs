@@ -190,6 +190,12 @@ pub(super) fn for_peers(given: &RawConfig) -> Result<Option<String>, ConfigError
     Ok(found.map(bind))
 }
 
+/// Returns the hosts in `listeners` and `advertised.listeners`.
+pub(super) fn own_hosts(given: &RawConfig) -> Result<Vec<String>, ConfigError> {
+    let all = kafka_listeners(given, "listeners")?.into_iter().chain(kafka_listeners(given, "advertised.listeners")?);
+    Ok(all.map(|listener| listener.host).collect())
+}
+
 /// Returns the value of `listeners` for a broker that sets only `advertised.listeners`: the same names and ports, on
 /// all addresses.
 pub(super) fn bound_where_advertised(advertised: &str) -> String {

@@ -19,6 +19,7 @@ mod logging;
 mod nodes;
 mod of_listener;
 mod placeholders;
+mod quorum_bootstrap;
 mod security;
 mod suggestion;
 mod tls;
@@ -441,7 +442,8 @@ struct NodeAddresses {
 
 fn node_addresses(given: &RawConfig, id: Option<i32>) -> Result<NodeAddresses, ConfigError> {
     let host = host_name();
-    let nodes = nodes::parse_nodes(given.own.get("cluster.nodes").map_or("", String::as_str))?;
+    let mut nodes = nodes::parse_nodes(given.own.get("cluster.nodes").map_or("", String::as_str))?;
+    quorum_bootstrap::assign_id(given, &mut nodes, id, &host)?;
     let this = if nodes.is_empty() { None } else { Some(nodes::this_node(&nodes, id, &host)?.clone()) };
     let name = this.as_ref().map(|node| node.host.as_str()).filter(|name| *name != "localhost").unwrap_or(&host);
     // A list with only this node means a single node without peers.

@@ -82,7 +82,7 @@ pub(super) fn this_node<'a>(
 }
 
 /// Whether a listed name belongs to a host. A host may know only the first part of its name.
-fn is_name_of(listed: &str, host: &str) -> bool {
+pub(super) fn is_name_of(listed: &str, host: &str) -> bool {
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_ascii_lowercase();
     listed.eq_ignore_ascii_case(host)
         || listed.parse::<IpAddr>().is_err() && !host.contains('.') && short(listed) == short(host)
