@@ -51,6 +51,9 @@ pub(crate) const IMAGE_CHECK: Duration = Duration::from_millis(1);
 pub(crate) const NEW_LEADER_WAIT: Duration = Duration::from_millis(200);
 /// How long a change may wait for the controller, if the request has no timeout of its own.
 pub(crate) const CONTROLLER_WAIT: Duration = Duration::from_secs(10);
+/// The least time for what Kafka does not count against a request's timeout: the flush of a partition's only replica, and the
+/// check of a transaction in a request without any time.
+pub(crate) const OWN_WORK_MS: u64 = 5000;
 /// How long another node may take to say what is on its disk.
 pub(crate) const USAGE_WAIT: Duration = Duration::from_secs(2);
 /// How often a node checks whether a balance is due.

@@ -280,3 +280,24 @@ fn cluster_and_log_dirs_say_what_there_is() {
     let size = |index: usize| topic.partitions[index].partition_size;
     assert!(size(0) > size(1), "a record takes room: {} and {}", size(0), size(1));
 }
+
+/// In Kafka, these timeouts are only for other replicas. The only replica's flush made them fail.
+#[test]
+fn one_replica_needs_no_timeout() {
+    use highwater_protocol::message::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+    let (_dir, _process, mut wire) = node(&[]);
+    calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
+    for (offset, timeout_ms) in (1..=30).zip([0, -1, 1].into_iter().cycle()) {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(&Record::new(None, Some("v"), 1));
+        let request =
+            ProduceRequest { timeout_ms, ..calls::produce_request("t", 0, -1, builder.build().expect("a batch")) };
+        assert_eq!(wire.call(&request, 9).expect("answers").responses[0].partition_responses[0].error_code, 0);
+
+        let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset }];
+        let topics = vec![DeleteRecordsTopic { name: "t".to_owned(), partitions }];
+        let deleted = wire.call(&DeleteRecordsRequest { topics, timeout_ms }, 2).expect("answers");
+        let result = &deleted.topics[0].partitions[0];
+        assert_eq!((code(result.error_code), result.low_watermark), (ErrorCode::None, offset));
+    }
+}

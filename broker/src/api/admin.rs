@@ -1,6 +1,7 @@
 //! Changes to topics: CreateTopics (key 19), DeleteTopics (20), DeleteRecords (21), CreatePartitions (37). The
 //! controller decides. Creating partitions waits until they have leaders.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +26,7 @@ use uuid::Uuid;
 
 use super::authorization::{Resource, missing_right};
 use super::by_topic::by_topic;
+use super::commit_deadline::CommitDeadline;
 use super::{Answer, RequestContext, controller_error_code, replica_error_code};
 use crate::actions::Actions;
 
@@ -234,8 +236,9 @@ pub(crate) fn create_partitions(
             other => create_partitions_failed(wanted.clone(), controller_code(other)),
         };
         shell.notifiers.reconciler.notify();
+        let counts: BTreeMap<String, i32> = wanted.into_iter().collect();
         for result in response.results.iter().filter(|result| is_real && result.error_code == 0) {
-            let count = wanted.iter().find(|(name, _)| *name == result.name).map_or(0, |(_, count)| *count);
+            let count = counts.get(&result.name).copied().unwrap_or(0);
             if let Some(topic) = shell.image().topic(&result.name) {
                 // Clients will learn later that a partition has no leader yet.
                 drop(tokio::time::timeout_at(deadline, shell.node.when_serving(topic.id, count)).await);
@@ -248,7 +251,7 @@ pub(crate) fn create_partitions(
 
 pub(crate) fn delete_records(context: &RequestContext, request: DeleteRecordsRequest, actions: &mut Actions) -> Answer {
     let shell = &context.shell;
-    let deadline = Instant::now() + request_timeout(request.timeout_ms);
+    let deadline = CommitDeadline::after(request_timeout(request.timeout_ms));
     let image = shell.image();
     let rights = context.rights(&image);
     let named = request.topics.into_iter().flat_map(|topic| {
@@ -280,10 +283,12 @@ pub(crate) fn delete_records(context: &RequestContext, request: DeleteRecordsReq
             for (partition_index, waiting) in waiting {
                 let moved = match waiting {
                     Err(code) => Err(code),
-                    Ok(reply) => match tokio::time::timeout_at(deadline, reply).await {
-                        Err(_) => Err(ErrorCode::RequestTimedOut),
-                        Ok(reply) => new_log_start(reply),
-                    },
+                    Ok(reply) => {
+                        match deadline.wait(&owned_context, (&name, Uuid::nil(), partition_index), reply).await {
+                            None => Err(ErrorCode::RequestTimedOut),
+                            Some(reply) => new_log_start(reply),
+                        }
+                    }
                 };
                 partitions.push(DeleteRecordsPartitionResult {
                     partition_index,

@@ -18,7 +18,7 @@ use highwater_protocol::message::{ElectLeadersRequest, ElectLeadersResponse};
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::admin::request_timeout;
+use super::admin::{has_time, request_timeout};
 use super::authorization::{Resource, missing_right};
 use super::by_topic::by_topic;
 use super::leaderless::recoverable_replica;
@@ -59,7 +59,11 @@ const NOT_RECOVERED: ElectionError = (
 
 pub(crate) fn elect(context: &RequestContext, request: &ElectLeadersRequest) -> Answer {
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
-        return context.respond(&denied(request, context.version, code));
+        return context.respond(&failed(request, context.version, code, &missing_right(Operation::Alter)));
+    }
+    if !has_time(request.timeout_ms) {
+        let message = "the request's timeout allows no time for an election";
+        return context.respond(&failed(request, context.version, ErrorCode::RequestTimedOut, message));
     }
     if !matches!(request.election_type, PREFERRED | UNCLEAN) {
         let error_code = ErrorCode::InvalidRequest.number();
@@ -124,13 +128,13 @@ pub(crate) fn elect(context: &RequestContext, request: &ElectLeadersRequest) -> 
     })
 }
 
-/// Returns the response to a client that may not change leaders. Version 0 has errors only for partitions.
-fn denied(request: &ElectLeadersRequest, version: i16, code: ErrorCode) -> ElectLeadersResponse {
+/// Returns the response to a request that is rejected as a whole. Version 0 has errors only for partitions.
+fn failed(request: &ElectLeadersRequest, version: i16, code: ErrorCode, message: &str) -> ElectLeadersResponse {
     let error_code = code.number();
     let partition = |partition_id: &i32| PartitionResult {
         partition_id: *partition_id,
         error_code,
-        error_message: Some(missing_right(Operation::Alter)),
+        error_message: Some(message.to_owned()),
     };
     let topics = request.topic_partitions.iter().flatten().map(|one| ReplicaElectionResult {
         topic: one.topic.clone(),

@@ -26,11 +26,12 @@ use uuid::Uuid;
 use super::authorization::{Resource, Rights};
 use super::batch::{PreparedBatch, WorkLimit, memory_needed, prepare};
 use super::by_topic::{ByTopic, by_topic};
+use super::commit_deadline::CommitDeadline;
 use super::leadership::{endpoints, new_leader};
 use super::transactions::NO_TRANSACTIONS;
 use super::{Answer, RequestContext, replica_error_code};
 use crate::actions::Actions;
-use crate::limits::NEW_LEADER_WAIT;
+use crate::limits::{NEW_LEADER_WAIT, OWN_WORK_MS};
 use crate::shell::Shell;
 use crate::traffic::{Direction, Volume};
 
@@ -189,7 +190,7 @@ impl ProduceOptions {
             transactional_id: transactional_id.map(Arc::from),
             has_transactional: first.is_some(),
             has_many_producers: producers.any(|other| Some(other) != first),
-            timeout_ms: u64::try_from(request.timeout_ms).unwrap_or(0),
+            timeout_ms: u64::try_from(request.timeout_ms).ok().filter(|ms| *ms > 0).unwrap_or(OWN_WORK_MS),
             clock: rights.context.shell.clock(),
         }
     }
@@ -219,7 +220,7 @@ async fn answer(
     timeout: Duration,
     throttle_time_ms: i32,
 ) -> ProduceResponse {
-    let deadline = Instant::now() + timeout;
+    let deadline = CommitDeadline::after(timeout);
     let mut responses = Vec::new();
     let mut moved = None;
     for (name, topic_id, partitions) in topics {
@@ -227,15 +228,15 @@ async fn answer(
         for (index, waiting) in partitions {
             let mut response = match waiting {
                 Err(rejected) => error_response(index, rejected),
-                Ok((reply, volume)) => match tokio::time::timeout_at(deadline, reply).await {
-                    Err(_) => error_response(
+                Ok((reply, volume)) => match deadline.wait(&context, (&name, topic_id, index), reply).await {
+                    None => error_response(
                         index,
                         ProduceError::plain(
                             ErrorCode::RequestTimedOut,
                             "the records are written, but not yet durable on enough replicas".to_owned(),
                         ),
                     ),
-                    Ok(reply) => {
+                    Some(reply) => {
                         let response = partition_response(index, reply, || log_start(&context, &name, topic_id, index));
                         count_if_written(&context.shell, response, volume)
                     }

@@ -24,10 +24,10 @@ pub(crate) fn alter(
     actions: &mut Actions,
 ) -> Answer {
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
-        return context.respond(&denied(&request, code));
+        return context.respond(&rejected(&request, code, Some(missing_right(Operation::Alter))));
     }
     if !has_time(request.timeout_ms) {
-        return context.respond(&failed(ErrorCode::RequestTimedOut));
+        return context.respond(&rejected(&request, ErrorCode::RequestTimedOut, None));
     }
     let within = request_timeout(request.timeout_ms);
     let reply = context.shell.ask_controller(Request::AlterPartitionReassignments(request), within, actions);
@@ -55,9 +55,13 @@ pub(crate) fn list(context: &RequestContext, request: &ListPartitionReassignment
     context.respond(&reassignment::list(&context.shell.image(), request))
 }
 
-/// Returns the response to a client that may not move partitions. Each of them has the error, too.
-fn denied(request: &AlterPartitionReassignmentsRequest, code: ErrorCode) -> AlterPartitionReassignmentsResponse {
-    let (error_code, error_message) = (code.number(), Some(missing_right(Operation::Alter)));
+/// Returns the response to a request that is rejected as a whole. Each partition has the error, too.
+fn rejected(
+    request: &AlterPartitionReassignmentsRequest,
+    code: ErrorCode,
+    error_message: Option<String>,
+) -> AlterPartitionReassignmentsResponse {
+    let error_code = code.number();
     let partition = |one: &ReassignablePartition| ReassignablePartitionResponse {
         partition_index: one.partition_index,
         error_code,
