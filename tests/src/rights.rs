@@ -384,6 +384,13 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
         question(ApiKey::DescribeLogDirs, &[DESCRIBE_CLUSTER], |to, _| {
             to.ask(&DescribeLogDirsRequest { topics: Some(Vec::new()) });
         }),
+        question(ApiKey::AlterReplicaLogDirs, &[ALTER_CLUSTER], |to, at| {
+            use alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
+            let topics = vec![AlterReplicaLogDirTopic { name: at.topic.clone(), partitions: vec![0] }];
+            to.ask(&AlterReplicaLogDirsRequest {
+                dirs: vec![AlterReplicaLogDir { path: "/other".to_owned(), topics }],
+            });
+        }),
         question(ApiKey::ElectLeaders, &[ALTER_CLUSTER], |to, at| {
             let topic = elect_leaders_request::TopicPartitions { topic: at.topic.clone(), partitions: vec![0] };
             to.ask(&ElectLeadersRequest {

@@ -43,6 +43,7 @@ const EXPECTED: &[(i16, i16, i16)] = &[
     (31, 0, 3),
     (32, 0, 4),
     (33, 0, 2),
+    (34, 0, 2),
     (35, 0, 5),
     (36, 0, 2),
     (37, 0, 3),
@@ -208,6 +209,7 @@ fn every_version_of_every_key_is_answered() {
     ask!(wire, asked, AlterUserScramCredentialsRequest::default());
     ask!(wire, asked, DescribeConfigsRequest::default());
     ask!(wire, asked, AlterConfigsRequest::default());
+    ask!(wire, asked, AlterReplicaLogDirsRequest::default());
     ask!(wire, asked, DescribeLogDirsRequest::default());
     ask!(wire, asked, CreatePartitionsRequest::default());
     ask!(wire, asked, IncrementalAlterConfigsRequest::default());

@@ -57,6 +57,7 @@ fn needs(key: ApiKey) -> &'static [(Operation, ResourceType)] {
         ApiKey::CreateAcls
         | ApiKey::DeleteAcls
         | ApiKey::AlterUserScramCredentials
+        | ApiKey::AlterReplicaLogDirs
         | ApiKey::ElectLeaders
         | ApiKey::AlterPartitionReassignments
         | ApiKey::UpdateFeatures

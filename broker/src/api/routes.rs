@@ -7,7 +7,7 @@ use highwater_protocol::wire::Reader;
 
 use super::{
     Answer, RequestContext, acls, admin, api_versions, changes, cluster, configs, describe, elections, events, fetch,
-    groups, lags, list_offsets, metadata, nodes, offset_for_leader_epoch, produce, producers, quorum, quotas,
+    groups, lags, list_offsets, log_dirs, metadata, nodes, offset_for_leader_epoch, produce, producers, quorum, quotas,
     reassignments, sasl, transactions, users,
 };
 use crate::actions::Actions;
@@ -60,6 +60,7 @@ const ROUTES: &[(ApiKey, Handler)] = &[
     (ApiKey::DeleteAcls, |context, reader, actions| changes::report(context, reader, actions, acls::delete)),
     (ApiKey::DescribeConfigs, |context, reader, _| Ok(configs::describe(context, body(context, reader)?))),
     (ApiKey::AlterConfigs, |context, reader, actions| changes::report(context, reader, actions, configs::alter)),
+    (ApiKey::AlterReplicaLogDirs, |context, reader, _| Ok(log_dirs::alter(context, &body(context, reader)?))),
     (ApiKey::DescribeLogDirs, |context, reader, _| Ok(describe::log_dirs(context, body(context, reader)?))),
     (ApiKey::SaslAuthenticate, |context, _, _| Ok(sasl::authenticate(context))),
     (ApiKey::CreatePartitions, |context, reader, actions| {

@@ -37,6 +37,7 @@ const MISSING_THERE: &[(ApiKey, i16, bool, &str)] = &[
     (ApiKey::CreateAcls, 0, true, DROPPED),
     (ApiKey::DeleteAcls, 0, true, DROPPED),
     (ApiKey::DescribeConfigs, 0, true, DROPPED),
+    (ApiKey::AlterReplicaLogDirs, 0, true, DROPPED),
     (ApiKey::DescribeLogDirs, 0, true, DROPPED),
     (ApiKey::DescribeLogDirs, 5, true, NEW),
     (ApiKey::DeleteGroups, 3, true, NEW),

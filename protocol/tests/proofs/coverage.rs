@@ -29,7 +29,7 @@ type Row = (i16, &'static str, i16, i16, Option<i16>, Tier);
 ///
 /// Keys 90, 91 and 92 are newer than 3.9 and start at 0. Version 0 of keys 76 to 79 is the early access version in 3.9.
 #[rustfmt::skip]
-const KEYS: [Row; 65] = [
+const KEYS: [Row; 66] = [
     (0, "Produce", 3, 13, Some(9), Must),
     (1, "Fetch", 4, 18, Some(12), Must),
     (2, "ListOffsets", 0, 11, Some(6), Must),
@@ -60,6 +60,7 @@ const KEYS: [Row; 65] = [
     (31, "DeleteAcls", 0, 3, Some(2), Must),
     (32, "DescribeConfigs", 0, 4, Some(4), Must),
     (33, "AlterConfigs", 0, 2, Some(2), Should),
+    (34, "AlterReplicaLogDirs", 0, 2, Some(2), Should),
     (35, "DescribeLogDirs", 0, 5, Some(2), Should),
     (36, "SaslAuthenticate", 0, 2, Some(2), Must),
     (37, "CreatePartitions", 0, 3, Some(2), Must),
@@ -100,7 +101,7 @@ const KEYS: [Row; 65] = [
 #[test]
 fn all_required_keys_and_versions_are_supported() {
     let tiers = |wanted| KEYS.iter().filter(|(.., tier)| *tier == wanted).count();
-    assert_eq!((tiers(Must), tiers(Should), tiers(Own)), (36, 25, 4));
+    assert_eq!((tiers(Must), tiers(Should), tiers(Own)), (36, 26, 4));
     assert_eq!(ApiKey::ALL.len(), KEYS.len());
     for (key, (number, name, low, high, flexible, _)) in ApiKey::ALL.iter().zip(KEYS) {
         assert_eq!((key.number(), key.name()), (number, name));

@@ -90,6 +90,7 @@ pub(crate) static ALL: LazyLock<Vec<Entry>> = LazyLock::new(|| {
         DeleteAclsRequest, DeleteAclsResponse;
         DescribeConfigsRequest, DescribeConfigsResponse;
         AlterConfigsRequest, AlterConfigsResponse;
+        AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse;
         DescribeLogDirsRequest, DescribeLogDirsResponse;
         SaslAuthenticateRequest, SaslAuthenticateResponse;
         CreatePartitionsRequest, CreatePartitionsResponse;

@@ -136,6 +136,7 @@ pub const ACCEPTED: &[Accepted] = &[
     dropped(ApiKey::CreateAcls, 1),
     dropped(ApiKey::DeleteAcls, 1),
     dropped(ApiKey::DescribeConfigs, 1),
+    dropped(ApiKey::AlterReplicaLogDirs, 1),
     dropped(ApiKey::DescribeLogDirs, 1),
     stays(None, "malformed/tag-twice", "", ("{*", "closed"), Reason::Design, STRICT),
     stays(None, "malformed/tags-out-of-order", "", ("{*", "closed"), Reason::Design, STRICT),

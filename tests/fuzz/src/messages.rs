@@ -76,6 +76,7 @@ pub(crate) static ALL: [Entry; 64] = entries! {
     DeleteAclsRequest,
     DescribeConfigsRequest,
     AlterConfigsRequest,
+    AlterReplicaLogDirsRequest,
     DescribeLogDirsRequest,
     SaslAuthenticateRequest,
     CreatePartitionsRequest,

@@ -8,7 +8,7 @@ use highwater_protocol::wire::Writer;
 use super::Scenario;
 use crate::side::{Side, raw_frame};
 
-pub(super) const SCENARIOS: [Scenario; 32] = [
+pub(super) const SCENARIOS: [Scenario; 33] = [
     malformed::<ProduceRequest>(),
     malformed::<FetchRequest>(),
     malformed::<ListOffsetsRequest>(),
@@ -21,6 +21,7 @@ pub(super) const SCENARIOS: [Scenario; 32] = [
     malformed::<OffsetForLeaderEpochRequest>(),
     malformed::<DescribeConfigsRequest>(),
     malformed::<AlterConfigsRequest>(),
+    malformed::<AlterReplicaLogDirsRequest>(),
     malformed::<DescribeLogDirsRequest>(),
     malformed::<CreatePartitionsRequest>(),
     malformed::<IncrementalAlterConfigsRequest>(),

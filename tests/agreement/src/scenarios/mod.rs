@@ -1,5 +1,6 @@
 //! The cases. A scenario is about one key, and runs once in each version of it; what one version cannot carry is left out there.
 
+mod alter_replica_log_dirs;
 mod api_versions;
 mod client_quotas;
 mod configs;
@@ -14,6 +15,7 @@ mod describe_producers;
 mod describe_topic_partitions;
 mod fetch;
 mod groups;
+mod impatient;
 mod init_producer_id;
 mod list_config_resources;
 mod list_offsets;
@@ -89,6 +91,8 @@ fn all() -> Vec<Scenario> {
     all.extend(describe_producers::SCENARIOS);
     all.extend(describe_topic_partitions::SCENARIOS);
     all.extend(describe_log_dirs::SCENARIOS);
+    all.extend(alter_replica_log_dirs::SCENARIOS);
+    all.extend(impatient::SCENARIOS);
     all.extend(describe_configs::SCENARIOS);
     all.extend(configs::SCENARIOS);
     all.extend(list_config_resources::SCENARIOS);
