@@ -54,7 +54,7 @@ impl Node {
     fn senders(&self, image: &Arc<Image>, new: &mut NewReplicas) -> BTreeMap<i32, BTreeSet<i32>> {
         if !Arc::ptr_eq(&new.image, image) {
             *new = NewReplicas { image: Arc::clone(image), replicas: Vec::new() };
-            for topic in image.topics() {
+            for topic in image.changing_topics() {
                 for partition in &topic.partitions {
                     let nodes = partition.joining.iter().map(|raft_id| node_of(*raft_id));
                     new.replicas.extend(nodes.map(|node_id| ((topic.id, partition.index), node_id)));

@@ -17,6 +17,7 @@ use highwater_protocol::message::{CreateAclsRequest, CreateAclsResponse, DeleteA
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
 use super::super::change::{AclChange, Change, Kind};
+use super::super::features::{FEATURES, FORMATS};
 use super::super::image::Image;
 use super::super::room::Room;
 use super::super::{Rejection, Reply, error_fields};
@@ -24,6 +25,9 @@ use super::check_level;
 
 /// Once the filters of a DeleteAcls request have read this many rules, the others are rejected.
 const RULES_READ_PER_REQUEST: usize = 2 * MAX_ACLS;
+
+/// The level of `highwater.version` from which on all brokers compare hosts as values. Older releases compare their text.
+const HOST_VALUES_LEVEL: i16 = 5;
 
 /// What a rule says about its resource and its principal.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -338,6 +342,7 @@ pub(in super::super) fn create(image: &Image, request: &CreateAclsRequest) -> (V
         let acl = parse(creation)?;
         check_effect(image, &acl)?;
         if !acls.contains(&acl) && !added.contains(&acl) {
+            check_host_level(image, &acl.host)?;
             room.take()?;
             changes.push(Kind::Acl(change(&acl)).into());
             added.insert(acl);
@@ -386,6 +391,20 @@ fn check_rules_read(count: usize) -> Result<(), Rejection> {
         "the filters before this one have read {count} ACLs, and the limit is {RULES_READ_PER_REQUEST}: send it in another request"
     );
     Err((ErrorCode::PolicyViolation, message))
+}
+
+/// Rejects a host that brokers of an older release would ignore: a network, or another spelling of an address than the shortest.
+fn check_host_level(image: &Image, host: &str) -> Result<(), Rejection> {
+    let is_plain =
+        host == WILDCARD || host.parse().is_ok_and(|address: IpAddr| address.to_canonical().to_string() == host);
+    let newest = FEATURES.iter().find(|(name, _)| *name == FORMATS).map(|(_, levels)| *levels.end());
+    if is_plain || image.features.get(FORMATS).copied() >= newest.min(Some(HOST_VALUES_LEVEL)) {
+        return Ok(());
+    }
+    let message = format!(
+        "the host {host} needs highwater.version {HOST_VALUES_LEVEL}: upgrade all brokers, then run `highwater cluster upgrade finish`"
+    );
+    Err((ErrorCode::UnsupportedVersion, message))
 }
 
 /// Rejects a rule that would be stored and never apply.
