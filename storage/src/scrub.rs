@@ -74,6 +74,11 @@ impl Scrub {
                     done.bytes += segment.content.read().end - from.position;
                     *place = behind;
                 }
+                // That says nothing about the segment. The next call tries again.
+                Err(error) if error.is_lack_of_resources() => {
+                    place.inside = Some((Arc::downgrade(&segment), from));
+                    break;
+                }
                 Err(error) => {
                     *place = behind;
                     log.poison(&error);

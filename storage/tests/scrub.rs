@@ -174,3 +174,16 @@ fn unreadable_indices_do_not_affect_reads() {
     }
     offsets.for_each(|offset| drop(batch_at(&opened.logs[0].log, offset).read_verified().expect("reads")));
 }
+
+/// The scrub could not open a segment because the process had no file descriptor left, and took the log offline.
+#[test]
+fn lack_of_descriptors_is_no_damage() {
+    let (disk, store, mut logs) = three_logs();
+    disk.set_lacks_resources(true);
+    let starved = store.scrub(u64::MAX);
+    assert!(starved.damaged.is_none() && !starved.is_pass_over, "{starved:?}");
+    disk.set_lacks_resources(false);
+    let pass = store.scrub(u64::MAX);
+    assert!(pass.damaged.is_none() && pass.is_pass_over && pass.bytes > 0, "{pass:?}");
+    append_batch(&mut logs[0], 9, 1, 10, 0);
+}

@@ -131,6 +131,8 @@ pub struct Host {
     pub flush_us: u64,
     /// How much longer than usual a read for a follower takes.
     pub read_delay_us: u64,
+    /// Reads of older entries find no file descriptor and no memory.
+    pub reads_lack_resources: bool,
     /// A flush is running.
     pub is_flushing: bool,
     /// What the clock showed at a given time. Since then it has been fast by `drift` thousandths.
@@ -165,6 +167,7 @@ impl Host {
             paused_until_us: 0,
             flush_us: 1000,
             read_delay_us: 0,
+            reads_lack_resources: false,
             is_flushing: false,
             shown: (Monotonic(0), 0),
             drift: 0,

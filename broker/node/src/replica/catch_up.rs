@@ -35,6 +35,17 @@ impl<M: Machine> Replica<M> {
         }
     }
 
+    /// Handles a failed read of entries for a follower. If the process only lacks file descriptors or memory, the log is
+    /// intact, and the follower's answer to the next heartbeat starts another read.
+    pub(crate) fn entries_unreadable(&self, inner: &mut Inner<M>, error: StorageError, outbox: &mut dyn Outbox) {
+        if error.is_lack_of_resources() {
+            let message = "cannot read entries for a follower for lack of file descriptors or memory; trying again";
+            self.context().problems.warn(self.key(), message);
+        } else {
+            self.handle_failure(inner, Err(error.into()), outbox);
+        }
+    }
+
     /// Sends entries to the followers that wait for them. `term` is the one in which their read was queued.
     fn send_cold_entries(
         &self,
@@ -54,7 +65,7 @@ impl<M: Machine> Replica<M> {
         if is_same_term && range.low > inner.raw.store().base().index {
             match result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
                 Ok(entries) => inner.raw.mut_store().set_cold_entries(entries),
-                Err(error) => return self.handle_failure(inner, Err(error.into()), outbox),
+                Err(error) => return self.entries_unreadable(inner, error, outbox),
             }
         }
         let raft = &mut inner.raw.raft;

@@ -379,7 +379,7 @@ impl<M: Machine> Replica<M> {
     /// Publishes the newest committed view and sends the replies that waited for it.
     pub(crate) fn publish(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         if let Some(error) = inner.raw.mut_store().take_failure() {
-            self.handle_failure(inner, Err(error.into()), outbox);
+            self.entries_unreadable(inner, error, outbox);
         }
         if inner.offline.is_some() {
             return;

@@ -49,6 +49,8 @@ struct DiskState {
     capacity: Option<u64>,
     /// No file counts as being in memory.
     is_cold: bool,
+    /// No file can be opened or read.
+    lacks_resources: bool,
 }
 
 /// What another thread does while this one waits for the disk.
@@ -127,6 +129,11 @@ impl SimDisk {
     /// Makes all reads of files whose path contains `text` fail.
     pub fn fail_reads_of(&self, text: &str) {
         self.0.lock().fail_reads_of = Some(text.to_owned());
+    }
+
+    /// Makes opening a file fail for lack of descriptors, and reading one for lack of memory. `false` ends that.
+    pub fn set_lacks_resources(&self, lacks: bool) {
+        self.0.lock().lacks_resources = lacks;
     }
 
     /// Runs an action in the middle of the next read of a segment file. `None` cancels that.
@@ -317,6 +324,9 @@ impl DiskState {
     }
 
     fn check_read(&self, path: &Path) -> io::Result<()> {
+        if self.lacks_resources {
+            return Err(rustix::io::Errno::NOMEM.into());
+        }
         let fails = self.fail_reads_of.as_ref().is_some_and(|text| path.to_string_lossy().contains(text.as_str()));
         if fails { Err(io::Error::other("an injected failure of a read")) } else { Ok(()) }
     }
@@ -369,6 +379,9 @@ impl DiskState {
 impl Disk for SimDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn DiskFile>> {
         let mut world = self.0.lock();
+        if world.lacks_resources {
+            return Err(rustix::io::Errno::MFILE.into());
+        }
         let id = match (world.names.get(text(path)).copied(), mode) {
             (Some(Inode::File(id)), OpenMode::Read | OpenMode::ReadWrite) => id,
             (Some(_), OpenMode::CreateNew) => return Err(io::ErrorKind::AlreadyExists.into()),

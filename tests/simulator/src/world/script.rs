@@ -285,6 +285,11 @@ impl World {
         self.hosts[host].read_delay_us = ms * 1000;
     }
 
+    /// Lets a host's reads of older entries fail for lack of file descriptors and memory, or work again.
+    pub fn starve_reads(&mut self, host: usize, starves: bool) {
+        self.hosts[host].reads_lack_resources = starves;
+    }
+
     /// Pauses a host.
     pub fn stand_still(&mut self, host: usize, ms: u64) {
         self.hosts[host].paused_until_us = self.now_us + ms * 1000;

@@ -41,10 +41,12 @@ impl World {
 
     /// Runs the reads that wait. Anything may happen before their results reach the replicas.
     pub(super) fn read_cold_entries(&mut self, host: usize) {
+        self.hosts[host].disk.set_lacks_resources(self.hosts[host].reads_lack_resources);
         while let Some(entries) = self.hosts[host].node().and_then(|node| node.read_cold_entries()) {
             let takes = self.read_us(host) + self.hosts[host].read_delay_us;
             self.inside(takes, host, ProcessEvent::Deliver(entries));
         }
+        self.hosts[host].disk.set_lacks_resources(false);
     }
 
     /// A disk that flushes slowly also reads slowly.

@@ -48,6 +48,26 @@ fn entries_that_were_replaced_during_their_read_are_not_sent() {
     check(story, 3, &[Bug::OldReadSent]);
 }
 
+/// A leader found no file descriptor to read a sealed segment for a follower, and took its intact replica offline.
+#[test]
+fn a_leader_without_a_descriptor_reads_again_later() {
+    let story = |world: &mut World| {
+        again(world, 1, |world, place, leader| {
+            let (lags, term) = ((leader + 1) % 3, world.term(leader, place));
+            world.starve_reads(leader, true);
+            world.slow_reads(leader, 0);
+            world.fail(&[lags], false, 2000);
+            world.live(5000)?;
+            assert!(!world.agree(place, leader, lags), "no read has failed");
+            world.starve_reads(leader, false);
+            world.wait_for_agreement(place, 5000)?;
+            assert!(world.serves(leader, place) && world.term(leader, place) == term, "the leader went offline");
+            Ok(())
+        })
+    };
+    check::<Bug>(story, 3, &[]);
+}
+
 /// A follower learned a new commit index and showed its old tail, which it was about to truncate, as committed.
 #[test]
 fn what_is_about_to_be_cut_is_not_shown() {
