@@ -22,6 +22,11 @@ pub(crate) const READ_STALL: Duration = Duration::from_secs(15);
 pub(crate) const READ_STALL_BYTES: usize = 64 * 15;
 /// Ranges of files of at least this size are sent by sendfile. Below it, copying costs no more.
 pub(crate) const SENDFILE_BYTES: usize = 16 * 1024;
+/// Batches between the gaps of a compacted log are copied to the socket in pieces of this size, if they are too short
+/// for sendfile.
+pub(crate) const COPY_BYTES: usize = 64 * 1024;
+/// How long a read waits for the flush of records that a single replica has acknowledged with `acks=1`.
+pub(crate) const ACKNOWLEDGED_WAIT: Duration = Duration::from_secs(5);
 /// Memory for fetches of bytes that are not in the page cache, or not verified yet.
 pub(crate) const COLD_BYTES: usize = 64 << 20;
 /// How far the node reads ahead of a consumer of such bytes: at most so many fetches and bytes, but at least one fetch.

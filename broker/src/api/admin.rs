@@ -267,7 +267,8 @@ pub(crate) fn delete_records(context: &RequestContext, request: DeleteRecordsReq
                 if !replica.config().deletes() {
                     return Err(ErrorCode::PolicyViolation);
                 }
-                let high_watermark = serving.view.high_watermark;
+                // Acknowledged records are committed before this request is.
+                let high_watermark = serving.view.high_watermark.max(replica.acknowledged_end());
                 let request = data::Request::DeleteRecords { before: Offset(offset), high_watermark };
                 Ok(replica.submit(request, shell.clock(), actions))
             });

@@ -1,6 +1,7 @@
 //! The Kafka API: decodes requests and passes each to its handler. A handler does its work at once; the future that it
 //! returns only waits.
 
+mod acknowledged;
 mod acls;
 mod admin;
 mod api_versions;
@@ -337,6 +338,7 @@ pub(crate) async fn confirm_leadership(shell: &Shell, partitions: &[Arc<dyn Part
         // If a replica no longer leads, reading from it fails.
         drop(confirmation.await);
     }
+    acknowledged::wait_until_readable(partitions).await;
 }
 
 /// Returns Kafka's error code for a replica's rejection.

@@ -24,7 +24,7 @@ use highwater_core::config::topic::FlushMode;
 use highwater_core::controller::image::ReplicaId;
 use highwater_core::machine::{Entry, Machine};
 use highwater_core::view::ReaderView;
-use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic};
+use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset};
 use highwater_storage::entry::{Frame, FrameKind, LogEntry, internal_frame, parse_trusted};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{self, Change};
@@ -439,6 +439,7 @@ impl<M: Machine> Replica<M> {
                 self.context().leader_watchers.wake(outbox);
             }
             inner.machine.deposed();
+            self.set_acknowledged_end(Offset(0));
             if planted!(MachineForgottenWithLeadership) {
                 inner.machine = M::default();
             }

@@ -31,6 +31,7 @@ pub(crate) mod view;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
@@ -105,6 +106,8 @@ pub struct Replica<M: Machine> {
     /// Acknowledged records that were only in the page cache are lost, as the start found.
     has_lost: bool,
     pub(crate) published: PublishedView<M::View>,
+    /// See [`Self::acknowledged_end`].
+    acknowledged_end: AtomicI64,
     waiters: FetchWaiters,
     context: Arc<NodeContext>,
 }
@@ -224,6 +227,7 @@ impl<M: Machine> Replica<M> {
             is_controller: shows_image,
             has_lost: page_cache == PageCache::Lost,
             published: PublishedView::empty(),
+            acknowledged_end: AtomicI64::new(0),
             waiters: FetchWaiters::default(),
             context: Arc::clone(context),
         })
@@ -251,6 +255,16 @@ impl<M: Machine> Replica<M> {
     /// The newest view that is known to be committed, whichever node leads.
     pub fn committed(&self) -> Option<M::View> {
         self.published.committed()
+    }
+
+    /// The offset after the records that this replica has acknowledged, as the only voter, before they were committed. The
+    /// next flush commits them. 0 if there are none since it leads.
+    pub fn acknowledged_end(&self) -> Offset {
+        Offset(self.acknowledged_end.load(Ordering::Acquire))
+    }
+
+    fn set_acknowledged_end(&self, end: Offset) {
+        self.acknowledged_end.store(end.0, Ordering::Release);
     }
 
     /// The known commit index.

@@ -32,6 +32,8 @@ pub trait Partition: Send + Sync {
     fn takes_requests(self: Arc<Self>) -> bool;
     /// The newest view that is known to be committed, whichever node leads.
     fn committed(&self) -> Option<View>;
+    /// See [`Replica::acknowledged_end`].
+    fn acknowledged_end(&self) -> Offset;
     /// The nodes whose replicas have nearly all committed records, if this replica leads.
     fn nearly_caught_up_nodes(self: Arc<Self>) -> Vec<i32>;
     /// The transactions that are open in this partition.
@@ -82,6 +84,10 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
             return self.committed().map(|view| View { last_stable_offset: folded.min(view.high_watermark), ..view });
         }
         self.committed()
+    }
+
+    fn acknowledged_end(&self) -> Offset {
+        self.acknowledged_end()
     }
 
     fn nearly_caught_up_nodes(self: Arc<Self>) -> Vec<i32> {

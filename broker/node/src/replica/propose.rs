@@ -133,7 +133,12 @@ impl<M: Machine> Replica<M> {
         }
         for (token, until, reply) in outcome.replies.drain(..) {
             match until {
-                Until::Appended(_) => inner.replies.answer(token, reply, outbox),
+                Until::Appended(wait) => {
+                    if wait != Wait::LastFolded && inner.raw.raft.prs().is_singleton() {
+                        self.set_acknowledged_end(inner.raw.store().log.next_offset());
+                    }
+                    inner.replies.answer(token, reply, outbox);
+                }
                 Until::Committed(wait) | Until::Replicated(wait, _) => {
                     let copies = match until {
                         Until::Replicated(_, copies) if !planted!(CopiesNotCounted) => copies,

@@ -28,6 +28,7 @@ use highwater_storage::reader::Slice;
 
 use self::follower::{ReadableView, preferred_replica, readable_view};
 use self::session::{PartitionRequest, SessionRequest};
+use super::acknowledged::wait_until_readable;
 use super::authorization::{Resource, Rights};
 use super::by_topic::by_topic;
 use super::leadership::{endpoints, new_leader};
@@ -87,6 +88,10 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     limits.min_bytes = limits.min_bytes.min(limits.max_bytes);
     let deadline = tokio::time::Instant::now() + limits.max_wait;
     let mut found = FetchResult::read(&rights, &session_request.partitions, &limits);
+    if !found.unflushed.is_empty() {
+        wait_until_readable(&found.unflushed).await;
+        found = FetchResult::read(&context.rights(&shell.image()), &session_request.partitions, &limits);
+    }
     while !found.is_sufficient(&limits) && tokio::time::Instant::now() < deadline {
         let here = found.bytes;
         let waiter = FetchWaiter::new(limits.min_bytes - here, limits.read_committed);
@@ -172,14 +177,16 @@ struct FetchResult {
     bytes: usize,
     /// Whether to respond without waiting: there is an error or other news, or the response is full.
     is_urgent: bool,
+    /// Partitions that were read to their end, but have acknowledged later records.
+    unflushed: Vec<Arc<dyn Partition>>,
 }
 
 impl FetchResult {
     fn read(rights: &Rights<'_>, wanted: &[PartitionRequest], limits: &FetchOptions) -> Self {
-        let mut found = Self { partitions: Vec::new(), bytes: 0, is_urgent: false };
+        let mut found = Self { partitions: Vec::new(), bytes: 0, is_urgent: false, unflushed: Vec::new() };
         for wanted in wanted {
             let left = limits.max_bytes.saturating_sub(found.bytes);
-            let (data, range) = read_partition(rights, wanted, limits, left, found.bytes == 0);
+            let (data, range) = read_partition(rights, wanted, limits, left, found.bytes == 0, &mut found.unflushed);
             found.bytes += range.as_ref().map_or(0, |range| range.slice.length);
             found.is_urgent |= is_urgent(&data) || range.as_ref().is_some_and(PartitionSlice::has_more);
             found.partitions.push((wanted.clone(), data, range));
@@ -318,6 +325,7 @@ fn read_partition(
     limits: &FetchOptions,
     left: usize,
     is_first: bool,
+    unflushed: &mut Vec<Arc<dyn Partition>>,
 ) -> (PartitionData, Option<PartitionSlice>) {
     let empty = PartitionData {
         partition_index: wanted.partition,
@@ -390,6 +398,10 @@ fn read_partition(
         let read = read.map_err(|error| shell.handle_read_error(&partition, error))?;
         Ok(read.map(|slice| (below, slice)))
     })();
+    let is_at_end = read.as_ref().is_ok_and(|read| read.as_ref().is_none_or(|(below, slice)| slice.next >= *below));
+    if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
+        unflushed.push(Arc::clone(&partition));
+    }
     match read {
         Ok(read) => (data, read.map(|(below, slice)| PartitionSlice { partition, slice, below })),
         // An error response contains no offsets, so that no consumer uses them.
