@@ -140,8 +140,8 @@ pub(crate) const STOP_GRACE: Duration = Duration::from_secs(5);
 /// How long a stopping node stays connected after it has transferred leadership. A client that loses its only
 /// connection starts again from its bootstrap servers, which takes librdkafka more than a second.
 pub(crate) const REDIRECT_TIME: Duration = Duration::from_millis(500);
-/// Memory for index files of sealed segments that are being read. A segment of 1 GiB full of small batches has an index
-/// of 8 MiB.
+/// Memory for indexes that were rebuilt and are not in their files yet. A segment of 1 GiB full of small batches has an
+/// index of 8 MiB.
 pub(crate) const INDEX_BYTES: usize = 128 << 20;
 /// Number of client software names that metrics distinguish.
 pub(crate) const CLIENT_SOFTWARES: usize = 64;

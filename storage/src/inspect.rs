@@ -16,10 +16,11 @@ pub use crate::disk::scratch::ScratchDisk;
 use crate::disk::{Disk, OpenMode};
 use crate::entry::{Frame, INTERNAL_HEADER, parse_header};
 use crate::error::{Context, StorageError};
-use crate::index::file::{self, IndexFile, Summary};
-use crate::index::row::Row;
+use crate::index::file::{IndexFile, Summary};
+use crate::index::row::{Row, SegmentRows};
 use crate::journal::record::{LogChanges, LogId};
-use crate::journal::replay::{self, JournalFileRecords};
+use crate::journal::replay;
+use crate::journal::scan::{ScannedFile, scan};
 pub use crate::journal::{MissingRecords, Replay, ReplayedLog};
 use crate::log::Log;
 pub use crate::log_dir::META;
@@ -27,6 +28,7 @@ use crate::open_files::OpenFiles;
 pub use crate::recovery::Damage;
 use crate::segment::{Cursor, Segment, base_offset_of, file_name, index_path, max_timestamp_of};
 pub use crate::snapshots::Snapshot;
+use crate::terms::TermStart;
 use crate::{atomic_file, log_dir, recovery, snapshots};
 
 /// Limit for files that are read as a whole. A longer file cannot be valid.
@@ -133,7 +135,7 @@ pub enum IndexState {
         /// Bytes of the segment that it covers.
         covers: u64,
     },
-    /// It is unusable. The next start rebuilds it.
+    /// It is unusable. The node rebuilds it.
     Bad {
         /// The position in the index file.
         position: u64,
@@ -197,24 +199,21 @@ pub fn journal(disk: &Arc<dyn Disk>, dir: &Path) -> Result<JournalReport, Storag
             }
         }
     }
-    let replay = replay::combine(disk, &read)?;
-    Ok(JournalReport { files: read.into_iter().map(JournalFile::from).collect(), failed, replay })
+    let (scanned, files): (Vec<_>, Vec<_>) = read.into_iter().unzip();
+    Ok(JournalReport { files, failed, replay: replay::combine(&scanned)? })
 }
 
 /// Reads one journal file.
 pub fn journal_file(disk: &Arc<dyn Disk>, path: &Path) -> Result<JournalFile, StorageError> {
-    read_journal_file(disk, path).map(JournalFile::from)
+    read_journal_file(disk, path).map(|(_, file)| file)
 }
 
-fn read_journal_file(disk: &Arc<dyn Disk>, path: &Path) -> Result<JournalFileRecords, StorageError> {
+fn read_journal_file(disk: &Arc<dyn Disk>, path: &Path) -> Result<(ScannedFile, JournalFile), StorageError> {
     check_length(disk.as_ref(), path)?;
-    replay::read_file(disk, path)
-}
-
-impl From<JournalFileRecords> for JournalFile {
-    fn from(file: JournalFileRecords) -> Self {
-        let record = |(position, record): (usize, crate::journal::codec::DecodedRecord)| JournalRecord {
-            position: position as u64,
+    let mut records = Vec::new();
+    let scanned = scan(disk.as_ref(), path, &mut |position, record| {
+        records.push(JournalRecord {
+            position,
             length: record.length,
             lap: record.header.lap,
             sequence: record.header.sequence,
@@ -223,14 +222,10 @@ impl From<JournalFileRecords> for JournalFile {
             newest_log: record.header.newest_log,
             proven: record.proven,
             logs: record.logs,
-        };
-        Self {
-            path: file.path,
-            length: file.length,
-            records: file.records.into_iter().map(record).collect(),
-            torn: file.torn.map(|position| position as u64),
-        }
-    }
+        });
+    })?;
+    let file = JournalFile { path: path.to_owned(), length: scanned.file.length, records, torn: scanned.torn };
+    Ok((scanned, file))
 }
 
 /// Reads the id from a log's directory.
@@ -344,16 +339,31 @@ pub fn first_index(disk: &dyn Disk, path: &Path) -> Result<Index, StorageError> 
     })
 }
 
+/// An index file that was read completely.
+struct WholeIndex {
+    summary: Summary,
+    rows: SegmentRows,
+    terms: Vec<TermStart>,
+}
+
+impl WholeIndex {
+    fn read(disk: &dyn Disk, path: &Path) -> Result<Self, StorageError> {
+        check_length(disk, path)?;
+        let file = IndexFile::open(disk, path)?;
+        file.check()?;
+        Ok(Self { summary: file.summary, rows: file.read_rows()?, terms: file.read_terms()? })
+    }
+}
+
 /// Compares an index with its segment once the part that it covers was read.
 enum IndexCheck {
-    Waiting(Box<IndexFile>),
+    Waiting(Box<WholeIndex>),
     Done(IndexState),
 }
 
 impl IndexCheck {
     fn new(disk: &dyn Disk, path: &Path) -> Self {
-        let read = check_length(disk, path).and_then(|()| file::read(disk, path));
-        Self::Done(match read {
+        Self::Done(match WholeIndex::read(disk, path) {
             Ok(index) => return Self::Waiting(Box::new(index)),
             Err(StorageError::Io { source, .. }) if source.kind() == std::io::ErrorKind::NotFound => IndexState::Absent,
             Err(StorageError::Corrupt { position, reason, .. }) => IndexState::Bad { position, reason },
@@ -365,7 +375,7 @@ impl IndexCheck {
         let Self::Waiting(index) = self else { return };
         let content = segment.content.read();
         if content.end == index.summary.bytes {
-            *self = Self::Done(compare(index, segment, &content));
+            *self = Self::Done(compare(index, &content));
         }
     }
 
@@ -385,9 +395,9 @@ impl IndexCheck {
     }
 }
 
-fn compare(index: &IndexFile, segment: &Segment, content: &crate::segment::SegmentContent) -> IndexState {
-    let (rows, internal) = content.rows_and_internal();
-    let summary = content.summary(segment);
+fn compare(index: &WholeIndex, content: &crate::segment::SegmentContent) -> IndexState {
+    let SegmentRows { rows, internal, .. } = content.recent_rows();
+    let summary = content.summary();
     // Timestamps after this position are only claimed by headers.
     let timed_upto = index.summary.timestamps.read_to;
     let times = if timed_upto == index.summary.bytes { index.summary.timestamps } else { summary.timestamps };
@@ -396,11 +406,11 @@ fn compare(index: &IndexFile, segment: &Segment, content: &crate::segment::Segme
             if one.position <= timed_upto { one.max_timestamp_before } else { other.max_timestamp_before };
         Row { max_timestamp_before: newest_before, ..*one } == *other
     };
-    let indexed = index.rows.to_memory().rows;
+    let indexed = &index.rows.rows;
     let other = [
         (Summary { timestamps: times, ..index.summary } != summary, "its header does not match the segment"),
         (indexed.len() != rows.len() || !indexed.iter().zip(rows).all(is_same), "its rows do not match the segment"),
-        (index.internal != internal, "its internal frames do not match the segment"),
+        (index.rows.internal != *internal, "its internal frames do not match the segment"),
         (index.terms != content.terms.terms(), "its terms do not match the segment"),
     ];
     match other.iter().find(|(is_other, _)| *is_other) {
@@ -411,9 +421,7 @@ fn compare(index: &IndexFile, segment: &Segment, content: &crate::segment::Segme
 
 /// Reads an index file.
 pub fn index(disk: &dyn Disk, path: &Path) -> Result<IndexReport, StorageError> {
-    check_length(disk, path)?;
-    let IndexFile { summary, rows, internal, terms } = file::read(disk, path)?;
-    let rows = rows.to_memory().rows;
+    let WholeIndex { summary, rows: SegmentRows { rows, internal, .. }, terms } = WholeIndex::read(disk, path)?;
     Ok(IndexReport {
         covers: summary.bytes,
         first_index: summary.first_index,

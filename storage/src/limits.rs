@@ -23,7 +23,14 @@ pub const IDLE_SYNCS: usize = 16;
 /// The same when most of the allowed segment files are open.
 pub const CROWDED_SYNCS: usize = 128;
 /// After a restart, recovered bytes are rewritten in pieces of this size.
-pub const REWRITE_BYTES: usize = 4 << 20;
+pub const REWRITE_BYTES: usize = 1 << 20;
+/// The active segment gets a new index file after this many rows, internal frames and aborted transactions, which
+/// then leave the memory. Each takes at most 32 bytes.
+pub const RECENT_INDEX_ITEMS: usize = 16 * 1024;
+/// How many index files may be mapped, unless that is more than a quarter of `vm.max_map_count`.
+pub const INDEX_MAPS: usize = 16 * 1024;
+/// How many index files may stay open where they cannot be mapped.
+pub const OPEN_INDEXES: usize = 32;
 /// The largest payload of an internal frame. It is always read as a whole.
 pub const INTERNAL_PAYLOAD_BYTES: usize = 64 << 20;
 /// How many bytes of one log to read for missing timestamps before the next log has its turn.

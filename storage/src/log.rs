@@ -246,7 +246,7 @@ impl Log {
         let first = segments.partition_point(|segment| segment.first_index <= from).saturating_sub(1);
         let mut found = Vec::new();
         for segment in segments.iter().skip(first) {
-            for InternalFrame { position, length } in segment.internal_frames() {
+            for InternalFrame { position, length } in segment.internal_frames(usize::MAX)? {
                 let frame = segment.read(position, length as usize)?;
                 let parsed = parse(&frame).map_err(|error| StorageError::frame(&segment.path, position, &error))?;
                 if let Frame::Internal { kind: FrameKind::Membership, id, payload, .. } = parsed
@@ -392,6 +392,14 @@ impl LogHandle {
     /// Saves a snapshot durably and keeps the newest `kept` ones.
     pub fn save_snapshot(&self, snapshot: &Snapshot, kept: usize) -> Result<(), StorageError> {
         snapshots::save(self.0.files.disk().as_ref(), &self.0.dir, snapshot, kept)
+    }
+
+    /// Replaces the index files that were found damaged.
+    pub(crate) fn repair_indexes(&self) {
+        // A log is not deleted while this is held.
+        let _alone = self.0.syncing.lock();
+        let segments = self.0.state.read().segments.clone();
+        segments.iter().for_each(|segment| segment.repair_index());
     }
 
     /// The first sealed and synced segment at or after an offset.

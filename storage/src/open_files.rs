@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use crate::disk::{Disk, DiskFile, OpenMode};
 use crate::error::{Context, StorageError};
 use crate::fd_limit_disk::FdLimitDisk;
-use crate::index::cache::RowCache;
+use crate::index::cache::IndexCache;
 use crate::parallel::map_in_parallel;
 
 /// How many slots to look at for each new one, so that opening a file takes the same time however many are open.
@@ -23,11 +23,11 @@ const SLOTS_TO_CHECK: usize = 8;
 /// How many files with unsynced bytes to sync and close at once.
 const CLOSED_AT_ONCE: usize = 64;
 
-/// The open files and cached index rows of a store.
+/// The open files and indexes of a store.
 pub(crate) struct OpenFiles {
     disk: Arc<dyn Disk>,
     files: Arc<SegmentFiles>,
-    pub(crate) rows: RowCache,
+    pub(crate) indexes: IndexCache,
     /// Advances when old trust expires; see [`crate::trust`].
     trust_round: AtomicU64,
 }
@@ -62,7 +62,7 @@ impl OpenFiles {
     pub(crate) fn new(disk: Arc<dyn Disk>, files: usize, index_bytes: usize) -> Arc<Self> {
         let files = Arc::new(SegmentFiles { cache: FileCache::new(files), closing: Mutex::default() });
         let disk = Arc::new(FdLimitDisk::new(disk, Arc::clone(&files)));
-        Arc::new(Self { disk, files, rows: RowCache::new(index_bytes), trust_round: AtomicU64::new(0) })
+        Arc::new(Self { disk, files, indexes: IndexCache::new(index_bytes), trust_round: AtomicU64::new(0) })
     }
 
     /// The disk. It closes segment files when the process has no file descriptor left.

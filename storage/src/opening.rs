@@ -170,7 +170,7 @@ impl<'a> Opening<'a> {
     }
 
     /// Returns what the first record of the new journal must contain, because no earlier record is ever read again.
-    pub(crate) fn initial_journal_state(&mut self) -> InitialJournalState {
+    pub(crate) fn initial_journal_state(&mut self) -> Result<InitialJournalState, StorageError> {
         let mut carried = InitialJournalState {
             states: std::mem::take(&mut self.states),
             changes: BTreeMap::new(),
@@ -181,12 +181,12 @@ impl<'a> Opening<'a> {
             let is_damaged = replayed.state.is_damaged || all_damaged;
             carried.states.insert(*id, LogState { last: replayed.durable_watermark(), is_damaged, ..replayed.state });
             if !replayed.changes.is_empty() {
-                carried.changes.insert(*id, [&[Change::Reset], &replayed.changes[..]].concat());
+                carried.changes.insert(*id, replayed.changes.to_repeat()?);
             }
             if self.logs.iter().all(|found| found.log.id() != *id) {
                 carried.missing.push(*id);
             }
         }
-        carried
+        Ok(carried)
     }
 }

@@ -1,20 +1,20 @@
 //! Reads a log without its owner, up to a limit that the caller gives.
 
 mod entries;
+mod slice;
 pub mod unread;
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use highwater_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError, verify_crc};
 use highwater_protocol::records::outline::outlines;
 
-use crate::disk::DiskFile;
+pub use self::slice::Slice;
 use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::index::aborted::AbortedTransaction;
-use crate::index::row::Row;
+use crate::index::row::{InternalFrame, Row};
 use crate::limits::INFLATED_BYTES;
 use crate::log::SharedLog;
 use crate::segment::{Cursor, Segment};
@@ -27,20 +27,6 @@ const TIMESTAMP_READ_BYTES: u64 = 16 << 20;
 /// Reads one log.
 #[derive(Clone)]
 pub struct LogReader(Arc<SharedLog>);
-
-/// Consecutive complete batches in one segment.
-pub struct Slice {
-    segment: Arc<Segment>,
-    file: Arc<dyn DiskFile>,
-    /// The offset of the first record.
-    pub first: Offset,
-    /// Where they begin in the file.
-    pub position: u64,
-    /// Their length in bytes.
-    pub length: usize,
-    /// The offset after the last record.
-    pub next: Offset,
-}
 
 /// The first batch of a read.
 struct FirstBatch {
@@ -75,7 +61,8 @@ impl LogReader {
     }
 
     /// Returns complete batches of one segment, from the one that contains `from`, all below `below` and within
-    /// `max_bytes`. With `at_least_one`, the first batch may be larger. `None` if there is nothing to return.
+    /// `max_bytes`. With `at_least_one`, the first batch may be larger. Internal frames between them are skipped.
+    /// `None` if there is nothing to return.
     pub fn read(
         &self,
         from: Offset,
@@ -132,8 +119,8 @@ impl LogReader {
                     u64::MAX
                 };
                 let by_time = segment
-                    .row_before(&content, |row| row.position <= upto && row.max_timestamp_before < at_or_after.0);
-                let by_offset = segment.row_before(&content, |row| row.offset <= from);
+                    .row_before(&content, |row| row.position <= upto && row.max_timestamp_before < at_or_after.0)?;
+                let by_offset = segment.row_before(&content, |row| row.offset <= from)?;
                 let row = by_time.into_iter().chain(by_offset).max_by_key(|row| row.position);
                 (row.map_or(segment.start(), |row| row.cursor()), content.end)
             };
@@ -202,77 +189,6 @@ impl LogReader {
     }
 }
 
-impl Slice {
-    /// The file that contains the batches.
-    pub fn file(&self) -> &Arc<dyn DiskFile> {
-        &self.file
-    }
-
-    /// Whether the bytes can be sent without reading them: this process wrote or checked them, and they have been in
-    /// memory since.
-    pub fn is_trusted_and_resident(&self) -> bool {
-        let end = self.position + self.length as u64;
-        self.segment.is_trusted(self.position, end)
-            && self.segment.is_resident(self.file.as_ref(), self.position, self.length as u64)
-    }
-
-    /// Whether this process wrote or checked so many of the following bytes, or the rest of the segment. Asks no disk, so they may
-    /// have left the memory since.
-    pub fn is_followed_by_trusted(&self, bytes: usize) -> bool {
-        let start = self.position + self.length as u64;
-        let content = self.segment.content.read();
-        // Reads of records skip internal frames.
-        let last = content.next_internal(start).map_or(content.end, |internal| internal.position);
-        drop(content);
-        start >= last || self.segment.is_trusted(start, last.min(start + bytes as u64))
-    }
-
-    /// Reads and checks the bytes if they are in memory; `None` otherwise.
-    pub fn read_resident(&self) -> Option<Result<Bytes, StorageError>> {
-        let mut bytes = vec![0; self.length];
-        let is_read = self.segment.read_resident(self.file.as_ref(), &mut bytes, self.position);
-        is_read.then(|| self.verified(bytes.into()))
-    }
-
-    /// Reads and checks the bytes. May wait for the device.
-    pub fn read_verified(&self) -> Result<Bytes, StorageError> {
-        self.verified(self.segment.read_in(self.file.as_ref(), self.position, self.length)?)
-    }
-
-    fn verified(&self, bytes: Bytes) -> Result<Bytes, StorageError> {
-        if bytes.len() < self.length {
-            return Err(StorageError::corrupt(&self.segment.path, self.position, "the segment ends inside a batch"));
-        }
-        self.verify(&bytes)?;
-        self.segment.trust(self.position, self.position + self.length as u64);
-        Ok(bytes)
-    }
-
-    /// Checks each batch by its CRC. Checks the fields outside the CRC by the previous batch and the segment's terms.
-    fn verify(&self, bytes: &Bytes) -> Result<(), StorageError> {
-        let corrupt = |position, reason| StorageError::corrupt(&self.segment.path, position, reason);
-        let mut left = bytes.clone();
-        let mut expected = self.first;
-        while !left.is_empty() {
-            let position = self.position + (bytes.len() - left.len()) as u64;
-            let checked = Batch::split_off(&mut left).and_then(|batch| verify_crc(&batch.bytes).map(|()| batch.header));
-            let header = checked.map_err(|error| corrupt(position, error.to_string()))?;
-            if Offset(header.base_offset) != expected {
-                return Err(corrupt(position, format!("offset {} instead of {}", header.base_offset, expected.0)));
-            }
-            let epoch = self.segment.content.read().terms.at_offset(expected);
-            if epoch != Some(LeaderEpoch(header.leader_epoch)) {
-                return Err(corrupt(
-                    position,
-                    format!("term {} instead of {}", header.leader_epoch, epoch.unwrap_or_default().0),
-                ));
-            }
-            expected = header.next_offset();
-        }
-        Ok(())
-    }
-}
-
 /// The segment that contains an offset, or the first one if the offset is below it.
 fn segment_with(segments: &[Arc<Segment>], offset: Offset) -> Option<&Arc<Segment>> {
     segments.get(segments.partition_point(|segment| segment.base_offset <= offset).max(1) - 1)
@@ -294,10 +210,34 @@ fn read_with(
     if first.end > limit && !at_least_one {
         return Ok(None);
     }
-    let (end, next) = last_end(&first, limit, below)?;
+    let (bound, mut skipped) = skip_internal(&first, limit)?;
+    let (mut end, next) = last_end(&first, bound, below)?;
+    skipped.truncate(skipped.partition_point(|frame| frame.position < end));
+    // Internal frames after the last committed record may still be truncated. Others belong to this slice, so that the
+    // bytes that one read after the other checks have no holes.
+    while let Some(frame) = skipped.pop_if(|frame| next >= below && frame.end() == end) {
+        end = frame.position;
+    }
     let FirstBatch { segment, start, .. } = first;
-    let length = usize::try_from(end - start.position).unwrap_or(usize::MAX);
-    Ok(Some(Slice { file: segment.file()?, segment, first: start.offset, position: start.position, length, next }))
+    let skipped_bytes: u64 = skipped.iter().map(|frame| u64::from(frame.length)).sum();
+    let length = usize::try_from((end - start.position).saturating_sub(skipped_bytes)).unwrap_or(usize::MAX);
+    let (file, position) = (segment.file()?, start.position);
+    Ok(Some(Slice { segment, file, skipped, first: start.offset, position, end, length, next }))
+}
+
+/// Returns the position up to which a read may go, and the internal frames before it. They do not count for `limit`.
+fn skip_internal(first: &FirstBatch, limit: u64) -> Result<(u64, Vec<InternalFrame>), StorageError> {
+    let content = first.segment.content.read();
+    let (mut bound, mut skipped) = (limit.max(first.end), Vec::new());
+    first.segment.visit_internal(&content, first.end, &mut |frame| {
+        let is_reached = frame.position <= bound;
+        if is_reached {
+            bound = bound.saturating_add(u64::from(frame.length));
+            skipped.push(frame);
+        }
+        is_reached
+    })?;
+    Ok((bound.min(content.end), skipped))
 }
 
 /// Returns the batch that contains `from`, or else the next one, if it begins below `below`.
@@ -359,8 +299,8 @@ fn max_timestamp_in(
         }
     }
     let row_at = |offset| segment.row_before(&segment.content.read(), |row| row.offset <= offset);
-    let mut newest_below = |offset| {
-        let row = row_at(offset);
+    let mut newest_below = |offset| -> Result<Option<i64>, StorageError> {
+        let row = row_at(offset)?;
         let before = row.map(|row| row.max_timestamp_before).filter(|newest| *newest != i64::MIN);
         Ok(before.max(max_timestamp_between(segment, row, Offset(i64::MIN), offset, left)?))
     };
@@ -369,7 +309,7 @@ fn max_timestamp_in(
     if segment.base_offset >= from || newest > newest_below(from)? {
         return Ok(newest);
     }
-    max_timestamp_between(segment, row_at(from), from, below, left)
+    max_timestamp_between(segment, row_at(from)?, from, below, left)
 }
 
 /// Same, by reading the records from a row on.
@@ -437,7 +377,7 @@ fn whole_batch(segment: &Segment, position: u64, batch: &BatchHeader) -> Result<
 fn first_batch(segment: &Arc<Segment>, from: Offset) -> Result<Option<FirstBatch>, StorageError> {
     let (start, end) = {
         let content = segment.content.read();
-        let row = segment.row_before(&content, |row| row.offset <= from);
+        let row = segment.row_before(&content, |row| row.offset <= from)?;
         (row.map_or(segment.start(), |row| row.cursor()), content.end)
     };
     let mut found = None;
@@ -454,27 +394,29 @@ fn first_batch(segment: &Arc<Segment>, from: Offset) -> Result<Option<FirstBatch
     Ok(found)
 }
 
-/// Returns the position and offset after the last batch that fits. The first batch always does.
-fn last_end(first: &FirstBatch, limit: u64, below: Offset) -> Result<(u64, Offset), StorageError> {
+/// Returns the position after the last frame that fits, and the offset there. The first batch always fits.
+fn last_end(first: &FirstBatch, bound: u64, below: Offset) -> Result<(u64, Offset), StorageError> {
     let FirstBatch { segment, start, end: first_end, next } = first;
-    let (near, bound, segment_end) = {
+    let (near, segment_end) = {
         let content = segment.content.read();
-        let internal = content.next_internal(start.position).map_or(content.end, |internal| internal.position);
-        let bound = internal.min(limit.max(*first_end));
         // A row begins where a frame ends. The last row within the limits is close to the wanted end.
-        let row = segment.row_before(&content, |row| row.position <= bound && row.offset <= below);
-        (row.filter(|row| row.position >= *first_end).map_or(*start, |row| row.cursor()), bound, content.end)
+        let row = segment.row_before(&content, |row| row.position <= bound && row.offset <= below)?;
+        (row.filter(|row| row.position >= *first_end).map_or(*start, |row| row.cursor()), content.end)
     };
     let mut last = (*first_end, *next).max((near.position, near.offset));
-    if near.position >= bound {
+    if last.0 >= bound || last.1 >= below {
         return Ok(last);
     }
-    segment.walk(near, segment_end, u64::MAX, &mut |at, _| match at.frame {
-        Frame::Batch(batch, _) if at.end() <= bound && batch.next_offset() <= below => {
-            last = last.max((at.end(), batch.next_offset()));
-            Ok(true)
+    segment.walk(near, segment_end, u64::MAX, &mut |at, _| {
+        let next = match at.frame {
+            Frame::Batch(batch, _) => batch.next_offset(),
+            Frame::Internal { .. } => last.1,
+        };
+        let fits = at.end() <= bound && next <= below;
+        if fits {
+            last = last.max((at.end(), next));
         }
-        _ => Ok(false),
+        Ok(fits && last.0 < bound && last.1 < below)
     })?;
     Ok(last)
 }

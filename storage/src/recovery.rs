@@ -17,7 +17,7 @@ use crate::disk::{Disk, DiskFile, OpenMode};
 use crate::entry::{Frame, INTERNAL_HEADER, parse_header};
 use crate::error::{Context, StorageError};
 use crate::journal::record::{Change, LogId, Run, SegmentPosition};
-use crate::journal::{LogState, ReplayedLog};
+use crate::journal::{LogState, PendingChanges, ReplayedLog};
 use crate::log::{Log, State};
 use crate::open_files::OpenFiles;
 use crate::segment::{Cursor, Segment, base_offset_of, file_name, index_path, remove_if_there};
@@ -232,47 +232,59 @@ impl LogFiles<'_> {
     /// Applies the changes that the journal holds after the checkpoint. Where the files hold other bytes, or end early,
     /// everything that follows belongs to another history. It is truncated before anything is written, so that an
     /// interrupted replay finds the same difference again.
-    fn replay(&self, changes: &[Change]) -> Result<(), StorageError> {
+    fn replay(&self, changes: &PendingChanges) -> Result<(), StorageError> {
         let mut is_truncated = false;
         let mut written = BTreeMap::new();
-        for change in changes {
+        let mut compared = None;
+        changes.visit(&mut |change| {
             match change {
                 Change::Append(run) => {
                     let expected = run.bytes.concat();
-                    if self.read_run(run, expected.len())? == expected {
-                        continue;
+                    if self.read_run(&run, expected.len(), &mut compared)? == expected {
+                        return Ok(());
                     }
                     if planted!(ReplayWritesFirst) {
-                        self.write_run(run, &expected)?;
+                        self.write_run(&run, &expected)?;
                     }
                     if !is_truncated && !planted!(ReplayKeepsTail) {
                         self.truncate(run.start)?;
-                        is_truncated = true;
+                        (is_truncated, compared) = (true, None);
                     }
-                    let file = self.write_run(run, &expected)?;
+                    let file = self.write_run(&run, &expected)?;
                     written.insert(run.start.base_offset, file);
                 }
                 Change::Truncate(end) => {
                     self.truncate(end.end)?;
-                    is_truncated = true;
+                    (is_truncated, compared) = (true, None);
                 }
                 _ => {}
             }
-        }
+            Ok(())
+        })?;
         // Sync even below the checkpoint: those bytes are not rewritten later.
         written.iter().try_for_each(|(base_offset, file)| file.sync_data().context("sync", &self.path(*base_offset)))
     }
 
-    /// Reads what the files hold at the position of a run.
-    fn read_run(&self, run: &Run, length: usize) -> Result<Vec<u8>, StorageError> {
-        let path = self.path(run.start.base_offset);
-        let file = match self.disk.open(&path, OpenMode::Read) {
-            Ok(file) => file,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(error) => return Err(error).context("open", &path),
+    /// Reads what the files hold at the position of a run. `open` keeps the segment for the next run.
+    fn read_run(
+        &self,
+        run: &Run,
+        length: usize,
+        open: &mut Option<(Offset, PathBuf, Arc<dyn DiskFile>)>,
+    ) -> Result<Vec<u8>, StorageError> {
+        let (_, path, file) = match open.take().filter(|(base_offset, ..)| *base_offset == run.start.base_offset) {
+            Some(same) => open.insert(same),
+            None => {
+                let path = self.path(run.start.base_offset);
+                match self.disk.open(&path, OpenMode::Read) {
+                    Ok(file) => open.insert((run.start.base_offset, path, file)),
+                    Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
+                    Err(error) => return Err(error).context("open", &path),
+                }
+            }
         };
         let mut actual = vec![0; length];
-        let read = file.read_at(&mut actual, run.start.position.0).context("read", &path)?;
+        let read = file.read_at(&mut actual, run.start.position.0).context("read", path)?;
         actual.truncate(read);
         Ok(actual)
     }
@@ -369,6 +381,9 @@ impl LogFiles<'_> {
             }
             if let Some(before) = state.segments.last() {
                 before.content.write().is_sealed = true;
+                if before.base_offset < checkpoint.base_offset {
+                    before.write_large_index();
+                }
             }
             state.last = EntryId { index: Index(behind.index.0 - 1), term: behind.term };
             state.next_offset = behind.offset;
@@ -476,7 +491,10 @@ impl LogFiles<'_> {
     /// Removes everything after the last valid entry.
     fn truncate_after(&self, state: &State) -> Result<(), StorageError> {
         match state.segments.last() {
-            Some(active) => self.truncate(active.position_at(active.content.read().end)),
+            Some(active) => {
+                active.forget_index_file()?;
+                self.truncate(active.position_at(active.content.read().end))
+            }
             None => {
                 self.segments()?.into_iter().rev().try_for_each(|base_offset| self.remove(base_offset))?;
                 self.sync_names()

@@ -102,6 +102,9 @@ fn verify(segment: &Arc<Segment>, from: Cursor, budget: u64) -> Result<Option<Cu
         reached = found.next;
         Ok(reached.position - from.position < budget)
     })?;
+    if reached.position >= end {
+        segment.check_index()?;
+    }
     // An older version may have left only the timestamps that batch headers claim.
     segment.compute_timestamps(i64::MAX, &mut (reached.position - from.position))?;
     if was_resident {

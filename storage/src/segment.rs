@@ -4,6 +4,7 @@
 //! complete frame. The first 17 bytes of a batch are not covered by its CRC. They are checked against the previous
 //! frame instead: each frame has to continue where that one ends.
 
+mod rows;
 mod timestamps;
 
 use std::path::{Path, PathBuf};
@@ -19,13 +20,13 @@ use crate::entry::{
     COMMON_HEADER, CommonHeader, Frame, FrameKind, INTERNAL_HEADER, INTERNAL_MAGIC, parse, parse_header,
 };
 use crate::error::{Context, StorageError};
-use crate::index::aborted::AbortedTransaction;
-use crate::index::cache::RowSlot;
-use crate::index::file::{self, IndexFile, SealedRows, Summary};
-use crate::index::row::{InternalFrame, Row, SegmentRows};
+use crate::index::cache::IndexSlot;
+use crate::index::file::{IndexFile, Summary};
+use crate::index::row::{InternalFrame, Row};
 use crate::journal::record::{Checkpoint, Position, SegmentPosition};
-use crate::limits::{REWRITE_BYTES, SYNC_BYTES, WALK_BYTES};
+use crate::limits::{REWRITE_BYTES, WALK_BYTES};
 use crate::open_files::{OpenFiles, Slot};
+use crate::segment::rows::SegmentIndex;
 use crate::segment::timestamps::SegmentTimestamps;
 pub(crate) use crate::segment::timestamps::{cheap_max_timestamp, max_timestamp_of};
 use crate::terms::Terms;
@@ -33,8 +34,6 @@ use crate::trust::Trust;
 
 /// Distance between two rows of an index, in bytes.
 pub(crate) const ROW_EVERY: u64 = 4096;
-/// The active segment gets a new index after this many bytes, so that a start reads no more than that.
-const INDEX_EVERY: u64 = SYNC_BYTES;
 /// After a frame of this size, the next read fetches only a header.
 const BIG_FRAME: usize = 16 * 1024;
 /// The size of that read, and of the first one of a walk.
@@ -46,7 +45,7 @@ pub(crate) struct Segment {
     pub(crate) path: PathBuf,
     files: Arc<OpenFiles>,
     slot: Arc<Slot<dyn DiskFile>>,
-    index: RowSlot,
+    index: Arc<IndexSlot>,
     /// Checksum of the frame headers, once the segment is sealed. It identifies equal files on other nodes.
     pub(crate) checksum: Arc<OnceLock<u32>>,
     pub(crate) content: RwLock<SegmentContent>,
@@ -56,6 +55,8 @@ pub(crate) struct Segment {
 
 /// What is known of a segment's content.
 pub(crate) struct SegmentContent {
+    base_offset: Offset,
+    first_index: Index,
     pub(crate) end: u64,
     pub(crate) next_offset: Offset,
     pub(crate) next_index: Index,
@@ -63,22 +64,10 @@ pub(crate) struct SegmentContent {
     /// Where each term of its entries begins.
     pub(crate) terms: Terms,
     pub(crate) synced: u64,
-    /// How many bytes the index file covers.
-    indexed: u64,
     pub(crate) is_sealed: bool,
-    /// Whether another file has taken, or is about to take, its name.
+    /// Whether it has lost its name, or is about to.
     is_replaced: bool,
-    is_index_attempted: bool,
-    rows: Rows,
-    internal: Vec<InternalFrame>,
-    /// Number of aborted transactions whose markers are here.
-    aborted: usize,
-}
-
-enum Rows {
-    Memory(SegmentRows),
-    /// In the index file, and cached.
-    Indexed,
+    index: SegmentIndex,
 }
 
 /// Where to start reading frames: a position, and what the frame there must be.
@@ -137,14 +126,16 @@ impl Segment {
         if let Some(file) = file {
             files.put_file(&slot, file);
         }
-        let (index, checksum) = (RowSlot::default(), Arc::default());
+        let (index, checksum) = (Arc::default(), Arc::default());
         let trust = Arc::default();
         Self { base_offset, first_index, path, files, slot, index, checksum, content: RwLock::new(content), trust }
     }
 
-    /// Opens a segment by its index file. `None` if that is unusable or covers more than `most` bytes.
+    /// Opens a segment by the header and the terms of its index file. `None` if they are unusable, or if the file covers
+    /// more than `most` bytes.
     pub(crate) fn from_index(files: Arc<OpenFiles>, path: &Path, base_offset: Offset, most: u64) -> Option<Self> {
-        let IndexFile { summary, rows, internal, terms } = file::open(files.disk().as_ref(), &index_path(path))?;
+        let file = IndexFile::open(files.disk().as_ref(), &index_path(path)).ok()?;
+        let summary = file.summary;
         if summary.base_offset != base_offset || summary.bytes > most || !summary.is_plausible() {
             return None;
         }
@@ -155,12 +146,9 @@ impl Segment {
             content.synced = summary.bytes;
             content.next_offset = summary.next_offset;
             content.next_index = summary.next_index;
-            content.terms = Terms::from_terms(terms);
-            content.timestamps =
-                SegmentTimestamps::indexed(&summary.timestamps, segment.start(), content.next_cursor(), &rows);
-            content.rows = Rows::Indexed;
-            content.internal = internal;
-            content.aborted = summary.aborted;
+            content.terms = Terms::from_terms(file.read_terms().ok()?);
+            content.timestamps = SegmentTimestamps::indexed(&file, segment.start(), content.next_cursor()).ok()?;
+            content.index = SegmentIndex::stored_in(&file);
         }
         Some(segment)
     }
@@ -196,17 +184,16 @@ impl Segment {
     /// longer writes its index.
     pub(crate) fn detach_name(&self) -> Result<(), StorageError> {
         let mut content = self.content.write();
+        self.pin_index(&content);
         content.is_replaced = true;
         self.slot.begin_writing();
-        self.file()?;
-        content.rows = Rows::Memory(self.take_rows(&mut content)?);
-        self.index.clear();
-        Ok(())
+        self.file().map(drop)
     }
 
     /// Undoes [`Self::detach_name`] after a failure.
     pub(crate) fn reattach_name(&self) {
         self.content.write().is_replaced = false;
+        self.index.clear();
         self.slot.end_writing();
         self.slot.mark_synced();
     }
@@ -255,8 +242,7 @@ impl Segment {
     pub(crate) fn after_sync(&self) {
         let (is_sealed, is_due) = {
             let content = self.content.read();
-            let is_synced = content.synced == content.end;
-            (content.is_sealed && is_synced, is_synced && content.end >= content.indexed + INDEX_EVERY)
+            (content.is_sealed && content.synced == content.end, content.index.is_due())
         };
         if is_sealed || is_due {
             self.write_index();
@@ -383,11 +369,6 @@ impl Segment {
         Ok(())
     }
 
-    /// The positions of its internal frames.
-    pub(crate) fn internal_frames(&self) -> Vec<InternalFrame> {
-        self.content.read().internal.clone()
-    }
-
     /// Checks a frame's term, which its CRC does not cover.
     pub(crate) fn check_term(&self, found: &FrameAt<'_>) -> Result<(), StorageError> {
         let written = self.content.read().terms.at_index(found.id.index);
@@ -398,117 +379,12 @@ impl Segment {
         Err(StorageError::corrupt(&self.path, found.position, reason))
     }
 
-    /// Writes the index file for what is synced. A sealed segment reads its rows from there from then on. On failure
-    /// the rows stay in memory, and a later start rebuilds the index.
-    pub(crate) fn write_index(&self) {
-        let path = index_path(&self.path);
-        let mut content = self.content.write();
-        let Rows::Memory(rows) = &content.rows else { return };
-        if content.synced < content.end || content.is_replaced {
-            return;
-        }
-        let disk = self.files.disk().as_ref();
-        let written = file::write(disk, &path, &content.summary(self), rows, &content.internal, content.terms.terms());
-        content.is_index_attempted = content.is_sealed;
-        if written.is_err() {
-            // A torn index fails its CRC check, so this removal may fail.
-            drop(remove_if_there(disk, &path));
-            return;
-        }
-        content.indexed = content.end;
-        if content.is_sealed {
-            content.rows = Rows::Indexed;
-        }
-    }
-
-    /// The last row for which `is_before` holds. `None` also if no rows can be read: starting from the beginning of the
-    /// segment finds the same frames.
-    pub(crate) fn row_before(&self, content: &SegmentContent, is_before: impl Fn(&Row) -> bool) -> Option<Row> {
-        match &content.rows {
-            Rows::Memory(SegmentRows { rows, .. }) => {
-                rows.get(rows.partition_point(is_before).checked_sub(1)?).copied()
-            }
-            Rows::Indexed => self.indexed(content)?.last_before(is_before),
-        }
-    }
-
-    /// Visits the aborted transactions whose markers are here, at or after an offset, until `visit` returns `false`.
-    /// Returns whether to continue with the next segment.
-    pub(crate) fn visit_aborted(
-        &self,
-        from: Offset,
-        visit: &mut dyn FnMut(AbortedTransaction) -> bool,
-    ) -> Result<bool, StorageError> {
-        let content = self.content.read();
-        if content.aborted == 0 || content.next_offset <= from {
-            return Ok(true);
-        }
-        let sealed = match &content.rows {
-            Rows::Memory(SegmentRows { aborted, .. }) => {
-                let before = aborted.partition_point(|aborted| aborted.marker < from);
-                return Ok(aborted.iter().skip(before).all(|aborted| visit(*aborted)));
-            }
-            Rows::Indexed => self.indexed(&content).ok_or_else(|| self.aborted_unreadable())?,
-        };
-        drop(content);
-        Ok(sealed.aborted_from(from).all(visit))
-    }
-
-    fn aborted_unreadable(&self) -> StorageError {
-        StorageError::corrupt(&self.path, 0, "cannot read which of its transactions were aborted")
-    }
-
-    fn indexed(&self, content: &SegmentContent) -> Option<Arc<SealedRows>> {
-        self.files.rows.get(&self.index, || {
-            let index = file::open(self.files.disk().as_ref(), &index_path(&self.path));
-            let index = index.filter(|index| index.summary.bytes == content.end);
-            index.map(|index| index.rows).or_else(|| self.rebuild_rows(content.end))
-        })
-    }
-
-    /// Rebuilds the rows when the index file is unreadable. Leaves that file to the next start: the segment may be
-    /// deleted by now, and the name may belong to another one.
-    fn rebuild_rows(&self, end: u64) -> Option<SealedRows> {
-        let mut found = SegmentContent::new(self.base_offset, self.first_index);
-        let walked = self.walk(self.start(), end, u64::MAX, &mut |at, _| {
-            found.add_frame(at.position, at.total, at.id, &at.frame);
-            Ok(true)
-        });
-        match (walked, found.rows) {
-            (Ok(()), Rows::Memory(rows)) => SealedRows::from_memory(&rows).ok(),
-            _ => None,
-        }
-    }
-
-    /// Takes its rows out, to keep them in memory from now on. If they cannot be read, searches start from the beginning
-    /// of the segment. Aborted transactions, however, must not get lost.
-    fn take_rows(&self, content: &mut SegmentContent) -> Result<SegmentRows, StorageError> {
-        if let Rows::Memory(rows) = &mut content.rows {
-            return Ok(std::mem::take(rows));
-        }
-        match self.indexed(content) {
-            Some(rows) => Ok(rows.to_memory()),
-            None if content.aborted == 0 => Ok(SegmentRows::default()),
-            None => Err(self.aborted_unreadable()),
-        }
-    }
-
-    /// Prepares for more writes: keeps the rows in memory again.
-    pub(crate) fn reopen(&self) -> Result<(), StorageError> {
-        let mut content = self.content.write();
-        content.indexed = content.end;
-        content.rows = Rows::Memory(self.take_rows(&mut content)?);
-        self.index.clear();
-        Ok(())
-    }
-
     /// Truncates the file and forgets everything about the removed bytes.
     pub(crate) fn truncate(&self, end: &Checkpoint) -> Result<(), StorageError> {
         let position = end.end.position.0;
-        let SegmentRows { mut rows, mut aborted } = self.take_rows(&mut self.content.write())?;
-        rows.retain(|row| row.position < position);
-        aborted.retain(|aborted| aborted.marker < end.next_offset);
-        self.index.clear();
+        // Held throughout, so that nobody writes an index of the old bytes.
+        let mut content = self.content.write();
+        self.load_index(&mut content)?;
         // Delete the index first: it describes bytes that are about to change.
         if !planted!(IndexOutlivesCut) {
             remove_if_there(self.files.disk().as_ref(), &index_path(&self.path))?;
@@ -520,21 +396,15 @@ impl Segment {
         if !planted!(CutNotSynced) {
             file.sync_data().context("sync", &self.path)?;
         }
-        {
-            let mut content = self.content.write();
-            content.end = position;
-            content.synced = position;
-            content.indexed = 0;
-            content.next_index = end.last.index.next();
-            content.next_offset = end.next_offset;
-            content.terms.truncate(end.last.index.next());
-            content.is_sealed = false;
-            content.is_index_attempted = false;
-            content.internal.retain(|internal| internal.position < position);
-            content.aborted = aborted.len();
-            content.rows = Rows::Memory(SegmentRows { rows, aborted });
-            content.truncate_timestamps(self.start(), position);
-        }
+        content.end = position;
+        content.synced = position;
+        content.next_index = end.last.index.next();
+        content.next_offset = end.next_offset;
+        content.terms.truncate(end.last.index.next());
+        content.is_sealed = false;
+        content.index.truncate(position, end.next_offset);
+        content.truncate_timestamps(self.start(), position);
+        drop(content);
         self.trust.lock().truncate(position);
         self.slot.mark_synced();
         // Reads what follows the last row: a single batch, or a few small ones.
@@ -543,6 +413,8 @@ impl Segment {
 
     /// Deletes the segment's files.
     pub(crate) fn remove(&self) -> Result<(), StorageError> {
+        // From now on, nobody writes its index.
+        self.content.write().is_replaced = true;
         remove_if_there(self.files.disk().as_ref(), &index_path(&self.path))?;
         remove_if_there(self.files.disk().as_ref(), &self.path)
     }
@@ -552,27 +424,17 @@ impl SegmentContent {
     /// The content of an empty segment.
     fn new(base_offset: Offset, first_index: Index) -> Self {
         Self {
+            base_offset,
+            first_index,
             end: 0,
             next_offset: base_offset,
             next_index: first_index,
             timestamps: SegmentTimestamps::new(first_cursor(base_offset, first_index)),
             terms: Terms::default(),
             synced: 0,
-            indexed: 0,
             is_sealed: false,
             is_replaced: false,
-            is_index_attempted: false,
-            rows: Rows::Memory(SegmentRows::default()),
-            internal: Vec::new(),
-            aborted: 0,
-        }
-    }
-
-    /// Adds the transaction that a frame aborts, if it is such a marker.
-    pub(crate) fn add_aborted(&mut self, frame: &Frame<'_>) {
-        if let Rows::Memory(SegmentRows { aborted, .. }) = &mut self.rows {
-            aborted.extend(AbortedTransaction::by(frame));
-            self.aborted = aborted.len();
+            index: SegmentIndex::default(),
         }
     }
 
@@ -591,12 +453,10 @@ impl SegmentContent {
         newest: Option<i64>,
     ) {
         self.terms.add(id, self.next_offset);
-        if let Rows::Memory(SegmentRows { rows, .. }) = &mut self.rows
-            && rows.last().is_none_or(|row| position >= row.position + ROW_EVERY)
-        {
+        if self.index.recent.rows.last().is_none_or(|row| position >= row.position + ROW_EVERY) {
             let newest_before = self.timestamps.highest().unwrap_or(i64::MIN);
             let (offset, index) = (self.next_offset, id.index);
-            rows.push(Row { position, offset, index, max_timestamp_before: newest_before });
+            self.index.add_row(Row { position, offset, index, max_timestamp_before: newest_before });
         }
         self.add_aborted(frame);
         match frame {
@@ -605,17 +465,13 @@ impl SegmentContent {
                 if *kind == FrameKind::Gap {
                     self.next_offset = *next_offset;
                 }
-                self.internal.push(InternalFrame { position, length: u32::try_from(total).unwrap_or(u32::MAX) });
+                self.index.add_internal(InternalFrame { position, length: u32::try_from(total).unwrap_or(u32::MAX) });
             }
         }
         self.end = position + total as u64;
         self.next_index = id.index.next();
         self.add_timestamp(position, frame, newest);
-    }
-
-    /// Whether it is sealed and writing its index was not yet tried.
-    pub(crate) fn needs_index(&self) -> bool {
-        self.is_sealed && matches!(self.rows, Rows::Memory(_)) && !self.is_index_attempted
+        self.note_index_due();
     }
 
     /// Where the next frame goes.
@@ -628,34 +484,20 @@ impl SegmentContent {
         self.next_offset > base_offset
     }
 
-    /// The first internal frame at or after a position.
-    pub(crate) fn next_internal(&self, position: u64) -> Option<InternalFrame> {
-        let place = self.internal.partition_point(|internal| internal.position < position);
-        self.internal.get(place).copied()
-    }
-
     /// Milliseconds from the first timestamp to the highest.
     pub(crate) fn timestamp_span(&self) -> Option<i64> {
         self.timestamps.span()
     }
 
-    /// Rows in memory, and the internal frames, in the form of an index file.
-    pub(crate) fn rows_and_internal(&self) -> (&[Row], &[InternalFrame]) {
-        match &self.rows {
-            Rows::Memory(SegmentRows { rows, .. }) => (rows, &self.internal),
-            Rows::Indexed => (&[], &self.internal),
-        }
-    }
-
-    pub(crate) fn summary(&self, segment: &Segment) -> Summary {
+    pub(crate) fn summary(&self) -> Summary {
         Summary {
             bytes: self.end,
-            first_index: segment.first_index,
+            first_index: self.first_index,
             next_index: self.next_index,
-            base_offset: segment.base_offset,
+            base_offset: self.base_offset,
             next_offset: self.next_offset,
             timestamps: self.timestamps.for_index(),
-            aborted: self.aborted,
+            aborted: self.index.aborted_count(),
         }
     }
 }
@@ -716,6 +558,32 @@ mod tests {
     use crate::disk::OpenMode;
     use crate::disk::sim::SimDisk;
     use crate::entry::{internal_frame, parse_trusted};
+
+    /// An index was written only if a sync had reached the very end of the segment, which a busy one never lets happen.
+    #[test]
+    fn busy_segment_gets_an_index_of_its_synced_part() {
+        let (disk, path) = (SimDisk::new(), PathBuf::from("/00000000000000000000.log"));
+        let file = disk.open(&path, OpenMode::CreateNew).expect("creates");
+        let files = OpenFiles::new(Arc::new(disk.clone()), 1, 1);
+        let segment = Segment::new(files, path.clone(), Offset(0), Index(1), Some(file));
+        let count = crate::limits::RECENT_INDEX_ITEMS + 100;
+        for index in 1..=count as u64 {
+            let id = EntryId { index: Index(index), term: LeaderEpoch(1 + i32::from(index == count as u64)) };
+            let frame = internal_frame(FrameKind::Noop, id, Offset(0), b"");
+            let position = segment.write(&[&frame]).expect("writes");
+            segment.content.write().add_frame(position, frame.len(), id, &parse_trusted(&frame).expect("a frame"));
+        }
+        let frames = segment.internal_frames(usize::MAX).expect("are in memory");
+
+        segment.mark_synced(frames[count - 10].position);
+        segment.after_sync();
+
+        assert!(segment.content.read().recent_rows().internal.len() < 300);
+        assert_eq!(segment.internal_frames(usize::MAX).expect("reads"), frames);
+        let disk: Arc<dyn Disk> = Arc::new(disk);
+        let index = crate::inspect::segment(&disk, &path, None, &mut |_| {}).expect("reads").index;
+        assert!(matches!(index, crate::inspect::IndexState::Agrees { .. }), "{index:?}");
+    }
 
     /// While a sync was running, compaction replaced one of its segments. The sync then wrote the old index beside the
     /// new file and closed the old one, so that readers continued in the new one.

@@ -51,7 +51,7 @@ pub struct Options {
     pub free_space_floor_bytes: u64,
     /// How many segment files may stay open.
     pub open_files: usize,
-    /// Memory for the indices of sealed segments.
+    /// Memory for indexes that had to be rebuilt. Each mapped or open index file counts as a share of it.
     pub index_bytes: usize,
 }
 
@@ -169,7 +169,7 @@ impl Store {
         replay.all_damaged |= replay.sequence == 0;
         let unsynced = Arc::new(AtomicU64::new(0));
         let mut opening = Opening::recover_all(&files, &logs_dir, options.is_log, &unsynced, &mut replay)?;
-        let (carried, logs, unknown_dirs) = (opening.initial_journal_state(), opening.logs, opening.unknown_dirs);
+        let (carried, logs, unknown_dirs) = (opening.initial_journal_state()?, opening.logs, opening.unknown_dirs);
         let space = disk.space(root).context("get the free space of", root)?;
         let file_bytes = journal_file_bytes(&options, space);
         let journal = Journal::start(Arc::clone(&disk), &journal_dir, file_bytes, &replay, &carried, lap_ids(random))?;
@@ -463,10 +463,39 @@ impl Store {
             self.full_journal_files.store(journal.full_files(), Ordering::Relaxed);
         }
         self.prepare_spare()?;
+        self.repair_indexes();
         if !self.is_busy.swap(false, Ordering::AcqRel) && self.journal.lock().needs_proof() {
             self.write_journal(&[])?;
         }
         Ok(failed)
+    }
+
+    /// Syncs every log and journals its checkpoint, so that the next start has nothing to replay. Errors are those of
+    /// [`Store::maintain`]. The entries of a log that fails, or is offline, stay in the journal.
+    pub fn checkpoint_all(&self) -> Result<Vec<(LogId, StorageError)>, StorageError> {
+        let in_journal = self.journal.lock().logs_to_replay();
+        let mut due = self.logs_with_unsynced(1);
+        due.extend(in_journal.iter().filter_map(|id| self.handle(*id)));
+        due.retain(|log| !log.is_poisoned());
+        due.sort_unstable_by_key(LogHandle::id);
+        due.dedup_by_key(|log| log.id());
+
+        let mut failed = Vec::new();
+        if !due.is_empty() {
+            self.checkpoint(&due, &mut failed)?;
+            self.journal.lock().recycle()?;
+            // This record proves the checkpoints, and says that the full files no longer count.
+            self.write_journal(&[])?;
+        }
+        Ok(failed)
+    }
+
+    /// Replaces the index files that readers have found damaged.
+    fn repair_indexes(&self) {
+        if self.files.indexes.take_has_rebuilt() {
+            let logs: Vec<LogHandle> = self.logs.read().values().filter(|log| !log.is_poisoned()).cloned().collect();
+            logs.iter().for_each(LogHandle::repair_indexes);
+        }
     }
 
     /// Marks logs without writes since the last call, so that the next rounds of [`Store::maintain`] sync them. A

@@ -2,6 +2,7 @@
 //! index files. Truncated and trimmed ones are not found. Damaged bytes are never returned.
 
 mod common;
+mod indexes;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use highwater_storage::entry::{FrameKind, LogEntry};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::LogChanges;
 use highwater_storage::log::{Batches, Log, Snapshot};
+use highwater_storage::reader::Slice;
 use highwater_storage::store::{Options, Store};
 use proptest::prelude::*;
 
@@ -178,21 +180,33 @@ impl Subject {
     }
 
     /// The expected result of a read: complete batches from the one that contains `from`, up to the given offset and
-    /// size, the next internal frame or the end of the segment.
+    /// size, or the end of the segment.
     fn expected(&self, from: i64, below: i64, most: usize) -> Option<Vec<u8>> {
         let next = |known: &Known| known.offset + i64::try_from(known.timestamps.len()).unwrap();
         let segment = self.known.iter().rposition(|known| known.opens && known.offset <= from).unwrap_or(0);
         let inside = || self.known.iter().skip(segment + 1).take_while(|known| !known.opens);
         let skipped = inside().position(|known| !known.timestamps.is_empty() && next(known) > from)?;
         let mut bytes: Vec<u8> = Vec::new();
-        for known in inside().skip(skipped) {
+        for known in inside().skip(skipped).filter(|known| !known.timestamps.is_empty()) {
             let fits = bytes.len() + known.entry.frame.len() <= most && next(known) <= below;
-            if known.timestamps.is_empty() || !(fits || bytes.is_empty()) {
+            if !(fits || bytes.is_empty()) {
                 break;
             }
             bytes.extend_from_slice(&known.entry.frame);
         }
         Some(bytes)
+    }
+
+    /// Returns the batches of a slice, which must be the same in each way to get them.
+    fn sent(&self, slice: &Slice) -> Vec<u8> {
+        let verified = slice.read_verified().unwrap().to_vec();
+        let (mut copied, mut at) = (Vec::new(), slice.position);
+        while at < slice.end {
+            at = slice.copy(at, 1_111, &mut copied).unwrap();
+        }
+        let in_ranges: u64 = slice.ranges().map(|range| range.end - range.start).sum();
+        assert!(copied == verified && slice.length == verified.len() && in_ranges == verified.len() as u64);
+        verified
     }
 
     fn check_offsets(&self) {
@@ -204,7 +218,7 @@ impl Subject {
             for below in [from, from + 1, from + 3, end] {
                 for most in [1, 1_500, 20_000] {
                     let found = reader.read(Offset(from), Offset(below), most, true).unwrap();
-                    let found = found.map(|slice| slice.read_verified().unwrap().to_vec());
+                    let found = found.map(|slice| self.sent(&slice));
                     let expected = if from < below { self.expected(from, below, most) } else { None };
                     let lengths = (found.as_ref().map(Vec::len), expected.as_ref().map(Vec::len));
                     assert!(found == expected, "from {from} below {below} at most {most}: {lengths:?}");
@@ -450,6 +464,9 @@ fn damaged_index_is_rebuilt() {
     let check = |disk: &SimDisk, case: &str| {
         let (store, log, _) = only(open(disk, 6).unwrap());
         assert_same(&entries(&log), &written, case);
+        // Finds damage in the pages that no read has needed.
+        assert!(store.scrub(u64::MAX).damaged.is_none(), "{case}");
+        store.maintain().unwrap();
         store.compute_timestamps();
         assert!(content(disk, index) == good, "{case}");
     };
@@ -527,10 +544,10 @@ fn closed_files_are_opened_again() {
     }
 }
 
-/// There is memory for one or two of six indices. They are read again when needed, and if a file is missing, its
-/// segment is read instead. No index file is mapped: an unreadable block would end the process.
+/// There is room for four of six indexes. They are mapped again when needed, and if a file is missing or has become
+/// shorter under its map, its segment is read instead.
 #[test]
-fn indices_are_read_again_and_never_mapped() {
+fn indexes_are_mapped_within_a_limit() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().join("data");
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
@@ -545,7 +562,7 @@ fn indices_are_read_again_and_never_mapped() {
     log.handle().sync().unwrap();
     let mapped = || {
         let maps = std::fs::read_to_string("/proc/self/maps").unwrap();
-        let of_ours = |line: &&str| line.ends_with(".index") && line.contains(root.to_str().unwrap());
+        let of_ours = |line: &&str| line.contains(".index") && line.contains(root.to_str().unwrap());
         maps.lines().filter(of_ours).count()
     };
     let written = entries(&log);
@@ -554,13 +571,19 @@ fn indices_are_read_again_and_never_mapped() {
         for number in (0..24).rev() {
             let slice = log.reader().read(Offset(4 * number), Offset(96), 1, true).unwrap().expect(case);
             assert!(slice.read_verified().unwrap().len() > 2_000);
-            assert_eq!(mapped(), 0, "{case}: an index is mapped");
+            assert!(mapped() <= 4, "{case}: {} indexes are mapped", mapped());
         }
     };
     read_backwards("all there");
+    assert_eq!(mapped(), 4);
+    let first = std::fs::File::options().write(true).open(root.join("logs/one/00000000000000000000.index")).unwrap();
+    first.set_len(0).unwrap();
+    assert_same(&entries(&log), &written, "one is cut");
     std::fs::remove_file(root.join("logs/one/00000000000000000016.index")).unwrap();
     read_backwards("one is gone");
     assert_same(&entries(&log), &written, "one is gone");
+    drop(log);
+    assert_eq!(mapped(), 0, "a map keeps the space of a deleted file");
 }
 
 /// Truncated bytes used to count as unsynced forever. In the end the node would have stopped reading from its sockets.

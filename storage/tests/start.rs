@@ -258,3 +258,54 @@ fn log_deleted_during_maintenance_leaves_nothing_behind() {
     });
     assert_eq!(open(&disk.after_kill(), 2).unwrap().missing, []);
 }
+
+/// A start after a clean stop replayed everything since the last checkpoint.
+#[test]
+fn nothing_is_replayed_after_all_logs_got_a_checkpoint() {
+    let (disk, written) = three_logs();
+    let mut opened = open(&disk, 2).unwrap();
+    for found in opened.logs.iter_mut().filter(|found| found.log.name() != "two") {
+        for number in 0..10 {
+            append_batch(&mut found.log, 3, 1, 3_000, number);
+            flush(&opened.store, &mut found.log);
+        }
+    }
+    let to_replay = || {
+        let disk: Arc<dyn Disk> = Arc::new(disk.after_kill());
+        let replay = highwater_storage::journal::replay(&disk, Path::new("/data/journal")).unwrap();
+        replay.logs.values().map(|log| log.changes.count()).sum::<usize>()
+    };
+    assert_eq!(to_replay(), 20);
+    assert!(opened.store.checkpoint_all().unwrap().is_empty());
+    assert_eq!(to_replay(), 0);
+    for seed in 0..20 {
+        let after = open(&disk.after_power_cut(seed), 3).unwrap();
+        check_whole(named(&after, "two").unwrap(), &written, "after a clean stop");
+        assert_eq!(named(&after, "one").unwrap().log.last().index, Index(12));
+    }
+}
+
+/// The appends of one record are read together. A later checkpoint covers the first ones, whose bytes must not be written
+/// again, and the hard states between them are no appends.
+#[test]
+fn checkpoint_covers_part_of_a_record() {
+    let (disk, store, mut log) = common::fresh("one");
+    append_internal(&mut log, FrameKind::Noop, 1);
+    let (mut changes, mut checkpoint) = (Vec::new(), None);
+    for number in 0..5 {
+        append_batch(&mut log, 1, 1, 100, 0);
+        changes.extend(log.take_changes());
+        changes.push(Change::HardState(HardState { term: 1, vote: 0, commit: number }));
+        checkpoint = checkpoint.or((number == 1).then(|| log.handle().sync().unwrap()));
+    }
+    for changes in [changes, vec![Change::Checkpoint(checkpoint.unwrap())]] {
+        store.write_journal(&[LogChanges { log: log.id(), changes }]).unwrap();
+    }
+    let image: Arc<dyn Disk> = Arc::new(disk.after_kill());
+    let replay = highwater_storage::journal::replay(&image, Path::new("/data/journal")).unwrap();
+    assert_eq!(replay.logs[&log.id()].changes.count(), 3);
+    for seed in 0..20 {
+        let (_, recovered, _) = common::only(open(&disk.after_power_cut(seed), 2).unwrap());
+        assert_same(&entries(&recovered), &entries(&log), "after a power cut");
+    }
+}

@@ -186,6 +186,11 @@ impl Process {
         self.memory("VmRSS:")
     }
 
+    /// The highest resident memory so far, in bytes.
+    pub fn peak(&self) -> u64 {
+        self.memory("VmHWM:")
+    }
+
     /// Returns by how many bytes the resident memory grew at its peak while `act` ran.
     pub fn growth_while(&self, act: impl FnOnce()) -> u64 {
         // Resets the peak.

@@ -8,7 +8,7 @@ use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic, For
 use highwater_protocol::message::fetch_response::PartitionData;
 use highwater_protocol::message::metadata_request::MetadataRequestTopic;
 use highwater_protocol::message::{FetchRequest, FetchResponse, MetadataRequest};
-use highwater_protocol::records::batch::Batch;
+use highwater_protocol::records::batch::{Batch, verify_crc};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
@@ -355,5 +355,45 @@ fn what_follows_old_records_is_read_before_it_is_fetched() {
             highwater_tests::process::pause();
         }
         assert!(cold_reads() <= Some(BATCHES + 1), "{:?} batches were read", cold_reads());
+    }
+}
+
+/// A fetch ended at every internal entry, so a compacted topic was served one batch at a time. The sizes are those that
+/// are read and checked, copied to the socket, and sent by sendfile.
+#[test]
+fn a_fetch_continues_past_internal_entries() {
+    let mut node = node(3);
+    for (partition, between) in [(0, 1), (1, 5), (2, 40)] {
+        for deleted in 1..8 {
+            node.fill(partition, between);
+            // Each leaves a command in the log, and the first batch stays.
+            calls::delete_records(&mut node.wire, TOPIC, partition, deleted).expect("answers").expect("deletes");
+        }
+        for isolation_level in [0, 1] {
+            let request = FetchRequest { isolation_level, ..request(vec![from(partition, 8)]) };
+            let data = only(node.fetch(&request));
+            let found = batches(&data);
+            found.iter().for_each(|batch| verify_crc(&batch.bytes).expect("the bytes of the batch"));
+            let offsets: Vec<i64> = found.iter().map(|batch| batch.header.base_offset / BATCH_RECORDS).collect();
+            assert_eq!(offsets, (0..).take(7 * between).collect::<Vec<i64>>());
+        }
+    }
+}
+
+/// With one replica, `acks=1` was answered before the flush, and a look right after that did not find the record.
+#[test]
+fn what_a_single_replica_has_acknowledged_is_visible() {
+    let mut node = node(1);
+    let mut other = Wire::connect(node.process.kafka()).expect("connects");
+    let mut produce = || calls::produce(&mut node.wire, TOPIC, 0, 1, batch()).expect("answers").base_offset;
+    for _ in 0..20 {
+        let end = produce() + BATCH_RECORDS;
+        assert_eq!(calls::list_offset(&mut other, TOPIC, 0, -1).expect("answers").offset, end);
+        let offset = produce();
+        assert_eq!(batches(&calls::fetch(&mut other, TOPIC, 0, offset).expect("answers")).len(), 1);
+        produce();
+        assert_eq!(batches(&calls::fetch(&mut other, TOPIC, 0, offset).expect("answers")).len(), 2);
+        let end = produce() + BATCH_RECORDS;
+        assert_eq!(calls::delete_records(&mut other, TOPIC, 0, end).expect("answers"), Ok(end));
     }
 }

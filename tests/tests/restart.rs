@@ -373,3 +373,25 @@ fn a_directory_without_its_identity_is_refused() {
     fs::rename(&aside, &identity).expect("renames");
     start(dir.path(), &[]);
 }
+
+/// A start held all journal files and every append in them in memory, so a node that ran well could not start again.
+#[test]
+fn a_start_needs_no_more_memory_than_the_running_node() {
+    const BATCHES: i64 = 200;
+    let dir = tempfile::tempdir().expect("a directory");
+    let (mut process, mut wire) = start(dir.path(), &[]);
+    calls::create_topic(&mut wire, "t", 1, &[]).expect("answers").expect("creates");
+    let mut builder = BatchBuilder::new(Compression::None);
+    // Small enough to go through the journal.
+    builder.push(&Record::new(None, Some(&"v".repeat(200_000)), 0));
+    let batch = builder.build().expect("a batch");
+    for offset in 0..BATCHES {
+        assert_eq!(calls::produce(&mut wire, "t", 0, -1, batch.clone()).expect("answers").base_offset, offset);
+    }
+    let running = process.peak();
+
+    process.kill();
+    let (process, mut wire) = start(dir.path(), &[]);
+    assert_eq!(calls::list_offset(&mut wire, "t", 0, -1).expect("answers").offset, BATCHES);
+    assert!(process.peak() < running + (16 << 20), "{} bytes, after {running} while it ran", process.peak());
+}

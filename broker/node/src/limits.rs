@@ -12,8 +12,9 @@ pub const UNFLUSHED_BYTES: usize = 64 * 1024 * 1024;
 /// Largest Raft message, in bytes of entries.
 pub const RAFT_MESSAGE_BYTES: u64 = 1024 * 1024;
 
-/// Largest number of bytes of committed entries that Raft gets at once. After a start there may be millions of entries.
-pub const RAFT_COMMITTED_BYTES: u64 = 64 * 1024 * 1024;
+/// Largest number of bytes of committed entries that Raft gets at once. After a start there may be millions of entries,
+/// and each takes memory even without its data.
+pub const RAFT_COMMITTED_BYTES: u64 = 1024 * 1024;
 
 /// Largest number of unanswered Raft messages to one peer.
 pub const RAFT_INFLIGHT_MESSAGES: usize = 64;

@@ -119,7 +119,7 @@ impl LogDir<'_> {
                 .with("durable", entry::id(log.durable_watermark()))
                 .with("journalled", entry::id(state.last))
                 .with("cuts", state.truncations)
-                .with("changes_to_replay", log.changes.len());
+                .with("changes_to_replay", log.changes.count());
         }
         if let Some(RecoveredLog { log, damage }) = recovered {
             let start =
@@ -240,7 +240,7 @@ impl LogContext<'_> {
             findings.push(Finding::damage(&read.path, read.end, reason));
         }
         if let IndexState::Bad { position, reason } = &read.index {
-            let reason = format!("{reason}; a start rebuilds it from the segment");
+            let reason = format!("{reason}; the node rebuilds it from the segment");
             findings.push(Finding::new(Severity::Note, &read.path.with_extension("index"), *position, reason));
         }
     }

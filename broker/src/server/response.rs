@@ -1,7 +1,8 @@
 //! Responses made of bytes and of file ranges, which are sent without being copied into the process.
 
 use std::io;
-use std::os::fd::AsFd;
+use std::ops::Range;
+use std::os::fd::{AsFd, BorrowedFd};
 
 use bytes::Bytes;
 use highwater_protocol::wire::Chunk;
@@ -10,7 +11,7 @@ use rustix::net::sockopt::set_tcp_cork;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
-use crate::limits::{WRITE_STALL, WRITE_YIELD_BYTES};
+use crate::limits::{COPY_BYTES, SENDFILE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
 
 /// Maximum number of buffers in one system call.
 const SLICES: usize = 64;
@@ -88,9 +89,31 @@ async fn write_bytes(stream: &TcpStream, run: Vec<Bytes>) -> io::Result<()> {
 }
 
 async fn send_slice(stream: &TcpStream, slice: &Slice) -> io::Result<()> {
+    // Compaction may have left a gap after every small batch. A system call for each would cost more than a copy.
+    if slice.ranges().count() > slice.length / SENDFILE_BYTES {
+        return copy_slice(stream, slice).await;
+    }
     let file = slice.file().descriptor().ok_or_else(|| io::Error::other("segment file has no descriptor"))?;
+    for range in slice.ranges() {
+        send_range(stream, file, range).await?;
+    }
+    Ok(())
+}
+
+/// Only slices in the page cache come here, so reading them does not wait for the disk.
+async fn copy_slice(stream: &TcpStream, slice: &Slice) -> io::Result<()> {
     let mut at = slice.position;
-    let end = slice.position + slice.length as u64;
+    while at < slice.end {
+        let mut piece = Vec::new();
+        at = slice.copy(at, COPY_BYTES, &mut piece)?;
+        write_bytes(stream, vec![piece.into()]).await?;
+        tokio::task::consume_budget().await;
+    }
+    Ok(())
+}
+
+async fn send_range(stream: &TcpStream, file: BorrowedFd<'_>, range: Range<u64>) -> io::Result<()> {
+    let Range { start: mut at, end } = range;
     while at < end {
         let left = usize::try_from(end - at).unwrap_or(usize::MAX);
         let sent =

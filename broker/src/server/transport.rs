@@ -136,19 +136,9 @@ impl<S: AsyncWrite + Unpin> CopyingWriter<'_, S> {
 
     /// Only ranges in the page cache come here, so reading them does not wait for the disk.
     async fn write_slice(&mut self, slice: &Slice, collected: &mut Vec<u8>) -> io::Result<()> {
-        let file = slice.file().descriptor().ok_or_else(|| io::Error::other("a segment without a descriptor"))?;
         let mut at = slice.position;
-        let end = slice.position + slice.length as u64;
-        while at < end {
-            let left = usize::try_from(end - at).unwrap_or(usize::MAX);
-            let start = collected.len();
-            collected.resize(start + left.min(TLS_WRITE_BYTES), 0);
-            let read = rustix::io::pread(file, &mut collected[start..], at)?;
-            if read == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-            at += read as u64;
-            collected.truncate(start + read);
+        while at < slice.end {
+            at = slice.copy(at, TLS_WRITE_BYTES, collected)?;
             self.write_bytes(collected).await?;
             collected.clear();
         }

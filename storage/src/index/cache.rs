@@ -1,108 +1,214 @@
-//! Caches the rows of sealed segments, up to a limit. Rows that were unused for longest are dropped first.
+//! Limits the indexes that are in use. Those that were unused for longest are dropped first.
+//!
+//! An index takes a map, or else a file descriptor, or memory if it had to be rebuilt. Each counts as a share of one
+//! limit.
 
 use std::collections::VecDeque;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
-use super::file::SealedRows;
+use super::file::IndexFile;
+use super::map::max_maps;
+use super::pages::{PAGE, Pages};
+use crate::error::StorageError;
+use crate::limits::{INDEX_MAPS, OPEN_INDEXES};
 
-/// Rows that can be read again from their index files at any time.
-pub(crate) struct RowCache {
+/// Indexes that can be opened again at any time.
+pub(crate) struct IndexCache {
     limit_bytes: usize,
-    held: Mutex<CachedRows>,
+    held: Mutex<Held>,
+    has_rebuilt: AtomicBool,
 }
 
 #[derive(Default)]
-struct CachedRows {
+struct Held {
     bytes: usize,
-    /// A clock queue: rows that were used since their last turn stay for another round.
-    rows: VecDeque<Arc<SealedRows>>,
+    /// A clock queue: an index that was used since its last turn stays for another round.
+    queue: VecDeque<Entry>,
 }
 
-/// A segment's reference to its cached rows.
+struct Entry {
+    slot: Weak<IndexSlot>,
+    index: Weak<IndexFile>,
+    bytes: usize,
+}
+
+/// Holds a segment's index while it is in use. The map ends with the segment, so that a deleted file frees its space.
 #[derive(Default)]
-pub(crate) struct RowSlot(Mutex<Weak<SealedRows>>);
+pub(crate) struct IndexSlot {
+    index: Mutex<Option<Arc<IndexFile>>>,
+    is_used: AtomicBool,
+    is_pinned: AtomicBool,
+}
 
-impl RowSlot {
-    /// Forgets the rows.
+impl IndexSlot {
+    /// Forgets the index.
     pub(crate) fn clear(&self) {
-        *self.0.lock() = Weak::new();
+        *self.index.lock() = None;
+        self.is_pinned.store(false, Ordering::Relaxed);
+    }
+
+    /// Keeps the index until [`Self::clear`], because its file is about to lose its name.
+    pub(crate) fn pin(&self) {
+        self.is_pinned.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether it holds an index that was rebuilt and is not in a file yet.
+    pub(crate) fn is_rebuilt(&self) -> bool {
+        self.index.lock().as_ref().is_some_and(|index| index.is_rebuilt())
     }
 }
 
-impl RowCache {
+impl IndexCache {
     pub(crate) fn new(limit_bytes: usize) -> Self {
-        Self { limit_bytes, held: Mutex::default() }
+        Self { limit_bytes, held: Mutex::default(), has_rebuilt: AtomicBool::new(false) }
     }
 
-    /// Returns the rows of a slot; loads them if needed.
-    pub(crate) fn get(&self, slot: &RowSlot, load: impl FnOnce() -> Option<SealedRows>) -> Option<Arc<SealedRows>> {
-        let mut place = slot.0.lock();
-        if let Some(rows) = place.upgrade() {
-            rows.is_used.store(true, Ordering::Relaxed);
-            return Some(rows);
+    /// Returns the index of a slot. Loads it if the slot has none, or one that `is_usable` rejects.
+    pub(crate) fn get(
+        &self,
+        slot: &Arc<IndexSlot>,
+        is_usable: impl FnOnce(&IndexFile) -> bool,
+        load: impl FnOnce() -> Result<IndexFile, StorageError>,
+    ) -> Result<Arc<IndexFile>, StorageError> {
+        slot.is_used.store(true, Ordering::Relaxed);
+        let mut place = slot.index.lock();
+        if let Some(index) = place.as_ref().filter(|index| is_usable(index)) {
+            return Ok(Arc::clone(index));
         }
-        let rows = Arc::new(load()?);
-        *place = Arc::downgrade(&rows);
+        let index = Arc::new(load()?);
+        *place = Some(Arc::clone(&index));
         drop(place);
-        self.hold(Arc::clone(&rows));
-        Some(rows)
+
+        self.has_rebuilt.fetch_or(index.is_rebuilt(), Ordering::AcqRel);
+        self.hold(Entry { slot: Arc::downgrade(slot), index: Arc::downgrade(&index), bytes: self.share_of(&index) });
+        Ok(index)
     }
 
-    /// Adds rows and drops others until all fit. The newest rows always stay.
-    fn hold(&self, rows: Arc<SealedRows>) {
+    /// Whether an index was rebuilt since the last call.
+    pub(crate) fn take_has_rebuilt(&self) -> bool {
+        self.has_rebuilt.swap(false, Ordering::AcqRel)
+    }
+
+    fn share_of(&self, index: &IndexFile) -> usize {
+        let bytes = match index.pages() {
+            // The allocator and the stacks of threads need maps, too.
+            Pages::Mapped(_) => self.limit_bytes.div_ceil((max_maps() / 4).clamp(1, INDEX_MAPS)),
+            Pages::Open(_) => self.limit_bytes.div_ceil(OPEN_INDEXES),
+            Pages::Memory(bytes) => bytes.len(),
+        };
+        bytes.max(PAGE)
+    }
+
+    /// Adds an index, and drops others until all fit.
+    fn hold(&self, entry: Entry) {
         let mut held = self.held.lock();
-        held.bytes += rows.bytes();
-        rows.is_used.store(true, Ordering::Relaxed);
-        held.rows.push_back(rows);
-        let mut passes = held.rows.len() * 2;
-        while held.bytes > self.limit_bytes && held.rows.len() > 1 && passes > 0 {
+        held.bytes += entry.bytes;
+        held.queue.push_back(entry);
+        let mut passes = held.queue.len() * 2;
+        while held.bytes > self.limit_bytes && held.queue.len() > 1 && passes > 0 {
             passes -= 1;
-            let Some(next) = held.rows.pop_front() else { return };
-            if next.is_used.swap(false, Ordering::Relaxed) && Arc::weak_count(&next) > 0 {
-                held.rows.push_back(next);
+            let Some(next) = held.queue.pop_front() else { return };
+            if next.drop_if_idle() {
+                held.bytes -= next.bytes;
             } else {
-                held.bytes -= next.bytes();
+                held.queue.push_back(next);
             }
         }
     }
 }
 
+impl Entry {
+    /// Drops the index if it was not used recently. Returns whether it no longer counts.
+    fn drop_if_idle(&self) -> bool {
+        let Some(slot) = self.slot.upgrade() else { return true };
+        // Another thread may be rebuilding it right now.
+        let Some(mut place) = slot.index.try_lock() else { return false };
+        let is_there = place.as_ref().is_some_and(|index| std::ptr::eq(Arc::as_ptr(index), self.index.as_ptr()));
+        if !is_there || slot.is_pinned.load(Ordering::Relaxed) {
+            return true;
+        }
+        if slot.is_used.swap(false, Ordering::Relaxed) {
+            return false;
+        }
+        *place = None;
+        true
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
+    use highwater_protocol::ids::{Index, Offset};
+
     use super::*;
+    use crate::disk::os::OsDisk;
+    use crate::index::file::{self, IndexTimestamps, Summary};
     use crate::index::row::SegmentRows;
 
-    fn load() -> Option<SealedRows> {
-        SealedRows::from_memory(&SegmentRows::default()).ok()
+    fn empty_index() -> bytes::Bytes {
+        let summary = Summary {
+            bytes: 1,
+            first_index: Index(1),
+            next_index: Index(2),
+            base_offset: Offset(0),
+            next_offset: Offset(0),
+            timestamps: IndexTimestamps { read_to: 0, max: 0, max_claimed: 0 },
+            aborted: 0,
+        };
+        file::encode(&summary, &SegmentRows::default(), &[])
+    }
+
+    fn load() -> Result<IndexFile, StorageError> {
+        IndexFile::in_memory(Path::new("index"), empty_index())
+    }
+
+    fn slots(count: usize) -> Vec<Arc<IndexSlot>> {
+        (0..count).map(|_| Arc::default()).collect()
+    }
+
+    fn loaded(slots: &[Arc<IndexSlot>]) -> usize {
+        slots.iter().filter(|slot| slot.index.lock().is_some()).count()
     }
 
     #[test]
     fn cache_stays_within_its_limit() {
-        let bytes = load().expect("rows").bytes();
-        let cache = RowCache::new(3 * bytes);
-        let slots: Vec<RowSlot> = (0..20).map(|_| RowSlot::default()).collect();
+        let (cache, slots) = (IndexCache::new(3 * PAGE), slots(20));
         for slot in slots.iter().chain(&slots) {
-            assert!(cache.get(slot, load).is_some());
-            assert!(cache.held.lock().bytes <= 3 * bytes);
+            cache.get(slot, |_| true, load).expect("loads");
+            assert!(loaded(&slots) <= 3);
         }
-        assert!(cache.get(&slots[19], || panic!("the newest rows are cached")).is_some());
-        let loaded = slots.iter().filter(|slot| slot.0.lock().strong_count() > 0).count();
-        assert_eq!(loaded, 3);
+        cache.get(&slots[19], |_| true, || panic!("the newest index is cached")).expect("is there");
+        assert_eq!(loaded(&slots), 3);
     }
 
     #[test]
-    fn rows_of_deleted_segments_are_dropped_first() {
-        let bytes = load().expect("rows").bytes();
-        let cache = RowCache::new(2 * bytes);
-        let (kept, gone, new) = (RowSlot::default(), RowSlot::default(), RowSlot::default());
-        for slot in [&kept, &gone] {
-            cache.get(slot, load).expect("loads");
+    fn indexes_of_deleted_segments_are_dropped_first() {
+        let (cache, mut slots) = (IndexCache::new(2 * PAGE), slots(3));
+        for slot in &slots[..2] {
+            cache.get(slot, |_| true, load).expect("loads");
         }
-        drop(gone);
-        cache.get(&new, load).expect("loads");
-        assert!(cache.get(&kept, || panic!("the rows are cached")).is_some());
+        slots.remove(1);
+        cache.get(&slots[1], |_| true, load).expect("loads");
+        assert_eq!(loaded(&slots), 2);
+    }
+
+    #[test]
+    fn maps_and_descriptors_have_limits_whatever_the_memory() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("index");
+        std::fs::write(&path, empty_index()).expect("writes");
+        let open = || IndexFile::open(&OsDisk, &path);
+        for (is_mapped, limit) in [(true, INDEX_MAPS.min(max_maps() / 4)), (false, OPEN_INDEXES)] {
+            let load = || if is_mapped { open().map(IndexFile::mapped) } else { open() };
+            let (cache, slots) = (IndexCache::new(1 << 40), slots(limit + 10));
+            for slot in &slots {
+                cache.get(slot, |_| true, load).expect("loads");
+            }
+            assert!((limit - 1..=limit).contains(&loaded(&slots)), "{} of {limit}", loaded(&slots));
+        }
     }
 }

@@ -14,42 +14,42 @@
 //! Version 1 has no fields after the number of terms. Its timestamps are those that batch headers claim. An index without
 //! aborted transactions has version 2, which older releases can read.
 //!
-//! A file with a damaged page, or one that does not match its segment, is deleted and rebuilt from the segment.
+//! Opening a file reads only its header. A file with a damaged page, or one that does not match its segment, is rebuilt
+//! from the segment.
 
-use std::io;
-use std::path::Path;
-use std::sync::atomic::AtomicBool;
+use std::marker::PhantomData;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use bytes::{Buf, BufMut, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use highwater_protocol::ids::{Index, LeaderEpoch, Offset};
 
 use super::aborted::{ABORTED_BYTES, AbortedTransaction};
 use super::map::Map;
+use super::pages::{PAGE, Pages, put_page};
 use super::row::{InternalFrame, ROW_BYTES, Row, SegmentRows};
 use crate::disk::{Disk, OpenMode};
 use crate::error::{Context, StorageError};
 use crate::segment::remove_if_there;
 use crate::terms::TermStart;
 
-const PAGE: usize = 4096;
 const MAGIC: &[u8; 4] = b"HWIX";
 const VERSION: u8 = 3;
 /// The version without aborted transactions.
 const VERSION_WITHOUT_ABORTED: u8 = 2;
 /// The version whose timestamps are only claimed by batch headers.
 const VERSION_WITH_CLAIMS: u8 = 1;
-const ROWS_PER_PAGE: usize = 127;
-const INTERNAL_BYTES: usize = 12;
-const INTERNAL_PER_PAGE: usize = 340;
-const TERM_BYTES: usize = 20;
-const TERMS_PER_PAGE: usize = 204;
-const ABORTED_PER_PAGE: usize = 127;
+/// A search tries this many pages next to the one at which the last search ended, before it halves. Consumers move
+/// by about two pages with each fetch.
+const NEAR_PAGES: usize = 4;
 
-const _: () = assert!(ROWS_PER_PAGE * ROW_BYTES + 4 <= PAGE, "a page of rows has room for its CRC");
-const _: () = assert!(INTERNAL_PER_PAGE * INTERNAL_BYTES + 4 <= PAGE, "a page of internal frames has room for its CRC");
-const _: () = assert!(TERMS_PER_PAGE * TERM_BYTES + 4 <= PAGE, "a page of terms has room for its CRC");
-const _: () =
-    assert!(ABORTED_PER_PAGE * ABORTED_BYTES + 4 <= PAGE, "a page of aborted transactions has room for its CRC");
+const _: () = assert!(
+    Row::PER_PAGE == 127
+        && InternalFrame::PER_PAGE == 340
+        && TermStart::PER_PAGE == 204
+        && AbortedTransaction::PER_PAGE == 127,
+    "these numbers are part of the format"
+);
 
 /// The header's description of the segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -85,99 +85,295 @@ impl Summary {
     }
 }
 
-/// The content of an index file.
+/// An index file whose header was read.
 pub(crate) struct IndexFile {
     pub(crate) summary: Summary,
-    pub(crate) rows: SealedRows,
-    pub(crate) internal: Vec<InternalFrame>,
-    pub(crate) terms: Vec<TermStart>,
+    path: PathBuf,
+    pages: Pages,
+    rows: Section<Row>,
+    internal: Section<InternalFrame>,
+    terms: Section<TermStart>,
+    aborted: Section<AbortedTransaction>,
 }
 
-/// The rows and the aborted transactions of a sealed segment, in the pages of an index file.
-pub(crate) struct SealedRows {
-    map: Map,
-    rows: usize,
-    aborted: usize,
-    /// The page with the first aborted transaction.
-    aborted_page: usize,
-    /// Whether they were used since [`super::cache::RowCache`] last looked.
-    pub(super) is_used: AtomicBool,
+/// The pages with one kind of items.
+struct Section<T> {
+    first_page: usize,
+    count: usize,
+    /// The page at which the last search ended, counted from the first one.
+    searched: AtomicUsize,
+    item: PhantomData<T>,
 }
 
-impl SealedRows {
-    /// Creates rows without an index file.
-    pub(crate) fn from_memory(SegmentRows { rows, aborted }: &SegmentRows) -> io::Result<Self> {
-        let mut pages = BytesMut::zeroed(PAGE);
-        put_rows(&mut pages, rows);
-        let aborted_page = pages.len() / PAGE;
-        put_aborted(&mut pages, aborted);
-        let (rows, aborted) = (rows.len(), aborted.len());
-        Ok(Self { map: Map::copy(&pages)?, rows, aborted, aborted_page, is_used: AtomicBool::new(false) })
+/// What a section consists of.
+trait Item: Copy {
+    const BYTES: usize;
+    /// The last 4 bytes of a page are its CRC, and the 4 before them are never used.
+    const PER_PAGE: usize = (PAGE - 8) / Self::BYTES;
+
+    fn get(bytes: &[u8]) -> Self;
+    fn put(&self, page: &mut BytesMut);
+}
+
+impl IndexFile {
+    /// Opens a file and reads its header, or returns what is wrong with it.
+    pub(crate) fn open(disk: &dyn Disk, path: &Path) -> Result<Self, StorageError> {
+        let file = disk.open(path, OpenMode::Read).context("open", path)?;
+        let length = file.length().context("get the length of", path)?;
+        let length = usize::try_from(length).map_err(|_| StorageError::corrupt(path, 0, "the file is too long"))?;
+        Self::read_header(path, Pages::Open(file), length)
     }
 
-    /// Memory used by the rows.
-    pub(super) fn bytes(&self) -> usize {
-        self.map.len()
+    /// An index that was rebuilt, from the bytes of [`encode`].
+    pub(crate) fn in_memory(path: &Path, bytes: Bytes) -> Result<Self, StorageError> {
+        let length = bytes.len();
+        Self::read_header(path, Pages::Memory(bytes), length)
     }
 
-    /// Returns everything as lists.
-    pub(crate) fn to_memory(&self) -> SegmentRows {
-        SegmentRows {
-            rows: (0..self.rows).filter_map(|place| self.get(place)).collect(),
-            aborted: self.aborted_from(Offset(i64::MIN)).collect(),
+    /// Maps the file and closes it. If that is not possible, it stays open.
+    pub(crate) fn mapped(mut self) -> Self {
+        if let Pages::Open(file) = &self.pages
+            && let Some(Ok(map)) = file.descriptor().map(|file| Map::new(file, self.aborted.end_page() * PAGE))
+        {
+            self.pages = Pages::Mapped(map);
         }
+        self
+    }
+
+    pub(crate) fn is_rebuilt(&self) -> bool {
+        matches!(self.pages, Pages::Memory(_))
+    }
+
+    pub(super) fn pages(&self) -> &Pages {
+        &self.pages
+    }
+
+    pub(crate) fn internal_count(&self) -> usize {
+        self.internal.count
+    }
+
+    /// Checks every page.
+    pub(crate) fn check(&self) -> Result<(), StorageError> {
+        (0..self.aborted.end_page()).try_for_each(|number| self.pages.read(&self.path, number).map(drop))
+    }
+
+    pub(crate) fn read_terms(&self) -> Result<Vec<TermStart>, StorageError> {
+        self.read_all(&self.terms)
+    }
+
+    /// Reads all rows, internal frames and aborted transactions.
+    pub(crate) fn read_rows(&self) -> Result<SegmentRows, StorageError> {
+        Ok(SegmentRows {
+            rows: self.read_all(&self.rows)?,
+            internal: self.read_all(&self.internal)?,
+            aborted: self.read_all(&self.aborted)?,
+        })
     }
 
     /// Returns the last row for which `is_before` holds. It must hold for all rows up to that one and for none after
     /// it.
-    pub(crate) fn last_before(&self, is_before: impl Fn(&Row) -> bool) -> Option<Row> {
-        let first_after = partition_point(self.rows, |place| self.get(place).is_some_and(|row| is_before(&row)));
-        self.get(first_after.checked_sub(1)?)
+    pub(crate) fn row_before(&self, is_before: impl Fn(&Row) -> bool) -> Result<Option<Row>, StorageError> {
+        Ok(self.search(&self.rows, is_before)?.map(|(_, row)| row))
     }
 
-    /// Returns the aborted transactions whose markers are at or after an offset.
-    pub(crate) fn aborted_from(&self, from: Offset) -> impl Iterator<Item = AbortedTransaction> {
-        let is_before = |place| self.get_aborted(place).is_some_and(|aborted| aborted.marker < from);
-        (partition_point(self.aborted, is_before)..self.aborted).filter_map(|place| self.get_aborted(place))
+    /// Visits the internal frames at or after a position, until `visit` returns `false`. Returns whether it never did.
+    pub(crate) fn visit_internal(
+        &self,
+        from: u64,
+        visit: &mut dyn FnMut(InternalFrame) -> bool,
+    ) -> Result<bool, StorageError> {
+        let before = self.search(&self.internal, |frame| frame.position < from)?;
+        self.visit(&self.internal, before.map_or(0, |(place, _)| place + 1), visit)
     }
 
-    fn get(&self, place: usize) -> Option<Row> {
-        Row::decode(self.item(1, ROWS_PER_PAGE, ROW_BYTES, place)?)
+    /// The same for the aborted transactions whose markers are at or after an offset.
+    pub(crate) fn visit_aborted(
+        &self,
+        from: Offset,
+        visit: &mut dyn FnMut(AbortedTransaction) -> bool,
+    ) -> Result<bool, StorageError> {
+        let before = self.search(&self.aborted, |aborted| aborted.marker < from)?;
+        self.visit(&self.aborted, before.map_or(0, |(place, _)| place + 1), visit)
     }
 
-    fn get_aborted(&self, place: usize) -> Option<AbortedTransaction> {
-        AbortedTransaction::decode(self.item(self.aborted_page, ABORTED_PER_PAGE, ABORTED_BYTES, place)?)
+    fn read_header(path: &Path, pages: Pages, length: usize) -> Result<Self, StorageError> {
+        let corrupt = |position: usize, reason: &str| StorageError::corrupt(path, position as u64, reason);
+        if length == 0 {
+            return Err(corrupt(0, "the file is empty"));
+        }
+        if !length.is_multiple_of(PAGE) {
+            return Err(corrupt(length - length % PAGE, "the last page is incomplete"));
+        }
+        let page = pages.read(path, 0)?;
+        if !page.starts_with(MAGIC) {
+            return Err(corrupt(0, "not an index"));
+        }
+        let version = page[4];
+        if !(VERSION_WITH_CLAIMS..=VERSION).contains(&version) {
+            return Err(StorageError::UnknownFormat { path: path.to_owned(), found: version, known: VERSION });
+        }
+
+        let mut header = &page[8..];
+        let mut summary = Summary {
+            bytes: header.get_u64(),
+            first_index: Index(header.get_u64()),
+            next_index: Index(header.get_u64()),
+            base_offset: Offset(header.get_i64()),
+            next_offset: Offset(header.get_i64()),
+            timestamps: IndexTimestamps { read_to: 0, max: header.get_i64(), max_claimed: i64::MIN },
+            aborted: 0,
+        };
+        let rows = Section::new(1, header.get_u32() as usize);
+        let internal = Section::new(rows.end_page(), header.get_u32() as usize);
+        let terms = Section::new(internal.end_page(), header.get_u32() as usize);
+        if version == VERSION_WITH_CLAIMS {
+            std::mem::swap(&mut summary.timestamps.max, &mut summary.timestamps.max_claimed);
+        } else {
+            (summary.timestamps.read_to, summary.timestamps.max_claimed) = (header.get_u64(), header.get_i64());
+            summary.aborted = header.get_u32() as usize;
+        }
+        let aborted = Section::new(terms.end_page(), summary.aborted);
+        if aborted.end_page() != length / PAGE {
+            return Err(corrupt(0, "the header does not match the number of pages"));
+        }
+        Ok(Self { summary, path: path.to_owned(), pages, rows, internal, terms, aborted })
     }
 
-    /// Returns the bytes of an item. Its page was checked when the file was read.
-    fn item(&self, first_page: usize, per_page: usize, bytes: usize, place: usize) -> Option<&[u8]> {
-        let page = self.map.chunks_exact(PAGE).nth(first_page + place / per_page)?;
-        let start = (place % per_page) * bytes;
-        page.get(start..start + bytes)
+    /// Returns the last item for which `is_before` holds, with its place in the section.
+    fn search<T: Item>(
+        &self,
+        section: &Section<T>,
+        is_before: impl Fn(&T) -> bool,
+    ) -> Result<Option<(usize, T)>, StorageError> {
+        let (mut low, mut high) = (0, section.count.div_ceil(T::PER_PAGE));
+        let (mut number, mut tried, mut found) = (section.searched.load(Ordering::Relaxed), 0, None);
+        while low < high {
+            number = if tried < NEAR_PAGES { number.clamp(low, high - 1) } else { low + (high - low) / 2 };
+            tried += 1;
+            let page = self.pages.read(&self.path, section.first_page + number)?;
+            let item = |place: usize| T::get(&page[place * T::BYTES..][..T::BYTES]);
+            let count = section.count_in(number);
+            let before = partition_point(count, |place| is_before(&item(place)));
+            if before == 0 {
+                high = number;
+                continue;
+            }
+            found = Some((number * T::PER_PAGE + before - 1, item(before - 1)));
+            low = if before < count { high } else { number + 1 };
+        }
+        section.searched.store(number, Ordering::Relaxed);
+        Ok(found)
+    }
+
+    /// Visits the items from a place on, until `visit` returns `false`. Returns whether it never did.
+    fn visit<T: Item>(
+        &self,
+        section: &Section<T>,
+        mut place: usize,
+        visit: &mut dyn FnMut(T) -> bool,
+    ) -> Result<bool, StorageError> {
+        while place < section.count {
+            let number = place / T::PER_PAGE;
+            let page = self.pages.read(&self.path, section.first_page + number)?;
+            let mut items = page.chunks_exact(T::BYTES).take(section.count_in(number)).skip(place % T::PER_PAGE);
+            if !items.all(|bytes| visit(T::get(bytes))) {
+                return Ok(false);
+            }
+            place = (number + 1) * T::PER_PAGE;
+        }
+        Ok(true)
+    }
+
+    fn read_all<T: Item>(&self, section: &Section<T>) -> Result<Vec<T>, StorageError> {
+        let mut items = Vec::new();
+        self.visit(section, 0, &mut |item| {
+            items.push(item);
+            true
+        })?;
+        Ok(items)
     }
 }
 
-/// Returns how many of the first items fulfil a condition that none of the others does.
-fn partition_point(count: usize, is_before: impl Fn(usize) -> bool) -> usize {
-    let (mut low, mut high) = (0, count);
-    while low < high {
-        let middle = low + (high - low) / 2;
-        if is_before(middle) { low = middle + 1 } else { high = middle }
+impl<T: Item> Section<T> {
+    fn new(first_page: usize, count: usize) -> Self {
+        Self { first_page, count, searched: AtomicUsize::new(0), item: PhantomData }
     }
-    low
+
+    /// The page after its last one.
+    fn end_page(&self) -> usize {
+        self.first_page + self.count.div_ceil(T::PER_PAGE)
+    }
+
+    /// How many items one of its pages holds.
+    fn count_in(&self, number: usize) -> usize {
+        (self.count - number * T::PER_PAGE).min(T::PER_PAGE)
+    }
 }
 
-/// Writes an index file without syncing it. If a power cut tears the file, it is rebuilt.
-pub(crate) fn write(
-    disk: &dyn Disk,
-    path: &Path,
-    summary: &Summary,
-    SegmentRows { rows, aborted }: &SegmentRows,
-    internal: &[InternalFrame],
-    terms: &[TermStart],
-) -> Result<(), StorageError> {
+impl Item for Row {
+    const BYTES: usize = ROW_BYTES;
+
+    fn get(bytes: &[u8]) -> Self {
+        Self::decode(bytes).expect("these are the bytes of a whole row")
+    }
+
+    fn put(&self, page: &mut BytesMut) {
+        page.put_slice(&self.encode());
+    }
+}
+
+impl Item for InternalFrame {
+    const BYTES: usize = 12;
+
+    fn get(mut bytes: &[u8]) -> Self {
+        Self { position: bytes.get_u64(), length: bytes.get_u32() }
+    }
+
+    fn put(&self, page: &mut BytesMut) {
+        page.put_u64(self.position);
+        page.put_u32(self.length);
+    }
+}
+
+impl Item for TermStart {
+    const BYTES: usize = 20;
+
+    fn get(mut bytes: &[u8]) -> Self {
+        Self {
+            epoch: LeaderEpoch(bytes.get_i32()),
+            from_index: Index(bytes.get_u64()),
+            from_offset: Offset(bytes.get_i64()),
+        }
+    }
+
+    fn put(&self, page: &mut BytesMut) {
+        page.put_i32(self.epoch.0);
+        page.put_u64(self.from_index.0);
+        page.put_i64(self.from_offset.0);
+    }
+}
+
+impl Item for AbortedTransaction {
+    const BYTES: usize = ABORTED_BYTES;
+
+    fn get(bytes: &[u8]) -> Self {
+        Self::decode(bytes).expect("these are the bytes of a whole transaction")
+    }
+
+    fn put(&self, page: &mut BytesMut) {
+        page.put_slice(&self.encode());
+    }
+}
+
+/// Encodes the index of the part of a segment that the summary describes.
+pub(crate) fn encode(summary: &Summary, all: &SegmentRows, terms: &[TermStart]) -> Bytes {
+    let rows = &all.rows[..all.rows.partition_point(|row| row.position < summary.bytes)];
+    let internal = &all.internal[..all.internal.partition_point(|frame| frame.position < summary.bytes)];
+    let terms = &terms[..terms.partition_point(|term| term.from_index < summary.next_index)];
+    let aborted = &all.aborted[..summary.aborted];
     let version = if aborted.is_empty() { VERSION_WITHOUT_ABORTED } else { VERSION };
     let count = |items: usize| u32::try_from(items).expect("a segment has fewer frames than 2^32");
+
     let mut pages = BytesMut::new();
     put_page(&mut pages, |page| {
         page.put_slice(MAGIC);
@@ -195,123 +391,33 @@ pub(crate) fn write(
         page.put_i64(summary.timestamps.max_claimed);
         page.put_u32(count(aborted.len()));
     });
-    put_rows(&mut pages, rows);
-    for internal in internal.chunks(INTERNAL_PER_PAGE) {
-        put_page(&mut pages, |page| {
-            for frame in internal {
-                page.put_u64(frame.position);
-                page.put_u32(frame.length);
-            }
-        });
-    }
-    for terms in terms.chunks(TERMS_PER_PAGE) {
-        put_page(&mut pages, |page| {
-            for term in terms {
-                page.put_i32(term.epoch.0);
-                page.put_u64(term.from_index.0);
-                page.put_i64(term.from_offset.0);
-            }
-        });
-    }
-    put_aborted(&mut pages, aborted);
+    put_section(&mut pages, rows);
+    put_section(&mut pages, internal);
+    put_section(&mut pages, terms);
+    put_section(&mut pages, aborted);
+    pages.freeze()
+}
+
+/// Writes an index file without syncing it. If a power cut tears the file, it is rebuilt. It is always a new file, so a
+/// map of the old one stays as it is.
+pub(crate) fn write(disk: &dyn Disk, path: &Path, pages: &[u8]) -> Result<(), StorageError> {
     remove_if_there(disk, path)?;
     let file = disk.open(path, OpenMode::CreateNew).context("create", path)?;
-    file.write_at(&[&pages], 0).context("write", path)
+    file.write_at(&[pages], 0).context("write", path)
 }
 
-/// Reads an index file. `None` if it is missing or damaged.
-pub(crate) fn open(disk: &dyn Disk, path: &Path) -> Option<IndexFile> {
-    read(disk, path).ok()
-}
-
-/// Reads an index file, or returns what is wrong with it.
-pub(crate) fn read(disk: &dyn Disk, path: &Path) -> Result<IndexFile, StorageError> {
-    let corrupt = |position: usize, reason: &str| StorageError::corrupt(path, position as u64, reason);
-    let file = disk.open(path, OpenMode::Read).context("open", path)?;
-    let length = file.length().context("get the length of", path)?;
-    let length = usize::try_from(length).map_err(|_| corrupt(0, "too long to read into memory"))?;
-    let map = Map::read(file.as_ref(), length).context("read", path)?;
-    let pages = map.chunks_exact(PAGE);
-    if !map.len().is_multiple_of(PAGE) {
-        return Err(corrupt(map.len() - map.len() % PAGE, "the last page is incomplete"));
-    }
-    if let Some(bad) = pages.clone().position(|page| !page_is_good(page)) {
-        return Err(corrupt(bad * PAGE, "the CRC of the page does not match"));
-    }
-    let mut header = pages.clone().next().ok_or_else(|| corrupt(0, "the file is empty"))?;
-    if !header.starts_with(MAGIC) {
-        return Err(corrupt(0, "not an index"));
-    }
-    let version = header.get(4).copied().unwrap_or_default();
-    if !(VERSION_WITH_CLAIMS..=VERSION).contains(&version) {
-        return Err(StorageError::UnknownFormat { path: path.to_owned(), found: version, known: VERSION });
-    }
-    header.advance(8);
-    let mut summary = Summary {
-        bytes: header.get_u64(),
-        first_index: Index(header.get_u64()),
-        next_index: Index(header.get_u64()),
-        base_offset: Offset(header.get_i64()),
-        next_offset: Offset(header.get_i64()),
-        timestamps: IndexTimestamps { read_to: 0, max: header.get_i64(), max_claimed: i64::MIN },
-        aborted: 0,
-    };
-    let mut count = || usize::try_from(header.get_u32()).unwrap_or(usize::MAX);
-    let (rows, internal_count, term_count) = (count(), count(), count());
-    if version == VERSION_WITH_CLAIMS {
-        std::mem::swap(&mut summary.timestamps.max, &mut summary.timestamps.max_claimed);
-    } else {
-        (summary.timestamps.read_to, summary.timestamps.max_claimed) = (header.get_u64(), header.get_i64());
-        summary.aborted = usize::try_from(header.get_u32()).unwrap_or(usize::MAX);
-    }
-    let row_pages = rows.div_ceil(ROWS_PER_PAGE);
-    let internal_pages = internal_count.div_ceil(INTERNAL_PER_PAGE);
-    let aborted_page = 1 + row_pages + internal_pages + term_count.div_ceil(TERMS_PER_PAGE);
-    if pages.len() != aborted_page + summary.aborted.div_ceil(ABORTED_PER_PAGE) {
-        return Err(corrupt(0, "the header does not match the number of pages"));
-    }
-    let internal = items(pages.clone().skip(1 + row_pages), INTERNAL_PER_PAGE, INTERNAL_BYTES)
-        .take(internal_count)
-        .map(|mut frame| InternalFrame { position: frame.get_u64(), length: frame.get_u32() })
-        .collect();
-    let terms = items(pages.skip(1 + row_pages + internal_pages), TERMS_PER_PAGE, TERM_BYTES)
-        .take(term_count)
-        .map(|mut term| TermStart {
-            epoch: LeaderEpoch(term.get_i32()),
-            from_index: Index(term.get_u64()),
-            from_offset: Offset(term.get_i64()),
-        })
-        .collect();
-    let aborted = summary.aborted;
-    let rows = SealedRows { map, rows, aborted, aborted_page, is_used: AtomicBool::new(false) };
-    Ok(IndexFile { summary, rows, internal, terms })
-}
-
-fn items<'a>(pages: impl Iterator<Item = &'a [u8]>, per_page: usize, bytes: usize) -> impl Iterator<Item = &'a [u8]> {
-    pages.flat_map(move |page| page.chunks_exact(bytes).take(per_page))
-}
-
-fn put_rows(pages: &mut BytesMut, rows: &[Row]) {
-    for rows in rows.chunks(ROWS_PER_PAGE) {
-        put_page(pages, |page| rows.iter().for_each(|row| page.put_slice(&row.encode())));
+fn put_section<T: Item>(pages: &mut BytesMut, items: &[T]) {
+    for items in items.chunks(T::PER_PAGE) {
+        put_page(pages, |page| items.iter().for_each(|item| item.put(page)));
     }
 }
 
-fn put_aborted(pages: &mut BytesMut, aborted: &[AbortedTransaction]) {
-    for aborted in aborted.chunks(ABORTED_PER_PAGE) {
-        put_page(pages, |page| aborted.iter().for_each(|one| page.put_slice(&one.encode())));
+/// Returns how many of the first items fulfil a condition that none of the others does.
+fn partition_point(count: usize, is_before: impl Fn(usize) -> bool) -> usize {
+    let (mut low, mut high) = (0, count);
+    while low < high {
+        let middle = low + (high - low) / 2;
+        if is_before(middle) { low = middle + 1 } else { high = middle }
     }
-}
-
-fn put_page(pages: &mut BytesMut, fill: impl FnOnce(&mut BytesMut)) {
-    let mut page = BytesMut::with_capacity(PAGE);
-    fill(&mut page);
-    page.resize(PAGE - 4, 0);
-    page.put_u32(crc32fast::hash(&page));
-    pages.put_slice(&page);
-}
-
-fn page_is_good(page: &[u8]) -> bool {
-    let (content, crc) = page.split_at(PAGE - 4);
-    crc == crc32fast::hash(content).to_be_bytes() || planted!(IndexNotChecked)
+    low
 }

@@ -1,46 +1,58 @@
-//! Memory maps: anonymous ones for bytes that were read, and one of a file to ask which of its pages are in memory.
-//! This is the only unsafe code of the workspace.
+//! Memory maps of files: to read indexes, and to ask which pages are in memory. This is the only unsafe code of the
+//! workspace.
 //!
-//! The code never touches a byte of a mapped file. If the device could not read it, the kernel would send SIGBUS and
-//! end the process.
-#![allow(unsafe_code, reason = "no safe function asks the kernel which pages it holds; this file is its one address")]
+//! The code never touches a byte of a mapped file. If the device could not read it, or the file had become shorter, the
+//! kernel would send SIGBUS and end the process. The kernel copies the bytes instead, and then returns an error.
+#![allow(
+    unsafe_code,
+    reason = "no safe function copies from a map or asks for its pages; this file is their one address"
+)]
 
 use std::fs::File;
 use std::io;
-use std::ops::Deref;
+use std::os::fd::BorrowedFd;
+use std::sync::OnceLock;
 
-use memmap2::{Mmap, MmapOptions};
+use memmap2::{MmapOptions, MmapRaw};
 
-use crate::disk::DiskFile;
+/// The kernel's default for `vm.max_map_count`.
+const DEFAULT_MAX_MAPS: usize = 65_530;
 
-/// Read-only memory with the first bytes of a file. All of it is returned to the system at once.
+/// A read-only map of a file. It outlives the file's descriptor and name.
 #[derive(Debug)]
-pub(crate) struct Map(Mmap);
+pub(crate) struct Map {
+    map: MmapRaw,
+    process: libc::pid_t,
+}
 
 impl Map {
-    /// Reads the first `length` bytes of a file.
-    pub(crate) fn read(file: &dyn DiskFile, length: usize) -> io::Result<Self> {
-        let mut map = MmapOptions::new().len(length).map_anon()?;
-        if file.read_at(&mut map, 0)? < length {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-        Ok(Self(map.make_read_only()?))
+    /// Maps the first `length` bytes of a file. Fails also if a sandbox forbids the call that copies from a map.
+    pub(crate) fn new(file: BorrowedFd<'_>, length: usize) -> io::Result<Self> {
+        let map = MmapOptions::new().len(length).map_raw_read_only(&file)?;
+        let map = Self { map, process: rustix::process::getpid().as_raw_nonzero().get() };
+        map.copy(&mut [0], 0)?;
+        Ok(map)
     }
 
-    /// Copies bytes.
-    pub(crate) fn copy(bytes: &[u8]) -> io::Result<Self> {
-        let mut map = MmapOptions::new().len(bytes.len()).map_anon()?;
-        map.copy_from_slice(bytes);
-        Ok(Self(map.make_read_only()?))
+    /// Copies bytes and returns their number. It is too low if the map ends, or if a later page cannot be read.
+    pub(crate) fn copy(&self, buffer: &mut [u8], position: usize) -> io::Result<usize> {
+        let length = buffer.len().min(self.map.len().saturating_sub(position));
+        let to = libc::iovec { iov_base: buffer.as_mut_ptr().cast(), iov_len: length };
+        let from = libc::iovec { iov_base: self.map.as_mut_ptr().wrapping_add(position).cast(), iov_len: length };
+        // SAFETY: the kernel writes at most `length` bytes to `buffer`, which has as many and is borrowed exclusively. It
+        // only reads the other range, which lies within the map, and checks each of its pages.
+        let copied = unsafe { libc::process_vm_readv(self.process, &to, 1, &from, 1, 0) };
+        usize::try_from(copied).map_err(|_| io::Error::last_os_error())
     }
 }
 
-impl Deref for Map {
-    type Target = [u8];
-
-    fn deref(&self) -> &[u8] {
-        &self.0
-    }
+/// How many maps the kernel allows a process.
+pub(crate) fn max_maps() -> usize {
+    static MAX_MAPS: OnceLock<usize> = OnceLock::new();
+    *MAX_MAPS.get_or_init(|| {
+        let setting = std::fs::read_to_string("/proc/sys/vm/max_map_count").ok();
+        setting.and_then(|text| text.trim().parse().ok()).unwrap_or(DEFAULT_MAX_MAPS)
+    })
 }
 
 /// Whether all pages of a range are in memory. Reads nothing and does not affect which pages the kernel drops.
@@ -65,11 +77,10 @@ pub(crate) fn is_resident(file: &File, position: u64, length: u64) -> io::Result
 #[cfg(test)]
 mod tests {
     use std::io::Write;
+    use std::os::fd::AsFd;
     use std::path::Path;
 
     use super::*;
-    use crate::disk::os::OsDisk;
-    use crate::disk::{Disk, OpenMode};
 
     fn written(path: &Path, bytes: &[u8]) -> File {
         let mut file = File::options().create_new(true).read(true).write(true).open(path).expect("creates");
@@ -77,18 +88,21 @@ mod tests {
         file
     }
 
-    /// Indices used to be mapped from their files. An unreadable block, or a file that became shorter, ended the
-    /// process.
+    /// An unreadable block of a mapped index, or a file that became shorter, ended the process.
     #[test]
-    fn map_outlives_the_bytes_of_the_file() {
+    fn bytes_that_a_mapped_file_has_lost_are_an_error() {
         let dir = tempfile::tempdir().expect("a directory");
-        let path = dir.path().join("file");
-        let file = written(&path, &[7; 8192]);
-        let opened = OsDisk.open(&path, OpenMode::Read).expect("opens");
-        let map = Map::read(opened.as_ref(), 8192).expect("reads");
-        file.set_len(0).expect("cuts");
-        assert!(map.iter().all(|byte| *byte == 7));
-        assert!(Map::read(opened.as_ref(), 8192).is_err(), "a file that is too short is an error");
+        let page = rustix::param::page_size();
+        let file = written(&dir.path().join("file"), &vec![7; 2 * page]);
+        let map = Map::new(file.as_fd(), 2 * page).expect("maps");
+        let mut bytes = [0; 100];
+        assert_eq!((map.copy(&mut bytes, page).expect("copies"), bytes), (100, [7; 100]));
+        assert_eq!(map.copy(&mut bytes, 2 * page - 10).expect("copies"), 10);
+        assert_eq!(map.copy(&mut bytes, 3 * page).expect("copies"), 0);
+
+        file.set_len(page as u64).expect("cuts");
+        assert_eq!(map.copy(&mut bytes, page - 10).expect("copies"), 10);
+        assert_eq!(map.copy(&mut bytes, page).expect_err("is gone").raw_os_error(), Some(libc::EFAULT));
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! The index of a segment: sparse rows to find offsets, timestamps and Raft indices, the positions of internal frames,
-//! and the aborted transactions. In memory while the segment is active, in an index file once it is sealed and synced.
+//! and the aborted transactions. They are in a mapped file, except for the newest ones of the active segment.
 
 pub mod aborted;
 pub(crate) mod cache;
 pub mod file;
 pub mod map;
+mod pages;
 pub mod row;

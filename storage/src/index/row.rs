@@ -17,10 +17,11 @@ pub(crate) struct Row {
     pub(crate) max_timestamp_before: i64,
 }
 
-/// The rows and the aborted transactions of a segment, in memory.
+/// The rows, internal frames and aborted transactions of a segment, in memory.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct SegmentRows {
     pub(crate) rows: Vec<Row>,
+    pub(crate) internal: Vec<InternalFrame>,
     /// Ordered by marker.
     pub(crate) aborted: Vec<AbortedTransaction>,
 }
@@ -30,6 +31,13 @@ pub(crate) struct SegmentRows {
 pub(crate) struct InternalFrame {
     pub(crate) position: u64,
     pub(crate) length: u32,
+}
+
+impl InternalFrame {
+    /// Where the next frame begins.
+    pub(crate) fn end(&self) -> u64 {
+        self.position.saturating_add(u64::from(self.length))
+    }
 }
 
 /// Length of a row in an index file.

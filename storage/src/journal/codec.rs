@@ -32,6 +32,8 @@
 //! 10 synced
 //! ```
 
+use std::ops::Range;
+
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 
@@ -61,6 +63,8 @@ pub(crate) struct DecodedRecord {
     /// The entries that the previous record made durable.
     pub(crate) proven: Vec<(LogId, EntryId)>,
     pub(crate) logs: Vec<LogChanges>,
+    /// Where each change of each log is, counted from the beginning of the record.
+    pub(crate) places: Vec<Range<usize>>,
 }
 
 /// Encodes a record into pieces. Shares the bytes of entries instead of copying them.
@@ -140,11 +144,36 @@ pub(super) fn decode(bytes: &Bytes, lap: Option<u64>) -> Option<DecodedRecord> {
     }
     let mut body = bytes.slice(HEADER..end);
     let proven = get_list(&mut body, |body| Some((LogId(get_number(body)?), get_id(body)?)))?;
+    let mut places = Vec::new();
+    let mut get_placed_change = |body: &mut Bytes| {
+        let start = end - body.len();
+        let change = get_change(body)?;
+        places.push(start..end - body.len());
+        Some(change)
+    };
     let logs = get_list(&mut body, |body| {
         let log = LogId(get_number(body)?);
-        Some(LogChanges { log, changes: get_list(body, get_change)? })
+        Some(LogChanges { log, changes: get_list(body, &mut get_placed_change)? })
     })?;
-    Some(DecodedRecord { header, length: end.next_multiple_of(BLOCK) as u64, proven, logs })
+    Some(DecodedRecord { header, length: end.next_multiple_of(BLOCK) as u64, proven, logs, places })
+}
+
+/// Decodes changes that follow each other in a record.
+pub(super) fn decode_changes(mut bytes: Bytes) -> Option<Vec<Change>> {
+    let mut changes = Vec::new();
+    while !bytes.is_empty() {
+        changes.push(get_change(&mut bytes)?);
+    }
+    Some(changes)
+}
+
+/// The length without padding, if the block may begin a record of that lap.
+pub(super) fn length_of(block: &[u8], lap: Option<u64>) -> Option<usize> {
+    let found = lap_of(block)?;
+    if lap.is_some_and(|lap| lap != found) && !planted!(OldLapBelieved) {
+        return None;
+    }
+    HEADER.checked_add(usize::try_from(block.get(48..52)?.get_u32()).ok()?)
 }
 
 /// The lap, if the block may begin a record.
@@ -342,10 +371,12 @@ mod tests {
         let (pieces, length) = encode(header, &[(LogId(3), id)], &logs);
         let bytes = Bytes::from(pieces.concat());
         assert_eq!(bytes.len() as u64, length);
-        assert_eq!(
-            decode(&bytes, Some(11)),
-            Some(DecodedRecord { header, length, proven: vec![(LogId(3), id)], logs })
-        );
+        let record = decode(&bytes, Some(11)).expect("a record");
+        let placed =
+            record.places.iter().flat_map(|place| decode_changes(bytes.slice(place.clone())).expect("a change"));
+        assert_eq!(placed.collect::<Vec<_>>(), logs[0].changes);
+        let places = record.places.clone();
+        assert_eq!(record, DecodedRecord { header, length, proven: vec![(LogId(3), id)], logs, places });
         assert_eq!(decode(&bytes, Some(10)), None, "another lap");
         let used = HEADER + 24 + 12 + 73;
         for position in 0..used {

@@ -13,8 +13,10 @@
 //!   needed file. A file is reused only after a later record, which says that the file is not needed, is durable.
 
 pub(crate) mod codec;
+mod pending;
 pub mod record;
 pub(crate) mod replay;
+pub(crate) mod scan;
 pub mod state;
 
 use std::collections::BTreeMap;
@@ -26,6 +28,7 @@ use bytes::Bytes;
 use highwater_protocol::ids::{EntryId, Index};
 
 use self::codec::{Header, encode};
+pub use self::pending::PendingChanges;
 use self::record::{Change, LogChanges, LogId};
 pub use self::replay::{MissingRecords, Replay, ReplayedLog, replay};
 pub use self::state::LogState;
@@ -180,6 +183,11 @@ impl Journal {
         logs
     }
 
+    /// Returns the logs of which a start would replay anything.
+    pub(crate) fn logs_to_replay(&self) -> Vec<LogId> {
+        self.full.iter().chain([&self.current]).flat_map(|file| self.logs_needing(file)).collect()
+    }
+
     /// The number of full files. They hold entries that no checkpoint covers yet.
     pub fn full_files(&self) -> usize {
         self.full.len()
@@ -188,9 +196,9 @@ impl Journal {
     /// Returns a log's changes that no checkpoint covers, to repeat them in one record.
     pub fn changes_to_repeat(&self, log: LogId) -> Result<LogChanges, StorageError> {
         let files = self.full.iter().chain([&self.current]).map(|file| file.path.as_path());
-        let mut changes = vec![Change::Reset];
-        if !planted!(NothingSaidAnew) {
-            changes.extend(replay::changes_of(&self.disk, files, log)?);
+        let mut changes = replay::changes_of(&self.disk, files, log)?.to_repeat()?;
+        if planted!(NothingSaidAnew) {
+            changes.truncate(1);
         }
         Ok(LogChanges { log, changes })
     }

@@ -38,14 +38,15 @@ impl LogReader {
         Ok(entries)
     }
 
-    /// Whether [`Self::entries`] would probably not wait for the device: the entries are in the active segment, whose index is
-    /// always in memory, and the page cache has them.
+    /// Whether [`Self::entries`] would probably not wait for the device: the entries are in the part of the active
+    /// segment whose index is in memory, and the page cache has them.
     pub fn has_entries_in_memory(&self, low: Index, max_bytes: u64) -> bool {
         let active = self.0.state.read().segments.last().cloned();
         let Some(segment) = active.filter(|segment| segment.first_index <= low) else { return false };
         let (start, end) = {
             let content = segment.content.read();
-            (segment.row_before(&content, |row| row.index <= low).map_or(0, |row| row.position), content.end)
+            let Some(row) = content.recent_row_before(|row| row.index <= low) else { return false };
+            (row.position, content.end)
         };
         let length = (end - start).min(max_bytes.saturating_add(ROW_EVERY));
         segment.file().is_ok_and(|file| segment.is_resident(file.as_ref(), start, length))
@@ -61,7 +62,7 @@ impl LogReader {
             }
             let (start, end) = {
                 let content = segment.content.read();
-                let row = segment.row_before(&content, |row| row.index <= from);
+                let row = segment.row_before(&content, |row| row.index <= from)?;
                 (row.map_or(segment.start(), |row| row.cursor()), content.end)
             };
             let mut goes_on = true;

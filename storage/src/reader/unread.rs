@@ -83,7 +83,7 @@ impl LogReader {
             }
             let (start, end) = {
                 let content = segment.content.read();
-                let row = segment.row_before(&content, |row| row.offset <= from);
+                let row = segment.row_before(&content, |row| row.offset <= from)?;
                 (row.map_or(segment.start(), |row| row.cursor()), content.end)
             };
             segment.walk(start, end, u64::MAX, &mut |found, _| {

@@ -12,7 +12,7 @@ use highwater_protocol::records::timestamps::timestamp_range;
 use super::{Cursor, Segment, SegmentContent};
 use crate::entry::Frame;
 use crate::error::StorageError;
-use crate::index::file::{IndexTimestamps, SealedRows};
+use crate::index::file::{IndexFile, IndexTimestamps};
 use crate::limits::INFLATED_BYTES;
 
 /// Bytes to read before looking again at what others appended or truncated.
@@ -29,7 +29,7 @@ pub(crate) struct SegmentTimestamps {
     max_claimed: Option<i64>,
     /// The first timestamp.
     first: Option<i64>,
-    /// How often the segment was truncated.
+    /// How often what was read became void, as by a truncation.
     truncations: u32,
     /// Whether an older version sealed the segment, which trusted the headers.
     is_only_claimed: bool,
@@ -59,24 +59,26 @@ impl SegmentTimestamps {
     }
 
     /// As an index file has it. If records are still unread, its rows tell where to continue.
-    pub(super) fn indexed(times: &IndexTimestamps, start: Cursor, end: Cursor, rows: &SealedRows) -> Self {
+    pub(super) fn indexed(file: &IndexFile, start: Cursor, end: Cursor) -> Result<Self, StorageError> {
+        let times = file.summary.timestamps;
         let some = |timestamp: i64| (timestamp != i64::MIN).then_some(timestamp);
         let (newest, claimed) = (some(times.max), some(times.max_claimed));
-        let row = rows.last_before(|row| row.position <= times.read_to);
+        let is_partly_read = times.read_to > 0 && times.read_to != end.position;
+        let row = if is_partly_read { file.row_before(|row| row.position <= times.read_to)? } else { None };
         let (upto, newest) = match row {
             _ if times.read_to == end.position => (end, newest),
-            Some(row) if times.read_to > 0 => (row.cursor(), some(row.max_timestamp_before)),
+            Some(row) => (row.cursor(), some(row.max_timestamp_before)),
             _ => (start, None),
         };
         let first = newest.max(claimed).filter(|first| *first >= 0);
-        Self {
+        Ok(Self {
             read_to: upto,
             max: newest,
             max_claimed: claimed,
             first,
             truncations: 0,
             is_only_claimed: times.read_to == 0,
-        }
+        })
     }
 
     /// Adds a batch at `position`; `newest` is its highest timestamp if the records were read.
@@ -150,6 +152,13 @@ impl SegmentContent {
         }
     }
 
+    /// Lets all records count as unread.
+    pub(super) fn read_timestamps_again(&mut self, start: Cursor) {
+        let times = &mut self.timestamps;
+        (times.read_to, times.max, times.max_claimed) = (start, None, times.highest());
+        times.truncations += 1;
+    }
+
     /// Forgets the timestamps after the last remaining row.
     pub(super) fn truncate_timestamps(&mut self, start: Cursor, position: u64) {
         self.timestamps.truncations += 1;
@@ -158,7 +167,7 @@ impl SegmentContent {
             self.timestamps.reach(self.timestamps.read_to, position);
             return;
         }
-        let row = self.rows_and_internal().0.last().copied();
+        let row = self.recent_rows().rows.last().copied();
         self.timestamps.read_to = row.map_or(start, |row| row.cursor());
         self.timestamps.max = row.map(|row| row.max_timestamp_before).filter(|newest| *newest != i64::MIN);
         self.timestamps.max_claimed = None;
@@ -193,13 +202,16 @@ impl Segment {
                 Ok(!is_done)
             });
             let mut content = self.content.write();
+            if walked.is_ok() && !content.index.has_rows_from(from.position) {
+                self.load_index(&mut content)?;
+            }
             if content.timestamps.truncations != times.truncations || content.timestamps.read_to != from {
-                // Another thread truncated the segment, or read the same records.
+                // Another thread truncated the segment or read the same records, or the rows were rebuilt.
                 continue;
             }
             walked?;
             *left = left.saturating_sub(reached.position - from.position);
-            let mut rows = self.take_rows(&mut content)?;
+            let rows = &mut content.index.recent;
             before.push((reached.position, newest.unwrap_or(i64::MIN)));
             let first = rows.rows.partition_point(|row| row.position < from.position);
             for row in rows.rows.iter_mut().skip(first).take_while(|row| row.position <= reached.position) {
@@ -208,7 +220,6 @@ impl Segment {
                         before.get(place).map_or(row.max_timestamp_before, |(_, newest)| *newest);
                 }
             }
-            content.rows = super::Rows::Memory(rows);
             content.timestamps.max = newest;
             let end = content.end;
             content.timestamps.reach(reached, end);
@@ -220,15 +231,13 @@ impl Segment {
         Ok(())
     }
 
-    /// Writes the index of a sealed segment again, now that more timestamps are known.
+    /// Writes the index again now that more timestamps are known, if the segment is sealed or has many rows in memory.
     fn rewrite_index(&self) {
         let is_due = {
             let content = self.content.read();
-            // Without rows in memory there is nothing to write.
-            content.is_sealed && !content.rows_and_internal().0.is_empty()
+            content.is_sealed || content.index.is_crowded()
         };
         if is_due {
-            self.index.clear();
             self.write_index();
         }
     }

@@ -103,8 +103,8 @@ fn link_segments(log: &SharedLog, roll: Index, dir: &Path) -> Result<Vec<Segment
         if !planted!(NotPinned) {
             log.files.disk().link(&segment.path, &path).context("link", &segment.path)?;
         }
-        let opening = segment.internal_frames().first().map_or(0, |frame| u64::from(frame.length));
-        let end = if segment.first_index == roll { opening } else { segment.content.read().end };
+        let opening = if segment.first_index == roll { segment.internal_frames(1)?.pop() } else { None };
+        let end = opening.map_or_else(|| segment.content.read().end, |frame| frame.end());
         Ok(segment.linked_copy(path, end))
     });
     linked.collect()

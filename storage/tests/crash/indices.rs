@@ -44,12 +44,22 @@ pub(crate) fn equal_rebuilt_ones(disk: &SimDisk) -> Result<(), String> {
     for (path, _) in index_files(disk) {
         without_indices.remove_file(&path).map_err(|error| error.to_string())?;
     }
-    for image in [&unchanged, &without_indices] {
-        let opened = open(image, 55).map_err(|error| format!("the store does not open without indices: {error}"))?;
-        opened.store.compute_timestamps();
-    }
-    let before = index_files(&unchanged);
-    for (path, made) in index_files(&without_indices) {
+    let start = |image| open(image, 55).map_err(|error| format!("the store does not open without indices: {error}"));
+    let (kept, rebuilt) = (start(&unchanged)?, start(&without_indices)?);
+    rebuilt.store.compute_timestamps();
+    kept.store.compute_timestamps();
+    are_among(&without_indices, &unchanged).or_else(|_| {
+        // A start reads only headers. A torn page is found when it is used, at the latest by the scrub.
+        drop(kept.store.scrub(u64::MAX));
+        kept.store.maintain().map_err(|error| error.to_string())?;
+        kept.store.compute_timestamps();
+        are_among(&without_indices, &unchanged)
+    })
+}
+
+fn are_among(rebuilt: &SimDisk, kept: &SimDisk) -> Result<(), String> {
+    let before = index_files(kept);
+    for (path, made) in index_files(rebuilt) {
         let is_same = before.iter().any(|(other, bytes)| *other == path && *bytes == made);
         ensure!(is_same, "{} does not match its segment", path.display());
     }

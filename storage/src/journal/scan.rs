@@ -1,0 +1,153 @@
+//! Finds the valid records of one journal file, with one record at a time in memory.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::codec::{DecodedRecord, Header, VERSION, decode, lap_of, length_of, version_of};
+use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::error::{Context, StorageError};
+use crate::limits::{BLOCK, WALK_BYTES};
+
+/// A journal file that is open for reading.
+pub(crate) struct OpenFile {
+    pub(crate) path: PathBuf,
+    pub(crate) length: u64,
+    file: Arc<dyn DiskFile>,
+}
+
+/// Where the valid records of a file are.
+pub(crate) struct ScannedFile {
+    pub(crate) file: Arc<OpenFile>,
+    pub(super) records: Vec<RecordPlace>,
+    /// The header of the last one.
+    pub(super) newest: Option<Header>,
+    /// Where the last valid record is followed by an invalid one of the same lap.
+    pub(crate) torn: Option<u64>,
+    /// The positions of other blocks that may begin a record, by lap.
+    pub(super) laps: BTreeMap<u64, Vec<u64>>,
+}
+
+/// Where a valid record is.
+#[derive(Clone, Copy)]
+pub(super) struct RecordPlace {
+    pub(super) sequence: u64,
+    pub(super) position: u64,
+    /// Including padding.
+    pub(super) length: u64,
+}
+
+/// Reads a file piece by piece.
+pub(super) struct Window<'a> {
+    pub(super) file: &'a Arc<OpenFile>,
+    position: u64,
+    bytes: Bytes,
+}
+
+/// Visits the valid records of a file's newest lap, with their positions. After a bad record, searches for later ones of
+/// the same lap.
+pub(crate) fn scan(
+    disk: &dyn Disk,
+    path: &Path,
+    visit: &mut dyn FnMut(u64, DecodedRecord),
+) -> Result<ScannedFile, StorageError> {
+    let file = disk.open(path, OpenMode::Read).context("open", path)?;
+    let length = file.length().context("get the length of", path)?;
+    let file = Arc::new(OpenFile { path: path.to_owned(), length, file });
+    let mut window = Window::new(&file);
+    check_version(path, &window.read(0, BLOCK)?)?;
+
+    let (mut records, mut newest, mut laps) = (Vec::new(), None::<Header>, BTreeMap::<u64, Vec<u64>>::new());
+    let mut position = 0;
+    while position < length {
+        // Only the first record says which lap counts.
+        let may_count = position == 0 || newest.is_some();
+        let found = if may_count { window.record(position, newest.map(|header| header.lap))? } else { None };
+        match found.filter(|(record, _)| newest.is_none_or(|before| before.sequence < record.header.sequence)) {
+            Some((record, _)) => {
+                let place = RecordPlace { sequence: record.header.sequence, position, length: record.length };
+                newest = Some(record.header);
+                records.push(place);
+                visit(position, record);
+                position += place.length;
+            }
+            None => {
+                if let Some(lap) = lap_of(&window.read(position, BLOCK)?) {
+                    laps.entry(lap).or_default().push(position);
+                }
+                position += BLOCK as u64;
+            }
+        }
+    }
+
+    let end = records.last().map(|last| last.position + last.length);
+    let of_same_lap = newest.and_then(|newest| laps.get(&newest.lap));
+    let torn = end.filter(|end| of_same_lap.is_some_and(|positions| positions.contains(end)));
+    Ok(ScannedFile { file, records, newest, torn, laps })
+}
+
+impl OpenFile {
+    /// Reads bytes; fewer only at the end of the file.
+    pub(super) fn read(&self, position: u64, length: usize) -> Result<Bytes, StorageError> {
+        let left = usize::try_from(self.length.saturating_sub(position)).unwrap_or(usize::MAX);
+        let mut bytes = vec![0; length.min(left)];
+        let read = self.file.read_at(&mut bytes, position).context("read", &self.path)?;
+        bytes.truncate(read);
+        Ok(Bytes::from(bytes))
+    }
+
+    /// The error for bytes that were valid when they were read first.
+    pub(super) fn changed(&self, position: u64) -> StorageError {
+        StorageError::corrupt(&self.path, position, "a record changed while the journal was being read")
+    }
+}
+
+impl fmt::Debug for OpenFile {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.path.fmt(to)
+    }
+}
+
+impl<'a> Window<'a> {
+    pub(super) fn new(file: &'a Arc<OpenFile>) -> Self {
+        Self { file, position: 0, bytes: Bytes::new() }
+    }
+
+    /// Returns the record at a position with its bytes, if it is valid and has that lap.
+    pub(super) fn record(
+        &mut self,
+        position: u64,
+        lap: Option<u64>,
+    ) -> Result<Option<(DecodedRecord, Bytes)>, StorageError> {
+        let length = length_of(&self.read(position, BLOCK)?, lap);
+        let Some(length) = length.filter(|length| position + *length as u64 <= self.file.length) else {
+            return Ok(None);
+        };
+        let bytes = self.read(position, length)?;
+        Ok(decode(&bytes, lap).map(|record| (record, bytes)))
+    }
+
+    fn read(&mut self, position: u64, length: usize) -> Result<Bytes, StorageError> {
+        if position < self.position || position + length as u64 > self.position + self.bytes.len() as u64 {
+            // Free the old bytes first: a record may be large.
+            self.bytes = Bytes::new();
+            self.bytes = self.file.read(position, length.max(WALK_BYTES))?;
+            self.position = position;
+        }
+        let start = usize::try_from(position - self.position).expect("the position is in the window");
+        Ok(self.bytes.slice(start..self.bytes.len().min(start + length)))
+    }
+}
+
+/// A journal of a newer version must not be taken for a torn one.
+fn check_version(path: &Path, bytes: &[u8]) -> Result<(), StorageError> {
+    match version_of(bytes) {
+        Some(found) if found > VERSION => {
+            Err(StorageError::UnknownFormat { path: path.to_owned(), found, known: VERSION })
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,385 @@
+//! The index of a segment: its older part in the index file, and its recent part in memory.
+//!
+//! The file is written for all synced bytes when the segment is sealed, and in between whenever the recent part has
+//! reached its limit. If a page of the file turns out to be damaged, that part is rebuilt from the segment.
+//!
+//! Invariant: recent internal frames and aborted transactions follow the stored ones. Recent rows may repeat the last
+//! stored ones, and count instead of them. A segment that is being written has its last row in memory.
+
+use highwater_protocol::ids::Offset;
+
+use super::{Segment, SegmentContent, index_path, remove_if_there};
+use crate::entry::Frame;
+use crate::error::StorageError;
+use crate::index::aborted::AbortedTransaction;
+use crate::index::file::{self, IndexFile, Summary};
+use crate::index::row::{InternalFrame, Row, SegmentRows};
+use crate::limits::{RECENT_INDEX_ITEMS, SYNC_BYTES};
+
+/// The active segment gets a new index after this many bytes, so that a start reads no more than that.
+const INDEX_EVERY: u64 = SYNC_BYTES;
+
+/// Which part of a segment's index is where.
+#[derive(Default)]
+pub(super) struct SegmentIndex {
+    stored: Stored,
+    pub(super) recent: SegmentRows,
+    /// The length of the segment when writing the file was last tried.
+    tried_at: u64,
+    /// Rows, internal frames and aborted transactions since then.
+    added: usize,
+    /// The segment as it was when the file became due. A busy segment is never synced up to its very end.
+    due: Option<Summary>,
+    /// Whether writing the file was tried for the whole sealed segment.
+    is_final: bool,
+}
+
+/// The part that is read from the index file.
+#[derive(Clone, Copy, Default)]
+struct Stored {
+    /// Bytes of the segment; 0 if everything is in memory.
+    bytes: u64,
+    internal: usize,
+    aborted: usize,
+}
+
+impl SegmentIndex {
+    /// An index that is wholly in its file.
+    pub(super) fn stored_in(file: &IndexFile) -> Self {
+        let Summary { bytes, aborted, .. } = file.summary;
+        Self { stored: Stored { bytes, internal: file.internal_count(), aborted }, tried_at: bytes, ..Self::default() }
+    }
+
+    pub(super) fn add_row(&mut self, row: Row) {
+        self.recent.rows.push(row);
+        self.added += 1;
+    }
+
+    pub(super) fn add_internal(&mut self, frame: InternalFrame) {
+        self.recent.internal.push(frame);
+        self.added += 1;
+    }
+
+    pub(super) fn aborted_count(&self) -> usize {
+        self.stored.aborted + self.recent.aborted.len()
+    }
+
+    pub(super) fn is_due(&self) -> bool {
+        self.due.is_some()
+    }
+
+    /// Whether more is in memory than a segment should keep there.
+    pub(super) fn is_crowded(&self) -> bool {
+        self.recent.rows.len() + self.recent.internal.len() + self.recent.aborted.len() >= RECENT_INDEX_ITEMS
+    }
+
+    /// Whether all rows from a position on are in memory.
+    pub(super) fn has_rows_from(&self, position: u64) -> bool {
+        self.stored.bytes == 0 || self.recent.rows.first().is_some_and(|row| row.position <= position)
+    }
+
+    /// Forgets what follows a truncation. Everything is in memory, and the file is gone.
+    pub(super) fn truncate(&mut self, position: u64, next_offset: Offset) {
+        let mut recent = std::mem::take(&mut self.recent);
+        recent.rows.retain(|row| row.position < position);
+        recent.internal.retain(|internal| internal.position < position);
+        recent.aborted.retain(|aborted| aborted.marker < next_offset);
+        *self = Self { recent, ..Self::default() };
+    }
+
+    /// Drops what the file has now, except the rows from `rows_from` on, as far as they are few.
+    fn store(&mut self, summary: &Summary, rows_from: Option<u64>) {
+        let SegmentRows { rows, internal, aborted } = &mut self.recent;
+        let covered = rows.partition_point(|row| row.position < summary.bytes);
+        let dropped = rows_from.map_or(covered, |from| {
+            let needed = rows.partition_point(|row| row.position <= from).min(covered).saturating_sub(1);
+            needed.max(covered.saturating_sub(RECENT_INDEX_ITEMS / 2))
+        });
+        let internal_count = internal.partition_point(|frame| frame.position < summary.bytes);
+        *rows = rows.split_off(dropped);
+        *internal = internal.split_off(internal_count);
+        *aborted = aborted.split_off(summary.aborted);
+        self.stored = Stored { bytes: summary.bytes, internal: internal_count, aborted: summary.aborted };
+    }
+}
+
+impl SegmentContent {
+    /// Adds the transaction that a frame aborts, if it is such a marker.
+    pub(crate) fn add_aborted(&mut self, frame: &Frame<'_>) {
+        if let Some(aborted) = AbortedTransaction::by(frame) {
+            self.index.recent.aborted.push(aborted);
+            self.index.added += 1;
+        }
+    }
+
+    /// Whether it is sealed and writing its index was not yet tried.
+    pub(crate) fn needs_index(&self) -> bool {
+        self.is_sealed && !self.index.recent.rows.is_empty() && !self.index.is_final
+    }
+
+    /// The part of its index that is in memory.
+    pub(crate) fn recent_rows(&self) -> &SegmentRows {
+        &self.index.recent
+    }
+
+    /// The last row in memory for which `is_before` holds.
+    pub(crate) fn recent_row_before(&self, is_before: impl Fn(&Row) -> bool) -> Option<Row> {
+        let rows = &self.index.recent.rows;
+        rows.get(rows.partition_point(is_before).checked_sub(1)?).copied()
+    }
+
+    /// Notes the present end as one to write an index for, if enough was added since the last one.
+    pub(super) fn note_index_due(&mut self) {
+        let is_due = self.end >= self.index.tried_at + INDEX_EVERY || self.index.added >= RECENT_INDEX_ITEMS;
+        if is_due && self.index.due.is_none() {
+            self.index.due = Some(self.summary());
+        }
+    }
+
+    /// The synced part that an index file can describe, if there is one.
+    fn synced_summary(&self) -> Option<Summary> {
+        if self.synced == self.end {
+            Some(self.summary())
+        } else {
+            self.index.due.filter(|due| due.bytes <= self.synced)
+        }
+    }
+}
+
+impl Segment {
+    /// The last row for which `is_before` holds. It must hold for all rows up to that one, and for none after it.
+    pub(crate) fn row_before(
+        &self,
+        content: &SegmentContent,
+        is_before: impl Fn(&Row) -> bool,
+    ) -> Result<Option<Row>, StorageError> {
+        let recent = content.recent_row_before(&is_before);
+        if recent.is_some() || content.index.stored.bytes == 0 {
+            return Ok(recent);
+        }
+        let recent_from = content.index.recent.rows.first().map_or(u64::MAX, |row| row.position);
+        self.look_up(content, |file| file.row_before(|row| row.position < recent_from && is_before(row)))
+    }
+
+    /// Visits the internal frames at or after a position, until `visit` returns `false`.
+    pub(crate) fn visit_internal(
+        &self,
+        content: &SegmentContent,
+        mut from: u64,
+        visit: &mut dyn FnMut(InternalFrame) -> bool,
+    ) -> Result<(), StorageError> {
+        let SegmentIndex { stored, recent, .. } = &content.index;
+        // Most segments have only the one that opens them.
+        if from < stored.bytes && (stored.internal > 1 || from == 0) {
+            let goes_on = self.look_up(content, |file| {
+                file.visit_internal(from, &mut |frame| {
+                    // After a rebuild, continue here.
+                    from = frame.position + 1;
+                    visit(frame)
+                })
+            })?;
+            if !goes_on {
+                return Ok(());
+            }
+        }
+        let before = recent.internal.partition_point(|frame| frame.position < from);
+        for frame in &recent.internal[before..] {
+            if !visit(*frame) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// The positions of its first internal frames.
+    pub(crate) fn internal_frames(&self, most: usize) -> Result<Vec<InternalFrame>, StorageError> {
+        let mut frames = Vec::new();
+        self.visit_internal(&self.content.read(), 0, &mut |frame| {
+            frames.push(frame);
+            frames.len() < most
+        })?;
+        Ok(frames)
+    }
+
+    /// Visits the aborted transactions whose markers are here, at or after an offset, until `visit` returns `false`.
+    /// Returns whether to continue with the next segment.
+    pub(crate) fn visit_aborted(
+        &self,
+        mut from: Offset,
+        visit: &mut dyn FnMut(AbortedTransaction) -> bool,
+    ) -> Result<bool, StorageError> {
+        let content = self.content.read();
+        let SegmentIndex { stored, recent, .. } = &content.index;
+        if content.next_offset <= from {
+            return Ok(true);
+        }
+        let is_stored_before = recent.aborted.first().is_some_and(|aborted| aborted.marker <= from);
+        if stored.aborted > 0 && !is_stored_before {
+            let goes_on = self.look_up(&content, |file| {
+                file.visit_aborted(from, &mut |aborted| {
+                    // After a rebuild, continue here.
+                    from = Offset(aborted.marker.0.saturating_add(1));
+                    visit(aborted)
+                })
+            })?;
+            if !goes_on {
+                return Ok(false);
+            }
+        }
+        let before = recent.aborted.partition_point(|aborted| aborted.marker < from);
+        Ok(recent.aborted[before..].iter().all(|aborted| visit(*aborted)))
+    }
+
+    /// Writes the index file for what is synced, and drops that part from memory. On failure it stays there, and a later
+    /// start rebuilds the index.
+    pub(crate) fn write_index(&self) {
+        let mut content = self.content.write();
+        let is_stored = content.index.recent.rows.is_empty() && !self.index.is_rebuilt();
+        if is_stored || content.is_replaced || content.synced_summary().is_none() {
+            return;
+        }
+        let summary = self.load_index(&mut content).ok().and_then(|()| content.synced_summary());
+        content.index.is_final = content.is_sealed && content.synced == content.end;
+        content.index.tried_at = summary.map_or(content.end, |summary| summary.bytes);
+        (content.index.added, content.index.due) = (0, None);
+        let Some(summary) = summary else { return };
+
+        let (disk, path) = (self.files.disk().as_ref(), index_path(&self.path));
+        if file::write(disk, &path, &file::encode(&summary, &content.index.recent, content.terms.terms())).is_err() {
+            // A torn index fails its checks, so this removal may fail.
+            drop(remove_if_there(disk, &path));
+            return;
+        }
+        // Rows still change when the timestamps before them are read.
+        let rows_from = (!content.index.is_final).then(|| content.timestamps_read_to());
+        content.index.store(&summary, rows_from);
+    }
+
+    /// Writes the index of a long sealed segment that a start had to read, before it reads the next one. All its bytes
+    /// must be below a checkpoint.
+    pub(crate) fn write_large_index(&self) {
+        let end = Some(self.content.read()).filter(|content| content.index.is_crowded()).map(|content| content.end);
+        if let Some(end) = end {
+            self.mark_synced(end);
+            self.write_index();
+        }
+    }
+
+    /// Replaces the index file if it was found damaged.
+    pub(crate) fn repair_index(&self) {
+        if self.index.is_rebuilt() {
+            self.write_index();
+        }
+    }
+
+    /// Checks every page of the index file, and rebuilds the index if one is damaged.
+    pub(crate) fn check_index(&self) -> Result<(), StorageError> {
+        let content = self.content.read();
+        if content.index.stored.bytes == 0 || content.is_replaced {
+            return Ok(());
+        }
+        match self.open_index(&content).and_then(|file| file.check()) {
+            Err(error) if !error.is_lack_of_resources() => self.look_up_rebuilt(&content, |_| Ok(())),
+            checked => checked,
+        }
+    }
+
+    /// Prepares for more writes.
+    pub(crate) fn reopen(&self) -> Result<(), StorageError> {
+        let mut content = self.content.write();
+        if content.index.recent.rows.is_empty() {
+            let last = self.row_before(&content, |_| true)?;
+            content.index.recent.rows.extend(last);
+        }
+        Ok(())
+    }
+
+    /// Prepares for the removal of its index file. The next sync writes another, if the segment is long.
+    pub(crate) fn forget_index_file(&self) -> Result<(), StorageError> {
+        let mut content = self.content.write();
+        self.load_index(&mut content)?;
+        content.index.tried_at = 0;
+        content.note_index_due();
+        Ok(())
+    }
+
+    /// Keeps the index file readable for those who still use this segment, although its name will go.
+    pub(super) fn pin_index(&self, content: &SegmentContent) {
+        if content.index.stored.bytes > 0 {
+            self.index.pin();
+            // Without it, a reader rebuilds the index.
+            drop(self.files.indexes.get(&self.index, |_| true, || self.open_index(content).map(IndexFile::mapped)));
+        }
+    }
+
+    /// Brings the whole index into memory, to change it.
+    pub(super) fn load_index(&self, content: &mut SegmentContent) -> Result<(), StorageError> {
+        if content.index.stored.bytes == 0 {
+            return Ok(());
+        }
+        let (mut all, is_rebuilt) = self.look_up(content, |file| Ok((file.read_rows()?, file.is_rebuilt())))?;
+        let recent = std::mem::take(&mut content.index.recent);
+        let recent_from = recent.rows.first().map_or(u64::MAX, |row| row.position);
+        all.rows.retain(|row| row.position < recent_from);
+        all.rows.extend(recent.rows);
+        all.internal.extend(recent.internal);
+        all.aborted.extend(recent.aborted);
+        (content.index.recent, content.index.stored) = (all, Stored::default());
+        self.index.clear();
+
+        if is_rebuilt {
+            // Rebuilt rows have the timestamps that batch headers claim.
+            content.read_timestamps_again(self.start());
+            content.index.due = None;
+        }
+        Ok(())
+    }
+
+    /// Looks into the stored part of the index. If the file fails, rebuilds that part and looks again.
+    fn look_up<T>(
+        &self,
+        content: &SegmentContent,
+        mut look: impl FnMut(&IndexFile) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        let file = self.files.indexes.get(&self.index, |_| true, || self.open_index(content).map(IndexFile::mapped));
+        match file.and_then(|file| look(&file)) {
+            Err(error) if !error.is_lack_of_resources() => self.look_up_rebuilt(content, look),
+            found => found,
+        }
+    }
+
+    fn look_up_rebuilt<T>(
+        &self,
+        content: &SegmentContent,
+        look: impl FnOnce(&IndexFile) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        let rebuild = || self.rebuild_index(content.index.stored.bytes);
+        let rebuilt = self.files.indexes.get(&self.index, IndexFile::is_rebuilt, rebuild)?;
+        look(&rebuilt)
+    }
+
+    fn open_index(&self, content: &SegmentContent) -> Result<IndexFile, StorageError> {
+        let path = index_path(&self.path);
+        let file = IndexFile::open(self.files.disk().as_ref(), &path)?;
+        let Summary { bytes, first_index, base_offset, .. } = file.summary;
+        let fits =
+            (bytes, first_index, base_offset) == (content.index.stored.bytes, self.first_index, self.base_offset);
+        if fits && !content.is_replaced {
+            Ok(file)
+        } else {
+            Err(StorageError::corrupt(&path, 0, "it belongs to another segment"))
+        }
+    }
+
+    /// Builds the index of the first bytes from their frames. Leaves the file to [`Self::repair_index`]: a reader cannot
+    /// know whether the log was deleted, and the name belongs to another one by now.
+    fn rebuild_index(&self, end: u64) -> Result<IndexFile, StorageError> {
+        let mut found = SegmentContent::new(self.base_offset, self.first_index);
+        self.walk(self.start(), end, u64::MAX, &mut |at, _| {
+            found.add_frame(at.position, at.total, at.id, &at.frame);
+            Ok(true)
+        })?;
+        let bytes = file::encode(&found.summary(), &found.index.recent, found.terms.terms());
+        IndexFile::in_memory(&index_path(&self.path), bytes)
+    }
+}
