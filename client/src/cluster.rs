@@ -646,6 +646,12 @@ impl Client {
         self.shared.connections.lock().get(&broker).filter(|connection| !connection.is_closed()).cloned()
     }
 
+    /// Makes the next request to a broker open a new connection, because this one may lead to another broker: restarted pods get each
+    /// other's addresses, and DNS follows late. No response says which broker has sent it.
+    pub(crate) fn distrust_connection(&self, broker: i32) {
+        self.shared.connections.lock().remove(&broker);
+    }
+
     /// Opens a new connection to a broker.
     pub(crate) async fn new_connection(&self, broker: i32) -> Result<Connection> {
         if let Some(connector) = &self.shared.connector {

@@ -87,6 +87,14 @@ impl Admin {
                 Err(error) => may_pass(error),
             };
             if !is_worth_a_try || Instant::now() >= deadline {
+                for ((topic, partition, _), one) in wanted.iter().zip(listed.iter().flatten()) {
+                    // For all this time, the leader has said that it does not lead.
+                    if one.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::NotLeaderOrFollower))
+                        && let Some((leader, _)) = self.client.leader(topic, *partition)
+                    {
+                        self.client.distrust_connection(leader);
+                    }
+                }
                 return listed;
             }
             tokio::time::sleep(RETRY_BACKOFF).await;

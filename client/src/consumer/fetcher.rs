@@ -294,6 +294,11 @@ impl Fetcher {
         for one in requested {
             let key = (one.topic.to_string(), one.partition);
             let data = found.remove(&key).or_else(|| found.remove(&(one.id.to_string(), one.partition)));
+            let is_rejected = |data: &&PartitionData| data.error_code == ErrorCode::NotLeaderOrFollower.number();
+            if data.as_ref().filter(is_rejected).is_some_and(|data| data.current_leader.leader_id == leader) {
+                // A broker that sends us to itself is another one, which has its address.
+                self.connections.remove(&leader);
+            }
             match data {
                 Some(data)
                     if data.error_code != 0 && self.has_new_leader(&one, leader, &data.current_leader, &brokers) =>

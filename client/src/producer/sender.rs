@@ -328,7 +328,11 @@ impl Sender {
                 let is_news = |(target, id, leader): &(PartitionId, Uuid, (i32, i32))| {
                     self.client.update_leader((&target.0, *id, target.1), *leader, &named.brokers)
                 };
-                let moved: Vec<_> = named.leaders.into_iter().filter(is_news).collect();
+                let (moved, known): (Vec<_>, Vec<_>) = named.leaders.into_iter().partition(is_news);
+                // A broker that sends us to itself is another one. Batches in flight must not be overtaken on a new connection.
+                if known.iter().any(|(.., (named, _))| *named == leader) && self.in_flight.get(&leader) == Some(&0) {
+                    self.client.distrust_connection(leader);
+                }
                 self.handle_outcomes(leader, sent.into_iter().zip(outcomes).collect());
                 let mut accumulator = self.shared.accumulator.lock();
                 moved.iter().for_each(|(target, ..)| accumulator.retry_now(target));
