@@ -49,6 +49,7 @@ struct PartitionFetch {
     position_version: u64,
     /// The position belongs to an earlier topic of the same name.
     is_recreated: bool,
+    last_turn: u64,
 }
 
 impl PartitionFetch {
@@ -62,6 +63,7 @@ impl PartitionFetch {
             leader_epoch: one.position_epoch,
             position_version: one.position_version,
             is_recreated: !one.topic_id.is_nil() && one.topic_id != id,
+            last_turn: one.last_turn,
         }
     }
 }
@@ -115,6 +117,8 @@ pub(crate) struct Fetcher {
     undecoded: VecDeque<Undecoded>,
     /// For decompressed batches.
     buffers: Buffers,
+    /// How often a partition has got records.
+    turns: u64,
 }
 
 impl Fetcher {
@@ -139,6 +143,7 @@ impl Fetcher {
             retry_pause: RETRY_BACKOFF,
             undecoded: VecDeque::new(),
             buffers: Buffers::default(),
+            turns: 0,
         }
     }
 
@@ -236,7 +241,9 @@ impl Fetcher {
         }
     }
 
-    fn fetch_from(&mut self, leader: i32, requested: Vec<PartitionFetch>) {
+    fn fetch_from(&mut self, leader: i32, mut requested: Vec<PartitionFetch>) {
+        // A broker fills its response in this order, and exceeds a limit only for the first partition with records (KIP-74).
+        requested.sort_by_key(|one| one.last_turn);
         self.fetching_from.insert(leader);
         let (client, fetch, isolation) = (self.client.clone(), self.fetch, self.isolation);
         let open = self.connections.remove(&leader).filter(|connection| !connection.is_closed());
@@ -369,7 +376,11 @@ impl Fetcher {
                 return;
             }
         };
+        self.turns += 1;
         let is_current = self.finish_fetch(requested, |one| {
+            if next > requested.position {
+                one.last_turn = self.turns;
+            }
             (one.end, one.is_fetching) = (Some(part.end), has_more);
             (one.position, one.position_epoch, one.topic_id) = (next, leader_epoch, requested.id);
             one.reported_error = None;
@@ -529,7 +540,8 @@ async fn send_fetch(
 ) -> Result<FetchResponse> {
     let version = connection.version(ApiKey::Fetch)?;
     let by_id = version >= 13;
-    let mut topics: BTreeMap<&str, (Uuid, Vec<FetchPartition>)> = BTreeMap::new();
+    // To keep the order, a topic may appear more than once.
+    let mut topics: Vec<(&str, Uuid, Vec<FetchPartition>)> = Vec::new();
     for one in requested {
         let epoch = client.leader(&one.topic, one.partition).map_or(-1, |(_, epoch)| epoch);
         let partition = FetchPartition {
@@ -540,11 +552,14 @@ async fn send_fetch(
             partition_max_bytes: fetch.max_partition_bytes,
             ..FetchPartition::default()
         };
-        topics.entry(&one.topic).or_insert_with(|| (one.id, Vec::new())).1.push(partition);
+        match topics.last_mut() {
+            Some((name, _, partitions)) if *name == &*one.topic => partitions.push(partition),
+            _ => topics.push((&one.topic, one.id, vec![partition])),
+        }
     }
     let topics = topics
         .into_iter()
-        .map(|(name, (id, partitions))| FetchTopic {
+        .map(|(name, id, partitions)| FetchTopic {
             topic: if by_id { String::new() } else { name.to_owned() },
             topic_id: if by_id { id } else { Uuid::nil() },
             partitions,

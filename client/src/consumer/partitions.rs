@@ -52,6 +52,8 @@ pub(crate) struct PartitionState {
     pub(crate) position_version: u64,
     pub(crate) retry_at: Option<Instant>,
     pub(crate) is_fetching: bool,
+    /// When it last got records, as a number that grows. The partition that has waited longest comes first in a fetch.
+    pub(crate) last_turn: u64,
     /// The last reported error, so that a lasting one is reported once.
     pub(crate) reported_error: Option<ErrorCode>,
 }
@@ -77,6 +79,7 @@ impl PartitionState {
             position_version: 0,
             retry_at: None,
             is_fetching: false,
+            last_turn: 0,
             reported_error: None,
         }
     }

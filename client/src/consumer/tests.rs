@@ -95,6 +95,32 @@ async fn a_partition_without_a_leader_does_not_delay_others() {
     fetcher.abort();
 }
 
+/// Every fetch named the partitions in the same order. A broker fills its response in that order, so the last ones got nothing
+/// while the first had a backlog.
+#[tokio::test]
+async fn partitions_take_turns_at_the_front_of_a_fetch() {
+    let client = start_and_connect(&[1, 1, 1], |asked| {
+        let has_room = std::cell::Cell::new(true);
+        asked.respond_to_fetch(
+            |one| if has_room.replace(false) { ten(one.fetch_offset) } else { PartitionData::default() },
+        )
+    })
+    .await;
+    client.topic("other", true, DEADLINE).await.expect("is created");
+    let partitions = [(TOPIC, 0), (TOPIC, 1), ("other", 0), (TOPIC, 2)];
+    let shared = Shared::new(partitions.map(|(topic, index)| PartitionState::new(topic, index, None, 0)).into());
+    let (sender, mut found) = mpsc::unbounded_channel();
+    let fetcher = fetcher::Fetcher::new(client, Arc::new(shared), Fetch::default(), Isolation::default(), sender);
+    let fetcher = tokio::spawn(fetcher.run());
+    let mut slots = Vec::new();
+    while slots.len() < 8 {
+        let Some(ConsumerEvent::Records(records)) = within("records", found.recv()).await else { panic!("no records") };
+        slots.push(records.slot);
+    }
+    assert_eq!(slots, [0, 1, 2, 3, 0, 1, 2, 3]);
+    fetcher.abort();
+}
+
 /// A producer's acknowledgements were late if a consumer of the same client was waiting for records.
 #[tokio::test]
 async fn other_requests_do_not_wait_for_a_fetch() {
