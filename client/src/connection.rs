@@ -29,6 +29,7 @@ use crate::hooks::{ConnectAttempt, FinishedRequest, HookList};
 use crate::opening::{self, Opened, Stream, Versions};
 use crate::renewal::{self, Renewal};
 use crate::sasl::Sasl;
+use crate::throttle::Throttle;
 use crate::tls::{self, Tls};
 
 /// Largest response that is accepted.
@@ -60,6 +61,8 @@ pub(crate) struct Connection {
     /// The broker's certificate, if the connection has TLS.
     certificate: Option<CertificateDer<'static>>,
     next_correlation_id: AtomicI32,
+    opened_at: Instant,
+    throttle: Arc<Throttle>,
     // Limited by its callers: a producer has few requests in flight, a consumer one fetch per broker, others wait for
     // their response.
     outgoing: mpsc::UnboundedSender<Outgoing>,
@@ -143,12 +146,7 @@ impl Connection {
         let opened = timeout(settings.connect_timeout, (connector.open)(broker)).await;
         let opened = opened.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into()));
         let stream = opened.map_err(|why| Error::new(Kind::Connect, format!("cannot connect to {address}: {why}")))?;
-        let (outgoing, requests) = mpsc::unbounded_channel();
-        let (close, closed) = watch::channel(false);
-        let (read, write) = tokio::io::split(stream);
-        tokio::spawn(drive(read, write, requests, closed, None, address.clone()));
-        let (settings, versions, next_correlation_id) = (settings.clone(), Versions::default(), AtomicI32::new(0));
-        let connection = Self { address, settings, versions, certificate: None, next_correlation_id, outgoing, close };
+        let connection = Self::start(tokio::io::split(stream), address, settings, None);
         let answer = connection.send(&opening::versions_request(), opening::API_VERSIONS_VERSION)?.await?;
         Ok(Self { versions: Versions::of(&answer), ..connection })
     }
@@ -191,31 +189,48 @@ impl Connection {
 
     async fn connect_to(name: &str, address: SocketAddr, settings: &Settings) -> Result<Self> {
         let Opened { stream, versions, login } = opening::open(name, address, settings).await?;
+        let renewal = login.map(|login| Renewal::new(login, name, settings, &versions));
+        let (connection, certificate) = match stream {
+            Stream::Plain(stream) => (Self::start(stream.into_split(), name.to_owned(), settings, renewal), None),
+            Stream::Tls(stream) => {
+                let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first().cloned());
+                (Self::start(tokio::io::split(stream), name.to_owned(), settings, renewal), certificate)
+            }
+        };
+        Ok(Self { versions, certificate, ..connection })
+    }
+
+    /// Starts the task that drives a stream. The broker's versions are not known yet.
+    fn start(
+        (read, write): (impl AsyncRead + Unpin + Send + 'static, impl AsyncWrite + Unpin + Send + 'static),
+        address: String,
+        settings: &Settings,
+        renewal: Option<Renewal>,
+    ) -> Self {
         let (outgoing, requests) = mpsc::unbounded_channel();
         let (close, closed) = watch::channel(false);
-        let renewal = login.map(|login| Renewal::new(login, name, settings, &versions));
-        let mut certificate = None;
-        match stream {
-            Stream::Plain(stream) => {
-                let (read, write) = stream.into_split();
-                tokio::spawn(drive(read, write, requests, closed, renewal, name.to_owned()));
-            }
-            Stream::Tls(stream) => {
-                let chain = stream.get_ref().1.peer_certificates();
-                certificate = chain.and_then(|chain| chain.first().cloned());
-                let (read, write) = tokio::io::split(stream);
-                tokio::spawn(drive(read, write, requests, closed, renewal, name.to_owned()));
-            }
-        }
-        Ok(Self {
-            address: name.to_owned(),
+        let throttle = Arc::<Throttle>::default();
+        tokio::spawn(drive(read, write, requests, closed, renewal, Arc::clone(&throttle), address.clone()));
+        Self {
+            address,
             settings: settings.clone(),
-            versions,
-            certificate,
+            versions: Versions::default(),
+            certificate: None,
             next_correlation_id: AtomicI32::new(0),
+            opened_at: Instant::now(),
+            throttle,
             outgoing,
             close,
-        })
+        }
+    }
+
+    pub(crate) fn opened_at(&self) -> Instant {
+        self.opened_at
+    }
+
+    /// Returns where the caller of [`Connection::send_frame`] notes the throttle time of its response.
+    pub(crate) fn throttle(&self) -> Arc<Throttle> {
+        Arc::clone(&self.throttle)
     }
 
     /// Returns when the broker's certificate expires, if the connection has TLS.
@@ -246,7 +261,7 @@ impl Connection {
         self.send(&request(version), version)?.await
     }
 
-    /// Sends a request. The returned future waits for the response; its time limit starts now. Requests keep the order
+    /// Sends a request. The returned future waits for the response; its time limit starts now, or when a throttle ends. Requests keep the order
     /// of these calls.
     pub(crate) fn send<R: Request>(
         &self,
@@ -265,8 +280,12 @@ impl Connection {
     ) -> Result<impl Future<Output = Result<R::Response>> + Send + use<R>> {
         let frame = |correlation_id, client_id: &str| frame::request(correlation_id, client_id, request, version);
         let response = self.send_frame(R::KEY, &frame, within)?;
-        let address = self.address.clone();
-        Ok(async move { decode(response.await?, version, &address) })
+        let (address, throttle) = (self.address.clone(), self.throttle());
+        Ok(async move {
+            let frame = response.await?;
+            throttle.note_frame(R::KEY, version, &frame);
+            decode(frame, version, &address)
+        })
     }
 
     /// Like [`Connection::send_with_timeout`], for a request that the caller encodes and whose response it decodes.
@@ -276,13 +295,21 @@ impl Connection {
         frame: &Encode<'_>,
         within: Option<Duration>,
     ) -> Result<impl Future<Output = Result<BytesMut>> + Send + use<>> {
-        let (reply, response) = oneshot::channel();
+        let (reply, mut response) = oneshot::channel();
         let sent =
             self.queue(key, frame, |correlation_id| Completion::Response(PendingResponse { correlation_id, reply }))?;
-        let deadline = sent.start + within.unwrap_or(self.settings.request_timeout);
-        let close = self.close.clone();
+        let within = within.unwrap_or(self.settings.request_timeout);
+        let (close, throttle) = (self.close.clone(), self.throttle());
         Ok(async move {
-            let response = match timeout_at(deadline, response).await {
+            let deadline = || throttle.end_after(sent.start) + within;
+            let answered = loop {
+                match timeout_at(deadline(), &mut response).await {
+                    // The response to an earlier request has throttled the connection meanwhile.
+                    Err(_) if Instant::now() < deadline() => {}
+                    answered => break answered,
+                }
+            };
+            let response = match answered {
                 Ok(Ok(frame)) => frame,
                 Ok(Err(_)) => Err(disconnected(&sent.address, "closed")),
                 Err(_) => {
@@ -356,12 +383,13 @@ async fn drive(
     mut requests: mpsc::UnboundedReceiver<Outgoing>,
     mut closed: watch::Receiver<bool>,
     renewal: Option<Renewal>,
+    throttle: Arc<Throttle>,
     address: String,
 ) {
     let in_flight = InFlight::default();
     let mut reading = std::pin::pin!(read_all(read, &in_flight));
     let error = tokio::select! {
-        error = write_all(write, &mut requests, renewal, &in_flight) => match error.kind() {
+        error = write_all(write, &mut requests, renewal, &throttle, &in_flight) => match error.kind() {
             // The peer closed the connection. What it sent before tells why, so read to the end.
             ErrorKind::BrokenPipe | ErrorKind::ConnectionReset => reading.await,
             _ => error,
@@ -384,26 +412,32 @@ async fn write_all(
     mut write: impl AsyncWrite + Unpin + Send,
     requests: &mut mpsc::UnboundedReceiver<Outgoing>,
     mut renewal: Option<Renewal>,
+    throttle: &Throttle,
     in_flight: &InFlight,
 ) -> std::io::Error {
+    let mut next = None;
     loop {
-        let outgoing = tokio::select! {
-            outgoing = requests.recv() => outgoing,
+        tokio::select! {
+            // A login does not wait for a throttle, because the session may end before it.
             () = renewal::due(renewal.as_ref()) => {
                 // Other requests wait, because the broker accepts none during a login.
-                let renewed = match &mut renewal {
-                    Some(renewal) => renewal.log_in(&mut write, in_flight).await,
-                    None => Ok(()),
-                };
-                match renewed {
-                    Ok(()) => continue,
-                    Err(error) => return std::io::Error::other(error),
+                if let Some(renewal) = &mut renewal
+                    && let Err(error) = renewal.log_in(&mut write, in_flight).await
+                {
+                    return std::io::Error::other(error);
                 }
             }
-        };
-        let Some(outgoing) = outgoing else { return std::io::Error::other("no longer used") };
-        if let Err(error) = write_one(&mut write, outgoing, in_flight).await {
-            return error;
+            outgoing = requests.recv(), if next.is_none() => match outgoing {
+                Some(outgoing) => next = Some(outgoing),
+                None => return std::io::Error::other("no longer used"),
+            },
+            () = throttle.pass(), if next.is_some() => {
+                if let Some(outgoing) = next.take()
+                    && let Err(error) = write_one(&mut write, outgoing, in_flight).await
+                {
+                    return error;
+                }
+            }
         }
     }
 }
@@ -520,8 +554,31 @@ async fn read_rest(
 mod tests {
     use std::net::Ipv4Addr;
 
+    use highwater_protocol::message::{FetchRequest, FetchResponse};
+
     use super::*;
-    use crate::fake_broker::start_broker;
+    use crate::fake_broker::{start_and_connect, start_broker};
+
+    /// Requests behind a throttled one timed out, and were repeated on a new connection.
+    #[tokio::test]
+    async fn a_throttle_delays_requests_and_their_time_limits() {
+        const THROTTLE: Duration = Duration::from_millis(1500);
+        let (tell, mut arrivals) = mpsc::unbounded_channel();
+        let client = start_and_connect(&[1], move |asked| {
+            tell.send(Instant::now()).expect("the test waits");
+            let throttle_time_ms = THROTTLE.as_millis() as i32;
+            asked.respond(|_: FetchRequest| FetchResponse { throttle_time_ms, ..FetchResponse::default() })
+        });
+        let connection = client.await.connection(1).await.expect("connects");
+        // With and without tags in the header of the response.
+        connection.send(&FetchRequest::default(), 11).expect("sends").await.expect("answers");
+        for _ in 0..2 {
+            let answer = connection.send_with_timeout(&FetchRequest::default(), 12, Some(THROTTLE * 2 / 3));
+            answer.expect("sends").await.expect("the throttle does not count");
+        }
+        let times = [(); 3].map(|()| arrivals.try_recv().expect("three requests"));
+        assert!(times[1] - times[0] >= THROTTLE && times[2] - times[1] >= THROTTLE, "{times:?}");
+    }
 
     /// The first address of a host name used up the whole time limit.
     #[tokio::test]

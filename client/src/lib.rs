@@ -31,6 +31,7 @@ mod record;
 mod renewal;
 mod sasl;
 mod statistics;
+mod throttle;
 mod tls;
 
 #[doc(hidden)]

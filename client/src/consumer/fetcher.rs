@@ -80,7 +80,7 @@ struct Undecoded {
 enum Event {
     Fetched {
         leader: i32,
-        connection: Option<Connection>,
+        connection: Option<Box<Connection>>,
         requested: Vec<PartitionFetch>,
         response: Result<FetchResponse>,
     },
@@ -255,7 +255,7 @@ impl Fetcher {
             match connection {
                 Ok(connection) => {
                     let response = send_fetch(&client, &connection, &requested, &fetch, isolation).await;
-                    Event::Fetched { leader, connection: Some(connection), requested, response }
+                    Event::Fetched { leader, connection: Some(Box::new(connection)), requested, response }
                 }
                 Err(error) => Event::Fetched { leader, connection: None, requested, response: Err(error) },
             }
@@ -266,7 +266,7 @@ impl Fetcher {
         match event {
             Event::Fetched { leader, connection, requested, response } => {
                 self.fetching_from.remove(&leader);
-                self.connections.extend(connection.map(|connection| (leader, connection)));
+                self.connections.extend(connection.map(|connection| (leader, *connection)));
                 self.handle_response(leader, requested, response);
             }
             Event::Refreshed { has_failed } => {

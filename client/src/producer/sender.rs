@@ -302,7 +302,12 @@ impl Sender {
                 let ids = request.topics.iter().map(|(name, topic)| ((*name).to_owned(), topic.id)).collect();
                 let (response, address) =
                     (connection.send_frame(ApiKey::Produce, &frame, None)?, connection.address().to_owned());
-                let response = async move { decode(response.await?, version, &address) };
+                let throttle = connection.throttle();
+                let response = async move {
+                    let response: ProduceResponse = decode(response.await?, version, &address)?;
+                    throttle.note(ApiKey::Produce, version, response.throttle_time_ms);
+                    Ok(response)
+                };
                 self.tasks.spawn(wait_for_response(leader, sent().collect(), ids, response));
             }
             Ok(())
