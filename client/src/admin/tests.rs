@@ -102,3 +102,19 @@ async fn a_password_needs_text_and_a_mechanism() {
         assert_eq!([set, replaced].map(|result| result.map_err(|error| error.kind())), [Err(crate::Kind::Config); 2]);
     }
 }
+
+/// Over the quota for partitions, the first answer was final, although it says when to try again.
+#[tokio::test]
+async fn a_request_over_the_quota_is_repeated_unless_that_takes_too_long() {
+    let exceeded = crate::ErrorCode::ThrottlingQuotaExceeded;
+    let answers = parking_lot::Mutex::new(vec![(exceeded.number(), 3_600_000), (0, 0), (exceeded.number(), 10)]);
+    let client = crate::fake_broker::start_and_connect(&[1], move |asked| {
+        let (error_code, throttle_time_ms) = answers.lock().pop().expect("three requests");
+        let responses =
+            vec![DeletableTopicResult { name: Some(TOPIC.to_owned()), error_code, ..DeletableTopicResult::default() }];
+        asked.respond(|_: DeleteTopicsRequest| DeleteTopicsResponse { responses, throttle_time_ms })
+    });
+    let admin = client.await.admin();
+    admin.delete_topic(TOPIC).await.expect("the second attempt succeeds");
+    assert_eq!(admin.delete_topic(TOPIC).await.expect_err("an hour is too long").code(), Some(exceeded));
+}

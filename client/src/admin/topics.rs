@@ -1,6 +1,7 @@
 //! Topics: create, delete, list and describe them, add partitions, delete records.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -10,11 +11,12 @@ use highwater_protocol::message::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };
 use highwater_protocol::message::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
+use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::results::{in_order, only};
 use super::{Admin, TIMEOUT_MS};
-use crate::cluster::Topic;
+use crate::cluster::{RETRY_BACKOFF, Topic};
 use crate::denial::Needs;
 use crate::error::{Error, Kind, Result, check_code, no_partition};
 
@@ -97,7 +99,16 @@ impl Admin {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
         let topics = topics.iter().map(creatable).collect();
         let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
-        let response = self.client.call_controller(&request).await?;
+        let quota = QuotaWait::start();
+        let response = loop {
+            let response = self.client.call_controller(&request).await?;
+            if !quota
+                .has_waited(response.topics.iter().map(|one| one.error_code).collect(), response.throttle_time_ms)
+                .await
+            {
+                break response;
+            }
+        };
         let results = response.topics.into_iter().map(|one| (one.name, one.error_code, one.error_message));
         Ok(self.topic_results(&names, results.collect(), "creating topic", Operation::Create))
     }
@@ -141,7 +152,17 @@ impl Admin {
             };
             DeleteTopicsRequest { topics, topic_names, timeout_ms: TIMEOUT_MS }
         };
-        let results = self.client.call_controller_versioned(request).await?.responses.into_iter();
+        let quota = QuotaWait::start();
+        let response = loop {
+            let response = self.client.call_controller_versioned(request).await?;
+            if !quota
+                .has_waited(response.responses.iter().map(|one| one.error_code).collect(), response.throttle_time_ms)
+                .await
+            {
+                break response;
+            }
+        };
+        let results = response.responses.into_iter();
         let results = results.map(|one| (one.name.unwrap_or_default(), one.error_code, one.error_message));
         Ok(self.topic_results(names, results.collect(), "deleting topic", Operation::Delete))
     }
@@ -202,7 +223,16 @@ impl Admin {
         let names: Vec<String> = totals.iter().map(|(name, _)| (*name).to_owned()).collect();
         let topics = totals.iter().map(topic).collect();
         let request = CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only };
-        let response = self.client.call_controller(&request).await?;
+        let quota = QuotaWait::start();
+        let response = loop {
+            let response = self.client.call_controller(&request).await?;
+            if !quota
+                .has_waited(response.results.iter().map(|one| one.error_code).collect(), response.throttle_time_ms)
+                .await
+            {
+                break response;
+            }
+        };
         let results = response.results.into_iter().map(|one| (one.name, one.error_code, one.error_message));
         Ok(self.topic_results(&names, results.collect(), "adding partitions to", Operation::Alter))
     }
@@ -268,4 +298,27 @@ impl Topic {
 /// Returns the error for a response without a result.
 pub(super) fn missing_result() -> Error {
     Error::new(Kind::Protocol, "the broker's response contains no result")
+}
+
+/// Waits while the quota for creating and deleting partitions is used up (KIP-599), for as long as a request may take.
+struct QuotaWait {
+    deadline: Instant,
+}
+
+impl QuotaWait {
+    fn start() -> Self {
+        Self { deadline: Instant::now() + Duration::from_millis(TIMEOUT_MS.unsigned_abs().into()) }
+    }
+
+    /// Returns whether the request is to be sent again: only if the quota has stopped all of it.
+    async fn has_waited(&self, error_codes: Vec<i16>, throttle_time_ms: i32) -> bool {
+        let pause = Duration::from_millis(throttle_time_ms.try_into().unwrap_or(0)).max(RETRY_BACKOFF);
+        let is_exceeded = |code: &i16| *code == ErrorCode::ThrottlingQuotaExceeded.number();
+        let may_wait =
+            !error_codes.is_empty() && error_codes.iter().all(is_exceeded) && Instant::now() + pause < self.deadline;
+        if may_wait {
+            sleep(pause).await;
+        }
+        may_wait
+    }
 }
