@@ -216,6 +216,8 @@ struct Shared {
     /// Counts refreshes of the metadata, so that producers need not lock it for each record.
     metadata_version: AtomicU64,
     connections: Mutex<HashMap<i32, Arc<Connection>>>,
+    /// When a broker last sent the client back to its bootstrap addresses. Older connections are not used again.
+    rebootstrapped_at: Mutex<Option<Instant>>,
     /// Brokers that were silent when the client started, and until when to ask them last.
     silent: Mutex<HashMap<i32, Instant>>,
     /// For each broker, locked while a connection is opened, so that it gets only one.
@@ -518,7 +520,17 @@ impl Client {
             allow_auto_topic_creation: create,
             ..MetadataRequest::default()
         };
-        let response = self.call_any(&request).await?;
+        let mut response = self.call_any(&request).await?;
+        let must_rebootstrap =
+            |response: &MetadataResponse| response.error_code == ErrorCode::RebootstrapRequired.number();
+        if must_rebootstrap(&response) {
+            self.forget_brokers();
+            response = self.call_any(&request).await?;
+        }
+        if must_rebootstrap(&response) {
+            let bootstrap = self.shared.bootstrap.join(",");
+            return Err(Error::new(Kind::Connect, format!("{bootstrap} names no brokers: REBOOTSTRAP_REQUIRED")));
+        }
         check_code(response.error_code, || "metadata".to_owned(), None)?;
         let (metadata, errors) = parse_metadata(response);
         let mut cached = self.shared.metadata.lock();
@@ -537,6 +549,24 @@ impl Client {
         self.shared.metadata_version.fetch_add(1, Ordering::Release);
         drop(cached);
         Ok((metadata, errors))
+    }
+
+    /// Makes the next request go to the bootstrap addresses, as a broker or a proxy asks when the cluster has moved (KIP-1102).
+    fn forget_brokers(&self) {
+        *self.shared.rebootstrapped_at.lock() = Some(Instant::now());
+        self.shared.connections.lock().clear();
+        let mut metadata = self.shared.metadata.lock();
+        metadata.brokers.clear();
+        metadata.controller = -1;
+        // The epochs of the brokers that come next may be lower.
+        for partition in metadata.topics.values_mut().flat_map(|topic| &mut topic.partitions) {
+            (partition.leader, partition.leader_epoch) = (-1, -1);
+        }
+    }
+
+    /// Whether a connection is open, and was opened after the client last went back to its bootstrap addresses.
+    pub(crate) fn is_current(&self, connection: &Connection) -> bool {
+        !connection.is_closed() && self.shared.rebootstrapped_at.lock().is_none_or(|at| at <= connection.opened_at())
     }
 
     /// Sends a request to the brokers in turn, until one responds.
@@ -643,7 +673,7 @@ impl Client {
 
     /// Returns the open connection to a broker, if there is one.
     pub(crate) fn cached_connection(&self, broker: i32) -> Option<Arc<Connection>> {
-        self.shared.connections.lock().get(&broker).filter(|connection| !connection.is_closed()).cloned()
+        self.shared.connections.lock().get(&broker).filter(|connection| self.is_current(connection)).cloned()
     }
 
     /// Makes the next request to a broker open a new connection, because this one may lead to another broker: restarted pods get each

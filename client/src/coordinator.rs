@@ -88,7 +88,7 @@ impl Coordinator {
     }
 
     async fn connection(&self) -> Result<Arc<Connection>> {
-        if let Some(open) = self.connection.lock().as_ref().filter(|connection| !connection.is_closed()) {
+        if let Some(open) = self.connection.lock().as_ref().filter(|connection| self.client.is_current(connection)) {
             return Ok(Arc::clone(open));
         }
         let found = self.client.coordinator(self.key_type, &self.key).await;

@@ -131,7 +131,7 @@ pub(crate) fn start_broker_on(
     address
 }
 
-async fn serve(stream: TcpStream, respond_with: impl Fn(ReceivedRequest) -> ResponseFrame) {
+pub(crate) async fn serve(stream: TcpStream, respond_with: impl Fn(ReceivedRequest) -> ResponseFrame) {
     let (mut read, mut write) = stream.into_split();
     while let Ok(frame) = read_frame(&mut read).await {
         let mut body = Reader::new(frame);
@@ -145,7 +145,7 @@ async fn serve(stream: TcpStream, respond_with: impl Fn(ReceivedRequest) -> Resp
     }
 }
 
-fn versions(highest: &[(ApiKey, i16)]) -> ApiVersionsResponse {
+pub(crate) fn versions(highest: &[(ApiKey, i16)]) -> ApiVersionsResponse {
     let version = |key: ApiKey| {
         let (min_version, known) = key.versions();
         let max_version = highest.iter().find(|(old, _)| *old == key).map_or(known, |(_, highest)| *highest);
@@ -156,7 +156,7 @@ fn versions(highest: &[(ApiKey, i16)]) -> ApiVersionsResponse {
 }
 
 /// Knows one topic. Creates others if the request allows it.
-fn metadata(address: SocketAddr, leaders: &[i32], request: MetadataRequest) -> MetadataResponse {
+pub(crate) fn metadata(address: SocketAddr, leaders: &[i32], request: MetadataRequest) -> MetadataResponse {
     let requested = request.topics.into_iter().flatten().filter_map(|topic| topic.name);
     let others = requested.filter(|name| name != TOPIC).map(|name| MetadataResponseTopic {
         name: Some(name),

@@ -268,6 +268,7 @@ impl ClientBuilder {
                 metadata: Mutex::default(),
                 metadata_version: AtomicU64::new(0),
                 connections: Mutex::default(),
+                rebootstrapped_at: Mutex::default(),
                 silent: Mutex::default(),
                 connecting: Mutex::default(),
                 unreachable: Mutex::default(),

@@ -1,7 +1,10 @@
 //! Clients whose brokers are replaced, restarted or unreachable.
 
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::message::ApiVersionsRequest;
+
 use super::*;
-use crate::fake_broker::{start_and_connect, start_broker_on};
+use crate::fake_broker::{self, TOPIC, start_and_connect, start_broker, start_broker_on};
 
 fn topic(id: u128, leader: i32, leader_epoch: i32) -> Topic {
     let partition =
@@ -49,6 +52,43 @@ async fn connect_waits_for_a_broker_that_starts_later() {
     };
     let (connected, _) = tokio::join!(connecting(Duration::from_secs(20)), later);
     connected.expect("the broker starts in time");
+}
+
+/// Starts a broker that answers nothing but Metadata, and returns its address.
+async fn start_directory(
+    answer: impl Fn(MetadataRequest) -> MetadataResponse + Clone + Send + Sync + 'static,
+) -> std::net::SocketAddr {
+    let listener = tokio::net::TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
+    let address = listener.local_addr().expect("an address");
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            let answer = answer.clone();
+            tokio::spawn(fake_broker::serve(stream, move |asked| match asked.key {
+                ApiKey::ApiVersions => asked.respond(|_: ApiVersionsRequest| fake_broker::versions(&[])),
+                _ => asked.respond(&answer),
+            }));
+        }
+    });
+    address
+}
+
+/// REBOOTSTRAP_REQUIRED was an error like any other, so the client asked the same broker for ever.
+#[tokio::test]
+async fn a_broker_can_send_the_client_back_to_its_bootstrap_addresses() {
+    let error_code = ErrorCode::RebootstrapRequired.number();
+    let old = start_directory(move |_| MetadataResponse { error_code, ..MetadataResponse::default() }).await;
+    let new = start_broker(&[1], &[], |_| None).await;
+    let current = Arc::new(Mutex::new(old));
+    let named = Arc::clone(&current);
+    let bootstrap = start_directory(move |request| fake_broker::metadata(*named.lock(), &[1], request)).await;
+    let client = Client::builder(bootstrap.to_string()).connect().await.expect("connects");
+    let own = client.new_connection(1).await.expect("connects");
+
+    *current.lock() = new;
+    let metadata = client.metadata(Some(&[TOPIC])).await.expect("the bootstrap address answers");
+    assert_eq!(metadata.brokers[0].address(), new.to_string());
+    assert_eq!(client.connection(1).await.expect("connects").address(), new.to_string());
+    assert!(!client.is_current(&own), "consumers and groups connect again, too");
 }
 
 /// Collects log messages of level INFO and above.

@@ -246,7 +246,7 @@ impl Fetcher {
         requested.sort_by_key(|one| one.last_turn);
         self.fetching_from.insert(leader);
         let (client, fetch, isolation) = (self.client.clone(), self.fetch, self.isolation);
-        let open = self.connections.remove(&leader).filter(|connection| !connection.is_closed());
+        let open = self.connections.remove(&leader).filter(|connection| client.is_current(connection));
         self.tasks.spawn(async move {
             let connection = match open {
                 Some(open) => Ok(open),
