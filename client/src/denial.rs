@@ -1,4 +1,4 @@
-//! Says what this client may not do, and how to allow it.
+//! Says what this client may not do, and how to find out why.
 
 use std::borrow::Cow;
 
@@ -79,7 +79,12 @@ impl Denial {
         };
         let (who, user) = user.as_ref().map_or(("this client", "USER"), |user| (user, user));
         let (user, resource) = (quoted(user), quoted(&resource));
-        format!("{who} may not {verb} {thing}: `highwater acl allow {user} {word} {resource}`")
+        // A broker does not tell a client why, and no ACL that allows wins over one that denies.
+        let access = format!("{user} {word} {resource}");
+        format!(
+            "{who} may not {verb} {thing}: `highwater acl why {access}` shows whether an ACL denies it; if none does, \
+             `highwater acl allow {access}`"
+        )
     }
 }
 
@@ -104,15 +109,18 @@ mod tests {
         };
         assert_eq!(
             explain(Some("orders"), ResourceType::Topic, "payments", Operation::Write),
-            "orders may not write to topic payments: `highwater acl allow orders produce topic:payments`"
+            "orders may not write to topic payments: `highwater acl why orders produce topic:payments` shows whether an ACL \
+             denies it; if none does, `highwater acl allow orders produce topic:payments`"
         );
         assert_eq!(
             explain(None, ResourceType::Cluster, "", Operation::Alter),
-            "this client may not change the cluster: `highwater acl allow USER alter cluster`"
+            "this client may not change the cluster: `highwater acl why USER alter cluster` shows whether an ACL denies \
+             it; if none does, `highwater acl allow USER alter cluster`"
         );
         assert_eq!(
             explain(Some("Ann Lee"), ResourceType::Group, "it's", Operation::Read),
-            "Ann Lee may not use group it's: `highwater acl allow 'Ann Lee' consume \"group:it's\"`"
+            "Ann Lee may not use group it's: `highwater acl why 'Ann Lee' consume \"group:it's\"` shows whether an ACL denies \
+             it; if none does, `highwater acl allow 'Ann Lee' consume \"group:it's\"`"
         );
     }
 }

@@ -164,6 +164,7 @@ fn each_error_on_the_way_to_a_secured_broker_names_the_next_step() {
     let right = secured.file("right", "\u{feff}p@ss: w%rd\r\n");
     let produce = ["produce", "t", "--password-file", &right];
     fails(ERROR, &[with_tls, user], &produce, "`highwater acl allow 'Ann M\u{fc}ller' produce topic:t`");
+    fails(ERROR, &[with_tls, user], &produce, "`highwater acl why 'Ann M\u{fc}ller' produce topic:t` shows whether");
     secured.operate(&["acl", "allow", "Ann M\u{fc}ller", "produce", "topic:t"], "");
     let done = secured.run(&[with_tls, user], &produce, "v\n");
     assert_eq!(done.code, OK, "{}", done.stderr);

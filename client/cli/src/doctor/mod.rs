@@ -91,8 +91,7 @@ async fn examine(prober: &Prober, builder: ClientBuilder, arguments: &DoctorArgu
 /// Returns the problem of a client that may not consume from a resource, such as `topic:orders`.
 fn denied(prober: &Prober, resource: &str) -> Finding {
     let user = prober.user().filter(|user| !user.is_empty());
-    let command =
-        format!("highwater acl allow {} consume {}", acl::quoted(user.unwrap_or("USER")), acl::quoted(resource));
+    let access = format!("{} consume {}", acl::quoted(user.unwrap_or("USER")), acl::quoted(resource));
     Finding::problem("rights", format!("{} may not consume from {resource}", user.unwrap_or("this client")))
-        .advice(format!("Let an administrator run `{command}`"))
+        .advice(format!("Let an administrator run `highwater acl why {access}` and, if no ACL denies it, `highwater acl allow {access}`"))
 }
