@@ -89,6 +89,8 @@ pub(crate) const KEY_FILE_TIME: Duration = Duration::from_secs(10);
 /// Shortest time between two readings of these keys because of a token with an unknown one, and how long its login waits for that.
 pub(crate) const KEY_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) const KEY_WAIT: Duration = Duration::from_secs(5);
+/// How long a client has to log in again once the node reads from it, if the node did not when its session ended.
+pub(crate) const LOGIN_GRACE: Duration = Duration::from_secs(2);
 /// Shortest time between two logins of a connection.
 pub(crate) const LOGIN_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a connection stays open after a failed login.

@@ -11,6 +11,9 @@ use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 use highwater_protocol::message::{
     ApiVersionsRequest, FetchRequest, FindCoordinatorRequest, JoinGroupRequest, MetadataRequest, SaslHandshakeRequest,
 };
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::record::Record;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::login_node::{LoginNode, is_closed};
 use highwater_tests::sasl::{self, Scram};
@@ -254,6 +257,31 @@ fn clients_log_in_again_on_a_live_connection() {
     assert!(begun.elapsed() >= Duration::from_secs(3));
     assert!(serves(&mut wire), "it did");
     assert!(log_in(&mut wire, "orders").is_err() || is_closed(&mut wire));
+}
+
+/// While a quota kept the node from reading a connection, its session ended, although the next login was waiting in the socket.
+#[test]
+fn a_login_that_waits_behind_a_quota_is_in_time() {
+    let node = LoginNode::start(&[("connections.max.reauth.ms", "2000")]);
+    calls::create_topic(&mut node.inside(), "t", 1, &[]).expect("answers").expect("is created");
+    // Ten seconds of the rate are free, and each client has to wait for four more.
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.push(&Record { value: Some(vec![0; 14_000].into()), ..Record::default() });
+    let produce = calls::produce_request("t", 0, 1, builder.build().expect("a batch"));
+    let [mut renewing, mut asking, mut silent] = ["renewing", "asking", "silent"].map(|client| {
+        let quota = calls::set_quota(&mut node.inside(), ("client-id", client), "producer_byte_rate", 1000.0);
+        quota.expect("answers").expect("is set");
+        let mut wire = node.outside();
+        wire.set_client_id(client);
+        assert_eq!(sasl::log_in_plain(&mut wire, "orders", "secret").expect("answers").error_code, 0);
+        assert!(wire.call(&produce, calls::PRODUCE).expect("answers").throttle_time_ms > 2000);
+        wire
+    });
+    asking.send(&MetadataRequest::default(), 12).expect("sends");
+    assert_eq!(sasl::log_in_plain(&mut renewing, "orders", "secret").expect("answers").error_code, 0);
+    assert!(serves(&mut renewing));
+    assert!(is_closed(&mut asking), "after the end, nothing but a login is answered");
+    assert!(is_closed(&mut silent));
 }
 
 /// A consumer that does not log in again gets no more records, but what it asked before is answered.

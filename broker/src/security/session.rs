@@ -96,10 +96,10 @@ impl Session {
         Self { principal: format!("User:{}", login.user), login: Some(login), ..Self::anonymous(address) }
     }
 
-    /// Completes when the session ends.
-    pub(crate) async fn ended(self: Arc<Self>, shell: Arc<Shell>) -> SessionEnd {
+    /// Completes when the session ends. `postponed` replaces the time at which it expires.
+    pub(crate) async fn ended(self: Arc<Self>, shell: Arc<Shell>, postponed: Option<Instant>) -> SessionEnd {
         let expired = async {
-            match self.login.as_ref().and_then(|login| login.ends) {
+            match postponed.or(self.login.as_ref().and_then(|login| login.ends)) {
                 Some(end) => tokio::time::sleep_until(end).await,
                 None => std::future::pending().await,
             }

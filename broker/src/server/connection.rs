@@ -26,8 +26,8 @@ use super::transport::Transport;
 use crate::actions::Actions;
 use crate::api::{self, Answer};
 use crate::limits::{
-    FAILED_LOGIN_DELAY, IDLE_BUFFER, MEMORY_WAIT, PENDING_REQUESTS, READ_BYTES, READ_STALL, READ_STALL_BYTES,
-    SMALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
+    FAILED_LOGIN_DELAY, IDLE_BUFFER, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_BYTES, READ_STALL,
+    READ_STALL_BYTES, SMALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
 };
 use crate::metrics::CountedClient;
 use crate::security::{Session, SessionEnd};
@@ -105,6 +105,8 @@ struct Connection {
     is_stopping: bool,
     /// The client should have logged in again. Only requests from before are still answered.
     is_expired: bool,
+    /// The session ended while the node took no requests, so a login may be waiting. Until then it is accepted, and nothing else.
+    login_due: Option<Instant>,
 }
 
 /// Serves a connection until it is closed.
@@ -134,6 +136,7 @@ pub(crate) async fn serve(
         last_input: Instant::now(),
         is_stopping: false,
         is_expired: false,
+        login_due: None,
     };
     let guarded = std::panic::AssertUnwindSafe(connection.run(stopping)).catch_unwind();
     let ended = guarded.await.unwrap_or(CloseReason::Handler);
@@ -161,15 +164,15 @@ impl Connection {
         // Created once and reused by every wait, because each request costs two waits.
         let mut stop = pin!(async move { drop(stopping.wait_for(|is_stopping| *is_stopping).await) });
         let mut alarm = pin!(tokio::time::sleep_until(self.last_input));
-        let mut session = Arc::clone(&self.session);
-        let mut session_end = pin!(Arc::clone(&session).ended(Arc::clone(&self.shell)));
+        let (mut session, mut login_due) = (Arc::clone(&self.session), None);
+        let mut session_end = pin!(Arc::clone(&session).ended(Arc::clone(&self.shell), login_due));
         loop {
             if let Err(ended) = self.take_frames().await {
                 return ended;
             }
-            if !Arc::ptr_eq(&session, &self.session) {
-                session = Arc::clone(&self.session);
-                session_end.set(Arc::clone(&session).ended(Arc::clone(&self.shell)));
+            if !Arc::ptr_eq(&session, &self.session) || login_due != self.login_due {
+                (session, login_due) = (Arc::clone(&self.session), self.login_due);
+                session_end.set(Arc::clone(&session).ended(Arc::clone(&self.shell), login_due));
             }
             let ready = match self.take_responses() {
                 Ok(ready) => ready,
@@ -205,6 +208,10 @@ impl Connection {
                     break;
                 }
             };
+            if self.login_due.is_some() && !self.is_login() {
+                self.expire();
+                break;
+            }
             let memory = match self.buffer_memory.take().filter(|held| held.covers(length)) {
                 Some(held) => Some(held),
                 None => self.memory_for(length).await?,
@@ -277,7 +284,7 @@ impl Connection {
             Ok(Reply::Done(response, session)) => {
                 self._counted = Some(CountedClient::new(&shell.metrics, (self.stream.is_tls(), session.proven_by())));
                 report_success(&shell, self.client, &session);
-                self.session = Arc::new(session);
+                (self.session, self.login_due) = (Arc::new(session), None);
                 Ok(response)
             }
             Err(failed) => {
@@ -423,6 +430,10 @@ impl Connection {
             // During a login, its result decides whether the session continues.
             end = session_end, if !self.is_expired && self.login.is_none() => match end {
                 SessionEnd::Deleted => Err(CloseReason::SessionEnded(end)),
+                SessionEnd::Expired if self.login_due.is_none() && (muted.is_some() || is_congested || self.is_login()) => {
+                    self.login_due = Some(muted.unwrap_or_else(Instant::now) + LOGIN_GRACE);
+                    Ok(())
+                }
                 SessionEnd::Expired => {
                     self.expire();
                     Ok(())
