@@ -45,7 +45,7 @@ macro_rules! entries {
 }
 
 /// Every key, by its number.
-pub(crate) static ALL: [Entry; 64] = entries! {
+pub(crate) static ALL: [Entry; 65] = entries! {
     ProduceRequest,
     FetchRequest,
     ListOffsetsRequest,
