@@ -181,6 +181,8 @@ struct PartitionTail {
     is_doubted: bool,
     /// Whether the last Fetch brought nothing.
     got_nothing: bool,
+    /// The last round in which it was the first of a Fetch.
+    last_first: Option<usize>,
     failure: Option<Failure>,
 }
 
@@ -301,10 +303,10 @@ impl Tail {
         self.paused.push(at);
     }
 
-    fn fetch(&self, lane: Lane, mut places: Vec<usize>, round: usize) -> impl Future<Output = Fetched> + use<> {
-        // The first partitions may fill a response, so they take turns.
-        let turn = round % places.len();
-        places.rotate_left(turn);
+    fn fetch(&mut self, lane: Lane, mut places: Vec<usize>, round: usize) -> impl Future<Output = Fetched> + use<> {
+        // The first partitions may fill a response, so they take turns. Each keeps its own, because all lanes share the rounds.
+        places.sort_by_key(|at| self.partitions[*at].last_first);
+        self.partitions[places[0]].last_first = Some(round);
         let start = |one: &PartitionTail| (one.partition.clone(), one.next.unwrap_or_default());
         let wanted: Vec<_> = places.iter().map(|at| start(&self.partitions[*at])).collect();
         let wait = if lane.waits { HTTP_FETCH_WAIT } else { Duration::ZERO };
@@ -436,7 +438,7 @@ impl PartitionTail {
     fn new(start: Position, partition: TopicPartition) -> Self {
         let next = if let Position::Offset(offset) = start { Some(offset) } else { None };
         let seek = next.is_none().then_some(start);
-        Self { partition, next, seek, is_doubted: false, got_nothing: false, failure: None }
+        Self { partition, next, seek, is_doubted: false, got_nothing: false, last_first: None, failure: None }
     }
 
     fn is_due(&self) -> bool {
