@@ -9,11 +9,11 @@ use std::time::{Duration, SystemTime};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use highwater_keystore::Trust;
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
     PKCS_ECDSA_P256_SHA256,
 };
-use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 
@@ -213,11 +213,8 @@ impl Authority {
 
     /// Checks whether a certificate is from one of the trusted CAs, and may be presented now.
     fn verify(&self, certificate: &CertificateDer<'_>) -> Result<(), String> {
-        let mut roots = RootCertStore::empty();
-        for ca in certificates_in(&self.certificate).map_err(|error| error.to_string())? {
-            roots.add(ca).map_err(|error| error.to_string())?;
-        }
-        let verifier = CertificateVerifier::new(roots, Vec::new(), &crypto_provider(), true);
+        let authorities = certificates_in(&self.certificate).map_err(|error| error.to_string())?;
+        let verifier = CertificateVerifier::new(Trust::new(authorities, &crypto_provider())?, true);
         verifier.verify(certificate, &[], UnixTime::now()).map_err(|error| explain(&error))
     }
 

@@ -1,6 +1,5 @@
 //! TLS to brokers: which CA to trust, which certificate to present, and what a failed handshake means.
 
-mod any_host;
 mod source;
 
 use std::io;
@@ -8,17 +7,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use highwater_keystore::{Passwords, with_public_key};
-use rustls::client::WebPkiServerVerifier;
-use rustls::client::danger::ServerCertVerifier;
+use highwater_keystore::{Flaw, Passwords, ServerVerifier, Trust, certified_key};
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::sign::SingleCertAndKey;
 use rustls::{AlertDescription, CertificateError, ClientConfig, Error as TlsError, RootCertStore};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use self::any_host::AnyHost;
 use self::source::{Password, Source};
 use crate::error::{Error, Kind, Result};
 use crate::property;
@@ -56,7 +53,7 @@ impl Tls {
         Self { is_enabled: true, ..Self::default() }
     }
 
-    /// Trusts the CAs in a file: PEM, or a PKCS#12 key store without a password.
+    /// Trusts the CAs and the certificates of brokers in a file: PEM, DER, or a PKCS#12 key store without a password.
     ///
     /// ```
     /// # use highwater_client::*;
@@ -163,24 +160,20 @@ impl Tls {
     }
 
     fn config(&self) -> std::result::Result<ClientConfig, String> {
-        let (provider, roots) = (Arc::new(crypto_provider()), self.trusted()?);
+        let provider = Arc::new(crypto_provider());
+        let verifier = ServerVerifier { trust: self.trusted(&provider)?, checks_host: !self.accepts_any_host };
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?;
-        let builder = if self.accepts_any_host {
-            builder.dangerous().with_custom_certificate_verifier(AnyHost::new(roots, provider)?)
-        } else {
-            builder.with_root_certificates(roots)
-        };
+        let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
         let passwords = Passwords { store: self.store_password.text(), key: self.key_password.text() };
         match (&self.certificate, &self.key) {
             (Some(certificate), Some(key)) => {
                 let chain = certificate.read()?.chain(&passwords).map_err(|why| format!("{certificate}: {why}"))?;
                 let secret = key.read()?.key(&passwords).map_err(|why| format!("{key}: {why}"))?;
-                let secret = with_public_key(secret, &chain);
-                builder
-                    .with_client_auth_cert(chain, secret)
-                    .map_err(|error| format!("cannot use {certificate} with {key}: {error}"))
+                let certified = certified_key(chain, secret, &provider)
+                    .map_err(|why| format!("cannot use {certificate} with {key}: {why}"))?;
+                Ok(builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(certified))))
             }
             (None, None) => Ok(builder.with_no_client_auth()),
             _ => Err("a client certificate needs its private key: set both ssl.certificate.location and \
@@ -189,18 +182,14 @@ impl Tls {
         }
     }
 
-    fn trusted(&self) -> std::result::Result<RootCertStore, String> {
-        let mut roots = RootCertStore::empty();
+    fn trusted(&self, provider: &CryptoProvider) -> std::result::Result<Trust, String> {
         let Some(source) = &self.ca else {
-            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+            let trust = Trust::new(Vec::new(), provider)?.with_system(rustls_native_certs::load_native_certs().certs);
             let none = "this system trusts no CA: name the CA of the brokers";
-            return if roots.is_empty() { Err(none.to_owned()) } else { Ok(roots) };
+            return if trust.is_empty() { Err(none.to_owned()) } else { Ok(trust) };
         };
-        let passwords = Passwords { store: self.ca_password.text(), key: None };
-        for authority in source.read()?.certificates(&passwords).map_err(|why| format!("{source}: {why}"))? {
-            roots.add(authority).map_err(|error| format!("{source}: {error}"))?;
-        }
-        Ok(roots)
+        let given = source.read()?.certificates(&Passwords { store: self.ca_password.text(), key: None });
+        given.and_then(|given| Trust::new(given, provider)).map_err(|why| format!("{source}: {why}"))
     }
 }
 
@@ -220,18 +209,9 @@ pub(crate) async fn is_spoken(address: std::net::SocketAddr) -> bool {
     }
 }
 
-/// Returns when a certificate expires. The error of a check in the far future tells.
+/// Returns when a certificate expires.
 pub(crate) fn expiry(certificate: &CertificateDer<'_>) -> Option<SystemTime> {
-    let mut roots = RootCertStore::empty();
-    roots.add(certificate.clone().into_owned()).ok()?;
-    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(crypto_provider()));
-    let (future, any) = (UnixTime::since_unix_epoch(Duration::MAX), ServerName::try_from("localhost").ok()?);
-    match verifier.build().ok()?.verify_server_cert(certificate, &[], &any, &[], future) {
-        Err(TlsError::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
-            SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(not_after.as_secs()))
-        }
-        _ => None,
-    }
+    SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(highwater_keystore::expiry(certificate)?.as_secs()))
 }
 
 /// The cryptography of TLS.
@@ -244,7 +224,9 @@ fn crypto_provider() -> CryptoProvider {
 pub(crate) fn explain(error: io::Error) -> io::Error {
     let kind = error.kind();
     let why = match error.get_ref().and_then(|inner| inner.downcast_ref::<TlsError>()) {
-        Some(TlsError::InvalidCertificate(reason)) => explain_certificate(reason),
+        Some(whole @ TlsError::InvalidCertificate(reason)) => {
+            Flaw::of(whole).map_or_else(|| explain_certificate(reason), |flaw| format!("its certificate {flaw}"))
+        }
         Some(TlsError::AlertReceived(alert)) => explain_alert(*alert),
         Some(TlsError::InvalidMessage(_)) => {
             "it does not speak TLS: connect without TLS, or to another port".to_owned()
@@ -268,6 +250,9 @@ fn explain_certificate(reason: &CertificateError) -> String {
                 |name: &String| name.split(['(', ')', '"']).filter(|part| !part.is_empty()).nth(1).map(str::to_owned);
             let names: Vec<String> = presented.iter().filter_map(bare).collect();
             let expected = expected.to_str();
+            if names.is_empty() {
+                return format!("its certificate names no host: add {expected} to it as a subjectAltName");
+            }
             let advice = "connect by one of these names, or add this one to the certificate";
             format!("its certificate is for {}, not for {expected}: {advice}", names.join(", "))
         }
@@ -278,9 +263,6 @@ fn explain_certificate(reason: &CertificateError) -> String {
         CertificateError::Expired => "its certificate has expired".to_owned(),
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
             "its certificate is not valid yet: compare the clocks of both hosts".to_owned()
-        }
-        CertificateError::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => {
-            "its certificate is a CA itself, which cannot identify a host".to_owned()
         }
         other => format!("its certificate is not valid: {other}"),
     }
@@ -294,6 +276,9 @@ fn explain_alert(alert: AlertDescription) -> String {
         }
         AlertDescription::CertificateExpired => "this client's certificate has expired".to_owned(),
         AlertDescription::CertificateRevoked => "this client's certificate was revoked".to_owned(),
+        AlertDescription::CertificateUnknown | AlertDescription::BadCertificate => {
+            "it does not accept this client's certificate: its log says why".to_owned()
+        }
         other => format!("it ended the TLS connection: {other:?}"),
     }
 }

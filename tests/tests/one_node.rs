@@ -12,6 +12,7 @@ mod consumer_groups;
 mod coordinator;
 mod events;
 mod fetch;
+mod foreign_certificates;
 mod groups;
 mod http;
 mod http_access;

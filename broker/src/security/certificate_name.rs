@@ -3,7 +3,9 @@
 
 use std::fmt::Write;
 
-use highwater_keystore::der::{Der, OBJECT_ID, Value, dotted, issuer_and_owner};
+use x509_cert::attr::AttributeTypeAndValue;
+use x509_cert::der::Encode;
+use x509_cert::name::RelativeDistinguishedName;
 
 use super::NameRules;
 
@@ -19,8 +21,8 @@ const NAMES: &[(&str, &str)] = &[
     ("0.9.2342.19200300.100.1.1", "UID"),
     ("0.9.2342.19200300.100.1.25", "DC"),
 ];
-/// The types of text that Java decodes: UTF-8, printable, T61, IA5, general, universal and BMP.
-const TEXTS: &[u8] = &[0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c, 0x1e];
+/// The types of text that Java decodes: UTF-8, printable, T61, IA5, general and BMP.
+const TEXTS: &[u8] = &[0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1e];
 
 /// Returns the principal of a client that has this certificate, as in `User:CN=orders`. A node's name stays as it is if no rule
 /// fits, so that no rule locks out the administrator.
@@ -35,34 +37,31 @@ pub(crate) fn principal(certificate: &[u8], rules: &NameRules, is_of_node: bool)
 
 /// Returns the name of a certificate's owner, or nothing if the certificate is damaged.
 pub(crate) fn owner_name(certificate: &[u8]) -> Option<String> {
-    let (_, owner) = issuer_and_owner(certificate)?;
+    let owner = highwater_keystore::owner(&certificate.into())?;
     // The most significant part comes first in the certificate, and last in the text.
-    let parts: Option<Vec<String>> = Der(owner).map(|part| relative_name(part.content)).collect();
+    let parts: Option<Vec<String>> = owner.iter_rdn().map(relative_name).collect();
     let mut parts = parts?;
     parts.reverse();
     Some(parts.join(","))
 }
 
 /// Writes attributes that belong together, as in `CN=a+UID=b`.
-fn relative_name(attributes: &[u8]) -> Option<String> {
-    let attributes = Der(attributes).map(|attribute| {
-        let mut fields = Der(attribute.content);
-        Some(written(&dotted(fields.read(OBJECT_ID)?), &fields.next()?))
-    });
-    Some(attributes.collect::<Option<Vec<_>>>()?.join("+"))
+fn relative_name(attributes: &RelativeDistinguishedName) -> Option<String> {
+    Some(attributes.iter().map(written).collect::<Option<Vec<_>>>()?.join("+"))
 }
 
-fn written(id: &str, value: &Value<'_>) -> String {
+fn written(attribute: &AttributeTypeAndValue) -> Option<String> {
+    let (id, encoded) = (attribute.oid.to_string(), attribute.value.to_der().ok()?);
     match NAMES.iter().find(|(known, _)| *known == id) {
-        Some((_, name)) if TEXTS.contains(&value.tag) => {
-            format!("{name}={}", escaped(&String::from_utf8_lossy(value.content)))
+        Some((_, name)) if TEXTS.contains(encoded.first()?) => {
+            Some(format!("{name}={}", escaped(&String::from_utf8_lossy(attribute.value.value()))))
         }
         found => {
-            let mut text = format!("{}=#", found.map_or(id, |(_, name)| name));
-            for byte in value.encoded {
+            let mut text = format!("{}=#", found.map_or(id.as_str(), |(_, name)| name));
+            for byte in encoded {
                 let _written = write!(text, "{byte:02x}");
             }
-            text
+            Some(text)
         }
     }
 }

@@ -5,19 +5,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use highwater_keystore::{KeyStore, with_public_key};
+use highwater_keystore::{KeyStore, ServerVerifier, Trust, expiry};
 use parking_lot::Mutex;
+use rustls::SupportedProtocolVersion;
 use rustls::client::ClientConfig;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{NoServerSessionStorage, ParsedCertificate, ServerConfig};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{Error, InconsistentKeys, RootCertStore, SupportedProtocolVersion};
 use tokio::sync::watch;
 use webpki::CertRevocationList;
 
 use super::pem;
-use super::verifier::{CertificateVerifier, date, expiry, explain};
+use super::verifier::{CertificateVerifier, date, explain};
 use crate::config::{ClientAuth, Config, PeerAddress, PemSource, StorePasswords, TlsSettings};
 use crate::limits::{CERTIFICATE_CHECK, EXPIRY_NOTICE, EXPIRY_WARNING};
 use crate::metrics::Page;
@@ -353,17 +353,11 @@ fn verifier(
     authorities: &[CertificateDer<'static>],
     provider: &CryptoProvider,
 ) -> Result<CertificateVerifier, String> {
-    let mut roots = RootCertStore::empty();
-    for authority in authorities {
-        roots.add(authority.clone()).map_err(|error| in_truststore(error.to_string()))?;
-    }
+    let trust = Trust::new(authorities.to_vec(), provider).map_err(in_truststore)?;
     let revoked = files.revoked.as_ref().map(pem::revocation_lists).transpose()?.unwrap_or_default();
     let revoked: Vec<_> = revoked.into_iter().map(CertRevocationList::Owned).collect();
-    let is_trusted = |list: &CertRevocationList<'_>| roots.roots.iter().any(|ca| ca.subject.as_ref() == list.issuer());
-    if !revoked.iter().all(is_trusted) {
-        return Err("a revocation list in ca.crl is not from a CA in ca.crt".to_owned());
-    }
-    Ok(CertificateVerifier::new(roots, revoked, provider, settings.client_auth == ClientAuth::Required))
+    let trust = trust.with_revoked(revoked).ok_or("a revocation list in ca.crl is not from a CA in ca.crt")?;
+    Ok(CertificateVerifier::new(trust, settings.client_auth == ClientAuth::Required))
 }
 
 /// Returns the configuration for connections to servers of others: their certificates are from CAs that this system trusts, or from
@@ -372,15 +366,15 @@ pub(crate) fn config_for_servers(
     authorities: Option<&PemSource>,
     passwords: &StorePasswords,
 ) -> Result<ClientConfig, String> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    if let Some(source) = authorities {
-        let authorities = pem::read(source).and_then(|file| file.certificates(&passwords.text()));
-        roots.add_parsable_certificates(authorities.map_err(in_truststore)?);
-    }
-    let config = ClientConfig::builder_with_provider(Arc::new(crypto_provider())).with_safe_default_protocol_versions();
-    let config = config.map_err(|error| error.to_string())?;
-    Ok(config.with_root_certificates(roots).with_no_client_auth())
+    let provider = Arc::new(crypto_provider());
+    let given = authorities.map(|source| pem::read(source)?.certificates(&passwords.text())).transpose();
+    let trust = given.and_then(|given| Trust::new(given.unwrap_or_default(), &provider)).map_err(in_truststore)?;
+    let trust = trust.with_system(rustls_native_certs::load_native_certs().certs);
+    let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    let config = config.map_err(|error| error.to_string())?.dangerous();
+    Ok(config
+        .with_custom_certificate_verifier(Arc::new(ServerVerifier { trust, checks_host: true }))
+        .with_no_client_auth())
 }
 
 /// The cryptography of TLS.
@@ -402,16 +396,7 @@ fn certified_key(
     let (chain, key) = (files.certificate.chain(&passwords), files.key.key(&passwords));
     let chain = chain.map_err(|why| format!("{:?}: {why}", settings.certificate))?;
     let key = key.map_err(|why| format!("{:?}: {why}", settings.key))?;
-    let key = with_public_key(key, &chain);
-    let key = provider.key_provider.load_private_key(key).map_err(|error| format!("{:?}: {error}", settings.key))?;
-    let certified = CertifiedKey::new(chain, key);
-    match certified.keys_match() {
-        Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
-            Err(format!("the key in {:?} does not belong to the certificate", settings.key))
-        }
-        // The example in Kafka's documentation makes certificates of version 1, which clients take without looking at the host.
-        _ => Ok(certified),
-    }
+    highwater_keystore::certified_key(chain, key, provider).map_err(|why| format!("{:?}: {why}", settings.key))
 }
 
 fn allowed_versions(names: &[String]) -> Result<Vec<&'static SupportedProtocolVersion>, String> {

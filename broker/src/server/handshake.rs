@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
+use highwater_keystore::Flaw;
 use highwater_protocol::error::DecodeError;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -46,7 +47,7 @@ pub(super) enum HandshakeError {
     #[error("too many unfinished TLS handshakes and logins")]
     TooMany,
     #[error("{0}")]
-    Name(String),
+    Certificate(String),
     #[error("{0}")]
     Request(DecodeError),
     #[error("too many requests without a login")]
@@ -204,11 +205,14 @@ async fn start_tls(
             is_administrator,
         ))
     });
-    let known = known.transpose().map_err(HandshakeError::Name)?;
+    let known = known.transpose().map_err(HandshakeError::Certificate)?;
     Ok((Transport::tls(made), known))
 }
 
 pub(super) fn failed(error: io::Error) -> HandshakeError {
+    if let Some(flaw) = error.get_ref().and_then(|inner| inner.downcast_ref()).and_then(Flaw::of) {
+        return HandshakeError::Certificate(format!("the client's certificate {flaw}"));
+    }
     match error.kind() {
         io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => HandshakeError::ByClient,
         _ => HandshakeError::Failed(error),

@@ -1,91 +1,33 @@
-//! Checks the certificates that clients and other nodes present. A certificate for servers is enough: public CAs are ending those for
-//! clients.
+//! Checks the certificates that clients and other nodes present.
 
-use std::sync::Arc;
-use std::time::Duration;
-
+use highwater_keystore::{Flaw, Purpose, Trust};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, RootCertStore, SignatureScheme,
-};
-use webpki::{CertRevocationList, EndEntityCert, KeyUsage, RevocationOptionsBuilder, UnknownStatusPolicy};
+use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
-/// The CAs that this node trusts, and the certificates that they revoked.
+/// Accepts the certificates that this node trusts.
 #[derive(Debug)]
 pub(crate) struct CertificateVerifier {
-    roots: RootCertStore,
+    trust: Trust,
     subjects: Vec<DistinguishedName>,
-    revoked: Vec<CertRevocationList<'static>>,
-    algorithms: WebPkiSupportedAlgorithms,
     /// Whether clients without a certificate are rejected.
     is_required: bool,
 }
 
 impl CertificateVerifier {
-    pub(crate) fn new(
-        roots: RootCertStore,
-        revoked: Vec<CertRevocationList<'static>>,
-        provider: &CryptoProvider,
-        is_required: bool,
-    ) -> Self {
-        Self {
-            subjects: roots.subjects(),
-            roots,
-            revoked,
-            algorithms: provider.signature_verification_algorithms,
-            is_required,
-        }
+    pub(crate) fn new(trust: Trust, is_required: bool) -> Self {
+        Self { subjects: trust.issuers(), trust, is_required }
     }
 
-    /// Checks everything but the name: that a trusted CA signed the certificate, and that it is valid now.
+    /// Checks everything but the name: that the certificate is trusted, and valid now.
     pub(crate) fn verify(
         &self,
         certificate: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), Error> {
-        let certificate = EndEntityCert::try_from(certificate).map_err(to_tls_error)?;
-        let revoked: Vec<&CertRevocationList<'_>> = self.revoked.iter().collect();
-        let check = |usage: KeyUsage| {
-            // Without lists there is nothing to check. A CA without a list revoked nothing.
-            let revocation = RevocationOptionsBuilder::new(&revoked).ok();
-            let revocation = revocation.map(|lists| lists.with_status_policy(UnknownStatusPolicy::Allow).build());
-            let (algorithms, roots) = (self.algorithms.all, &self.roots.roots);
-            certificate.verify_for_usage(algorithms, roots, intermediates, now, usage, revocation, None).map(drop)
-        };
-        match check(KeyUsage::client_auth()) {
-            Err(webpki::Error::RequiredEkuNotFoundContext(_)) => check(KeyUsage::server_auth()),
-            checked => checked,
-        }
-        .map_err(to_tls_error)
-    }
-}
-
-/// Returns the error that tells the other side what is wrong.
-fn to_tls_error(error: webpki::Error) -> Error {
-    let reason = match error {
-        webpki::Error::CertExpired { time, not_after } => CertificateError::ExpiredContext { time, not_after },
-        webpki::Error::CertNotValidYet { time, not_before } => {
-            CertificateError::NotValidYetContext { time, not_before }
-        }
-        // The signature is wrong if another CA has the same name.
-        webpki::Error::UnknownIssuer | webpki::Error::InvalidSignatureForPublicKey => CertificateError::UnknownIssuer,
-        webpki::Error::CertRevoked => CertificateError::Revoked,
-        other => CertificateError::Other(OtherError(Arc::new(other))),
-    };
-    reason.into()
-}
-
-/// Returns when a certificate expires. The error of a check in the far future tells.
-pub(crate) fn expiry(certificate: &CertificateDer<'_>) -> Option<UnixTime> {
-    let future = UnixTime::since_unix_epoch(Duration::from_secs(u64::MAX));
-    let certificate = EndEntityCert::try_from(certificate).ok()?;
-    match certificate.verify_for_usage(&[], &[], &[], future, KeyUsage::server_auth(), None, None) {
-        Err(webpki::Error::CertExpired { not_after, .. }) => Some(not_after),
-        _ => None,
+        self.trust.verify(certificate, intermediates, now, Purpose::Any)
     }
 }
 
@@ -107,18 +49,7 @@ pub(crate) fn explain(error: &Error) -> String {
             "the certificate is not from a CA in ca.crt".to_owned()
         }
         Error::InvalidCertificate(CertificateError::Revoked) => "the certificate was revoked in ca.crl".to_owned(),
-        Error::InvalidCertificate(CertificateError::Other(OtherError(reason))) => match reason.downcast_ref() {
-            Some(webpki::Error::UnsupportedCertVersion) => {
-                "the certificate has X.509 version 1: create one of version 3, for example with `highwater certificates`".to_owned()
-            }
-            Some(webpki::Error::CaUsedAsEndEntity) => {
-                "this is the certificate of a CA: use it to sign another one for this host, for example with \
-                 `highwater certificates`"
-                    .to_owned()
-            }
-            _ => error.to_string(),
-        },
-        other => other.to_string(),
+        other => Flaw::of(other).map_or_else(|| other.to_string(), |flaw| format!("the certificate {flaw}")),
     }
 }
 
@@ -146,7 +77,7 @@ impl ClientCertVerifier for CertificateVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+        self.trust.verify_tls12_signature(message, certificate, signature)
     }
 
     fn verify_tls13_signature(
@@ -155,11 +86,11 @@ impl ClientCertVerifier for CertificateVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.algorithms)
+        self.trust.verify_tls13_signature(message, certificate, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
+        self.trust.schemes()
     }
 }
 
@@ -182,7 +113,7 @@ impl ServerCertVerifier for CertificateVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+        self.trust.verify_tls12_signature(message, certificate, signature)
     }
 
     fn verify_tls13_signature(
@@ -191,10 +122,10 @@ impl ServerCertVerifier for CertificateVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signature, &self.algorithms)
+        self.trust.verify_tls13_signature(message, certificate, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
+        self.trust.schemes()
     }
 }

@@ -1,13 +1,18 @@
 //! Completes private keys of elliptic curves: `keytool` leaves out the public key, which TLS libraries want to compare.
 
+use pkcs8::der::asn1::OctetStringRef;
+use pkcs8::der::{Decode, Encode};
+use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+use sec1::EcPrivateKey;
+use zeroize::Zeroizing;
 
-use crate::der::{BIT_STRING, Der, INTEGER, OBJECT_ID, OCTET_STRING, SEQUENCE, context, dotted, encode, public_key};
+use crate::certificate::Certificate;
 
-const ELLIPTIC: &str = "1.2.840.10045.2.1";
+const ELLIPTIC: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
 
 /// Adds the public key to a private key without one. It is that of the first certificate.
-pub fn with_public_key(key: PrivateKeyDer<'static>, chain: &[CertificateDer<'_>]) -> PrivateKeyDer<'static> {
+pub(crate) fn with_public_key(key: PrivateKeyDer<'static>, chain: &[CertificateDer<'_>]) -> PrivateKeyDer<'static> {
     let PrivateKeyDer::Pkcs8(key) = key else { return key };
     match chain.first().and_then(|certificate| completed(key.secret_pkcs8_der(), certificate)) {
         Some(completed) => PrivatePkcs8KeyDer::from(completed).into(),
@@ -17,18 +22,10 @@ pub fn with_public_key(key: PrivateKeyDer<'static>, chain: &[CertificateDer<'_>]
 
 /// Returns nothing if the key is complete, or of another kind.
 fn completed(key: &[u8], certificate: &[u8]) -> Option<Vec<u8>> {
-    let mut outer = Der(key).enter(SEQUENCE)?;
-    let (version, algorithm) = (outer.next()?, outer.next()?);
-    if dotted(Der(algorithm.content).read(OBJECT_ID)?) != ELLIPTIC {
-        return None;
-    }
-    let mut inner = Der(outer.read(OCTET_STRING)?).enter(SEQUENCE)?;
-    let (inner_version, secret) = (inner.next()?, inner.next()?);
-    let _curve = inner.read(context(0));
-    if inner_version.tag != INTEGER || inner.read(context(1)).is_some() {
-        return None;
-    }
-    let public = encode(context(1), &[&encode(BIT_STRING, &[public_key(certificate)?])]);
-    let inner = encode(SEQUENCE, &[inner_version.encoded, secret.encoded, &public]);
-    Some(encode(SEQUENCE, &[version.encoded, algorithm.encoded, &encode(OCTET_STRING, &[&inner])]))
+    let outer = PrivateKeyInfoRef::from_der(key).ok().filter(|key| key.algorithm.oid == ELLIPTIC)?;
+    let inner = EcPrivateKey::from_der(outer.private_key.as_bytes()).ok().filter(|key| key.public_key.is_none())?;
+    let certificate = Certificate::read(certificate)?;
+    let inner = EcPrivateKey { parameters: None, public_key: Some(certificate.public_key()), ..inner };
+    let inner = Zeroizing::new(inner.to_der().ok()?);
+    PrivateKeyInfoRef::new(outer.algorithm, OctetStringRef::new(&inner).ok()?).to_der().ok()
 }

@@ -1,25 +1,37 @@
-//! Reads certificates and private keys, for brokers and for clients: PEM, and key stores of the type PKCS#12, recognised by content.
+//! Reads and checks what proves who somebody is, for brokers and for clients: certificates, private keys and tokens.
 //!
-//! It opens no files, and knows no encryption of the past: those errors name the command that converts.
+//! Files are PEM, DER or key stores of the type PKCS#12, recognised by content. It opens no files, and reads no clock. Errors
+//! about formats that it does not know name the command that converts them.
 
-pub mod der;
+mod certificate;
 mod elliptic;
 mod encryption;
 mod pkcs12;
+mod server;
+mod signing;
+mod trust;
+mod version1;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-pub use crate::elliptic::with_public_key;
-use crate::encryption::DecryptError;
-use crate::pkcs12::{Pkcs12, Pkcs12Error, decrypt_key};
+use crate::certificate::Certificate;
+pub use crate::certificate::{expiry, owner};
+use crate::encryption::{DecryptError, decrypt_key};
+use crate::pkcs12::Pkcs12;
+pub use crate::server::ServerVerifier;
+pub use crate::signing::certified_key;
+pub use crate::trust::{Flaw, Purpose, Trust};
 
-/// How a Java key store of the old kind begins.
-const JKS: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
-/// The tag of a sequence, with which PKCS#12 begins.
+/// How Java's own kinds of key stores begin.
+const JAVA_STORES: [([u8; 4], &str); 2] = [([0xfe, 0xed, 0xfe, 0xed], "JKS"), ([0xce; 4], "JCEKS")];
+/// The tag of a sequence, with which everything in DER begins.
 const DER_SEQUENCE: u8 = 0x30;
+/// In BER, the length of a value that has a mark at its end.
+const BER_OPEN_LENGTH: u8 = 0x80;
+const UNKNOWN_FORMAT: &str = "it is neither PEM nor a PKCS#12 key store";
 
 /// Certificates and keys: the content of a file, or text in a setting, where line breaks are often spaces or a literal `\n`.
 #[derive(Clone, PartialEq, Eq)]
@@ -35,7 +47,7 @@ pub struct Passwords<'a> {
 }
 
 impl KeyStore {
-    /// Takes PEM or PKCS#12. Nothing is checked until it is used.
+    /// Takes PEM, DER or PKCS#12. Nothing is checked until it is used.
     pub fn new(bytes: impl Into<Vec<u8>>) -> Self {
         Self(bytes.into())
     }
@@ -44,7 +56,7 @@ impl KeyStore {
     pub fn chain(&self, passwords: &Passwords<'_>) -> Result<Vec<CertificateDer<'static>>, String> {
         match self.pkcs12(passwords)? {
             Some(store) => some(store.chain()),
-            None => self.pem_certificates(),
+            None => self.plain_certificates(),
         }
     }
 
@@ -52,7 +64,7 @@ impl KeyStore {
     pub fn certificates(&self, passwords: &Passwords<'_>) -> Result<Vec<CertificateDer<'static>>, String> {
         match self.pkcs12(passwords)? {
             Some(store) => some(store.certificates()),
-            None => self.pem_certificates(),
+            None => self.plain_certificates(),
         }
     }
 
@@ -62,6 +74,9 @@ impl KeyStore {
         if let Some(store) = self.pkcs12(passwords)? {
             return store.key().ok_or_else(|| MISSING.to_owned());
         }
+        if let Some(key) = self.der_key() {
+            return Ok(key.clone_key());
+        }
         let lines = self.pem()?;
         if !lines.contains("ENCRYPTED") {
             return PrivateKeyDer::from_pem_slice(lines.as_bytes()).map_err(|error| format!("{MISSING}: {error}"));
@@ -69,53 +84,84 @@ impl KeyStore {
         let Some(password) = passwords.key else {
             return Err("the private key is encrypted; set ssl.key.password".to_owned());
         };
-        let encrypted = encrypted_key(&lines).ok_or(Pkcs12Error::Decrypt(DecryptError::Algorithm));
-        let key = encrypted.and_then(|key| decrypt_key(&key, password));
-        key.map(|key| PrivatePkcs8KeyDer::from(key.to_vec()).into()).map_err(|error| match error {
-            Pkcs12Error::Damaged => "the private key is damaged".to_owned(),
-            Pkcs12Error::Decrypt(DecryptError::WrongPassword) => "ssl.key.password is wrong".to_owned(),
-            Pkcs12Error::Decrypt(DecryptError::Algorithm) => {
-                "the private key is encrypted in an old way; convert it with `openssl pkcs8 -topk8 -v2 aes256 -in FILE -out NEW_FILE`"
-                    .to_owned()
-            }
+        let key = encrypted_key(&lines).and_then(|key| decrypt_key(&key, password));
+        let convert = "convert it with `openssl pkcs8 -topk8 -v2 aes256 -in FILE -out NEW_FILE`";
+        key.map_err(|error| match error {
+            DecryptError::Damaged => "the private key is damaged".to_owned(),
+            DecryptError::WrongPassword => "ssl.key.password is wrong".to_owned(),
+            DecryptError::Algorithm => format!("the private key is encrypted in an old way; {convert}"),
+            DecryptError::Rounds => format!("deriving a key from its password would take too long; {convert}"),
         })
     }
 
     /// Returns the text of a PEM file, with each marker and each line of Base64 on a line of its own.
     pub fn pem(&self) -> Result<String, String> {
-        let text = highwater_text::file::decode(&self.0).map_err(|_| "it is neither PEM nor a PKCS#12 key store")?;
-        Ok(in_lines(&text))
+        highwater_text::file::decode(&self.0).map(|text| in_lines(&text)).map_err(|_| UNKNOWN_FORMAT.to_owned())
     }
 
-    fn pem_certificates(&self) -> Result<Vec<CertificateDer<'static>>, String> {
-        let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(self.pem()?.as_bytes()).collect();
-        found.map_err(|error| format!("a certificate in it is damaged: {error}")).and_then(some)
+    fn der_key(&self) -> Option<PrivateKeyDer<'_>> {
+        // This looks only at the first bytes, in which a damaged key store is like a key in PKCS#8.
+        let key = PrivateKeyDer::try_from(self.0.as_slice()).ok()?;
+        (!matches!(key, PrivateKeyDer::Pkcs8(_)) || pkcs8::PrivateKeyInfoRef::try_from(self.0.as_slice()).is_ok())
+            .then_some(key)
     }
 
-    /// Opens PKCS#12. Returns nothing if this is PEM.
+    /// Returns the certificates of a file that is no key store.
+    fn plain_certificates(&self) -> Result<Vec<CertificateDer<'static>>, String> {
+        if Certificate::read(&self.0).is_some() {
+            return Ok(vec![self.0.clone().into()]);
+        }
+        let lines = self.pem()?;
+        let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(lines.as_bytes()).collect();
+        let found = found.map_err(|error| format!("a certificate in it is damaged: {error}"))?;
+        some(found).map_err(|missing| match lines.lines().next() {
+            Some("-----BEGIN PKCS7-----") => {
+                format!("{missing}; convert it with `openssl pkcs7 -print_certs -in FILE`")
+            }
+            Some("-----BEGIN TRUSTED CERTIFICATE-----") => {
+                format!("{missing}; convert it with `openssl x509 -in FILE`")
+            }
+            Some("-----BEGIN CERTIFICATE REQUEST-----") => format!("{missing}, only a request: let a CA sign it"),
+            _ => missing,
+        })
+    }
+
+    /// Opens PKCS#12. Returns nothing if this is PEM, or one certificate or key in DER.
     fn pkcs12(&self, passwords: &Passwords<'_>) -> Result<Option<Pkcs12>, String> {
         const CONVERT: &str =
             "convert it with `keytool -importkeystore -srckeystore FILE -destkeystore NEW_FILE -deststoretype PKCS12`";
-        if self.0.starts_with(&JKS) {
-            return Err(format!("it is a JKS key store, which is not supported; {CONVERT}"));
+        if let Some((_, kind)) = JAVA_STORES.iter().find(|(start, _)| self.0.starts_with(start)) {
+            return Err(format!("it is a {kind} key store, which is not supported; {CONVERT}"));
         }
         if self.0.first() != Some(&DER_SEQUENCE) {
             return Ok(None);
         }
         let password = passwords.store.unwrap_or_default();
-        Pkcs12::read(&self.0, password, passwords.key.unwrap_or(password)).map(Some).map_err(|error| match error {
-            Pkcs12Error::Damaged => "it is neither PEM nor a PKCS#12 key store".to_owned(),
-            Pkcs12Error::Decrypt(DecryptError::WrongPassword) if passwords.store.is_none() => {
+        let is_other = || {
+            Certificate::read(&self.0).is_some()
+                || self.der_key().is_some()
+                || self.pem().is_ok_and(|lines| !lines.is_empty())
+        };
+        let reason = match Pkcs12::read(&self.0, password, passwords.key.unwrap_or(password)) {
+            Ok(store) => return Ok(Some(store)),
+            Err(DecryptError::Damaged) if is_other() => return Ok(None),
+            Err(DecryptError::Damaged) if self.0.get(1) == Some(&BER_OPEN_LENGTH) => {
+                format!("the key store is in BER, as Bouncy Castle and Firefox write it; {CONVERT}")
+            }
+            Err(DecryptError::Damaged) => UNKNOWN_FORMAT.to_owned(),
+            Err(DecryptError::WrongPassword) if passwords.store.is_none() => {
                 "the key store has a password: set ssl.keystore.password, or ssl.truststore.password for a trust store"
                     .to_owned()
             }
-            Pkcs12Error::Decrypt(DecryptError::WrongPassword) => "the password of the key store is wrong".to_owned(),
-            Pkcs12Error::Decrypt(DecryptError::Algorithm) => {
-                format!(
-                    "the key store is encrypted in an old way, as Java did until version 15; {CONVERT}, of a newer Java"
-                )
+            Err(DecryptError::WrongPassword) => "the password of the key store is wrong".to_owned(),
+            Err(DecryptError::Algorithm) => {
+                format!("the key store is not encrypted with AES, Triple DES or RC2 with 40 bits; {CONVERT}")
             }
-        })
+            Err(DecryptError::Rounds) => {
+                format!("deriving a key from its password would take more than a million rounds; {CONVERT}")
+            }
+        };
+        Err(reason)
     }
 }
 
@@ -124,10 +170,10 @@ fn some(found: Vec<CertificateDer<'static>>) -> Result<Vec<CertificateDer<'stati
 }
 
 /// Returns an encrypted key in the format PKCS#8. Keys of the older format are encrypted with MD5.
-fn encrypted_key(lines: &str) -> Option<Vec<u8>> {
-    let (_, key) = lines.split_once("-----BEGIN ENCRYPTED PRIVATE KEY-----")?;
-    let (key, _) = key.split_once("-----END")?;
-    STANDARD.decode(key.split_whitespace().collect::<String>()).ok()
+fn encrypted_key(lines: &str) -> Result<Vec<u8>, DecryptError> {
+    let (_, key) = lines.split_once("-----BEGIN ENCRYPTED PRIVATE KEY-----").ok_or(DecryptError::Algorithm)?;
+    let (key, _) = key.split_once("-----END").ok_or(DecryptError::Damaged)?;
+    STANDARD.decode(key.split_whitespace().collect::<String>()).map_err(|_| DecryptError::Damaged)
 }
 
 /// Puts the markers of each section on lines of their own, and leaves out what is between sections.
@@ -151,7 +197,23 @@ fn in_lines(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use rustls::crypto::CryptoProvider;
+
     use super::*;
+    use crate::elliptic::with_public_key;
+
+    #[allow(
+        deprecated,
+        reason = "`ring` has no post-quantum key exchange; the alternative, aws-lc, is a large C build"
+    )]
+    pub(crate) fn provider() -> CryptoProvider {
+        rustls::crypto::ring::default_provider()
+    }
+
+    /// Returns a chain that `testdata/foreign/create` wrote.
+    pub(crate) fn foreign(name: &str) -> Vec<CertificateDer<'static>> {
+        contents(&format!("foreign/{name}.pem")).chain(&Passwords::default()).expect(name)
+    }
 
     #[test]
     fn line_breaks_may_be_lost() {
@@ -176,7 +238,7 @@ mod tests {
         Passwords { store: Some(store), key }
     }
 
-    /// Files of `keytool` and `openssl`, all with the same key and certificate, and the same CA.
+    /// Files of `keytool`, `openssl` and the Go library of cert-manager, all with the same key and certificate, and the same CA.
     #[test]
     fn key_stores_of_java_and_openssl_are_read() {
         let plain = (contents("plain.pem"), Passwords::default());
@@ -187,6 +249,11 @@ mod tests {
             ("openssl.p12", None),
             ("openssl-sha512.p12", None),
             ("openssl-plain.p12", None),
+            ("openssl-legacy.p12", None),
+            ("keytool-8.p12", None),
+            ("cert-manager.p12", None),
+            ("encrypted-sha1-3des.pem", Some("changeit")),
+            ("encrypted-des3.pem", Some("changeit")),
             ("encrypted-aes256.pem", Some("changeit")),
             ("encrypted-aes128-sha1.pem", Some("changeit")),
         ] {
@@ -194,8 +261,43 @@ mod tests {
             assert_eq!(store.key(&passwords).as_ref(), Ok(&expected.0), "{file}");
             assert_eq!(store.chain(&passwords).as_ref(), Ok(&expected.1), "{file}");
         }
-        let trusted = contents("keytool-trust.jks").certificates(&passwords("changeit", None));
-        assert_eq!(trusted.as_deref(), Ok(&expected.1[1..]));
+        for (file, password) in
+            [("keytool-trust.jks", "changeit"), ("cert-manager-trust.p12", "changeit"), ("trust-manager.p12", "")]
+        {
+            let trusted = contents(file).certificates(&passwords(password, None));
+            assert_eq!(trusted.as_deref(), Ok(&expected.1[1..]), "{file}");
+        }
+    }
+
+    /// PowerShell redirects output as UTF-16, OpenSSL prints names in Latin-1, and `keytool -exportcert` writes DER.
+    #[test]
+    fn the_encoding_of_a_file_does_not_matter() {
+        let (plain, none) = (contents("plain.pem"), Passwords::default());
+        let (key, chain) = (plain.key(&none).expect("a key"), plain.chain(&none).expect("a chain"));
+        let text = format!("\u{feff}{}", plain.pem().expect("PEM").replace('\n', "\r\n"));
+        for bytes in [
+            text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+            [b"0 s:O = M\xfcller\n", text.as_bytes()].concat(),
+        ] {
+            let store = KeyStore::new(bytes);
+            assert_eq!((store.key(&none).as_ref(), store.chain(&none).as_ref()), (Ok(&key), Ok(&chain)));
+        }
+        assert_eq!(KeyStore::new(chain[1].as_ref()).certificates(&none).as_deref(), Ok(&chain[1..]));
+        assert_eq!(KeyStore::new(key.secret_der()).key(&none).as_ref(), Ok(&key));
+        assert_eq!(contents("openssl-plain.p12").certificates(&none), Ok(chain), "its checksum needs no password");
+    }
+
+    #[test]
+    fn an_unusable_key_names_the_reason() {
+        for (certificate, key, reason) in [
+            ("short", "short", "the certificate has an RSA key of 1024 bits, which can be broken"),
+            ("version1", "pinned", "the key does not belong to the certificate"),
+        ] {
+            let key = contents(&format!("foreign/{key}.pem")).key(&Passwords::default()).expect(key);
+            let error = certified_key(foreign(certificate), key, &provider()).expect_err(reason);
+            assert!(error.contains(reason), "{error}");
+        }
     }
 
     /// `keytool -genkeypair -keyalg EC -groupname secp256r1` leaves out the public key.
@@ -221,7 +323,10 @@ mod tests {
                 key("old.jks", "changeit", None),
                 "it is a JKS key store, which is not supported; convert it with `keytool",
             ),
-            (key("openssl-legacy.p12", "changeit", None), "encrypted in an old way"),
+            (key("openssl-legacy.p12", "wrong", None), "the password of the key store is wrong"),
+            (key("encrypted-sha1-3des.pem", "", Some("wrong")), "ssl.key.password is wrong"),
+            (key("encrypted-md5-des.pem", "", Some("changeit")), "encrypted in an old way; convert it"),
+            (key("openssl-rc4.p12", "changeit", None), "is not encrypted with AES, Triple DES or RC2"),
             (key("keytool-trust.jks", "changeit", None), "there is no private key in it"),
         ] {
             assert!(found.contains(reason), "{found}");

@@ -1,0 +1,121 @@
+//! Checks the certificates of servers: of brokers for our client, and of identity providers for the broker.
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::verify_server_name;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
+
+use crate::certificate::owner;
+use crate::trust::{Purpose, Trust};
+use crate::version1::readable;
+
+/// Accepts servers with a trusted certificate.
+#[derive(Debug)]
+pub struct ServerVerifier {
+    /// Whose certificates are trusted.
+    pub trust: Trust,
+    /// Whether the certificate has to name the host: `ssl.endpoint.identification.algorithm` is not empty.
+    pub checks_host: bool,
+}
+
+impl ServerVerifier {
+    /// A certificate without host names is for the host in its common name, as in Java and OpenSSL. Version 1 has no other place.
+    fn verify_host(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        host: &ServerName<'_>,
+    ) -> Result<(), Error> {
+        let readable = readable(certificate);
+        let Err(error) = verify_server_name(&ParsedCertificate::try_from(&readable)?, host) else { return Ok(()) };
+        let Error::InvalidCertificate(CertificateError::NotValidForNameContext { expected, presented }) = &error else {
+            return Err(error);
+        };
+        let has_host_names = presented.iter().any(|name| name.starts_with("DnsName"));
+        let ServerName::DnsName(host) = host else { return Err(error) };
+        if has_host_names || !self.trust.vouches_for_common_name(certificate, intermediates) {
+            return Err(error);
+        }
+
+        let Some(name) = common_name(certificate) else { return Err(error) };
+        let (pattern, host) = match (name.strip_prefix("*."), host.as_ref().split_once('.')) {
+            (Some(domain), Some((_, rest))) if domain.contains('.') => (domain, rest),
+            _ => (name.as_str(), host.as_ref()),
+        };
+        if pattern.eq_ignore_ascii_case(host) {
+            return Ok(());
+        }
+        let presented = [presented.as_slice(), &[format!("DnsName({name:?})")]].concat();
+        Err(CertificateError::NotValidForNameContext { expected: expected.clone(), presented }.into())
+    }
+}
+
+/// Returns the most specific common name.
+fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
+    let owner = owner(certificate)?;
+    let name = owner.iter().filter(|attribute| attribute.oid.to_string() == "2.5.4.3").last()?;
+    String::from_utf8(name.value.value().to_vec()).ok()
+}
+
+impl ServerCertVerifier for ServerVerifier {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        host: &ServerName<'_>,
+        _: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        self.trust.verify(certificate, intermediates, now, Purpose::Server)?;
+        if self.checks_host {
+            self.verify_host(certificate, intermediates, host)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.trust.verify_tls12_signature(message, certificate, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.trust.verify_tls13_signature(message, certificate, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.trust.schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::{foreign, provider};
+
+    #[test]
+    fn the_common_name_counts_only_where_nothing_else_names_a_host() {
+        let accepts = |trust: Trust, name: &str, host: &str| {
+            let (verifier, chain) = (ServerVerifier { trust, checks_host: true }, foreign(name));
+            let host = ServerName::try_from(host).expect("a host");
+            verifier.verify_server_cert(&chain[0], &chain[1..], &host, &[], UnixTime::now()).is_ok()
+        };
+        let given = |name: &str| Trust::new(foreign(name), &provider()).expect("a certificate");
+        assert!(accepts(given("ca"), "version1", "LocalHost"));
+        assert!(!accepts(given("ca"), "version1", "other.example"));
+        assert!(!accepts(given("ca"), "version1", "127.0.0.1"));
+        assert!(accepts(given("self-signed"), "self-signed", "localhost"));
+        assert!(!accepts(given("self-signed"), "self-signed", "self-signed"), "it has host names");
+        assert!(!accepts(given("other-ca").with_system(foreign("ca")), "version1", "localhost"), "a public CA");
+        assert!(!accepts(given("ca"), "behind-limited", "localhost"), "its CA is only for other hosts");
+    }
+}
