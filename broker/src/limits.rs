@@ -80,14 +80,17 @@ pub(crate) const HANDSHAKE_BYTES: usize = 64 * 1024;
 /// Largest request before a client has logged in, and how many it may send: twice the longest login.
 pub(crate) const LOGIN_REQUEST_BYTES: usize = 16 * 1024;
 pub(crate) const LOGIN_REQUESTS: usize = 12;
-/// The same for tokens, which are longer than passwords.
-pub(crate) const TOKEN_REQUEST_BYTES: usize = 64 * 1024;
-/// Size limits for the keys of an identity provider, and a time limit for its answer.
-pub(crate) const KEY_FILE_BYTES: usize = 1 << 20;
-pub(crate) const TOKEN_KEYS: usize = 100;
+/// The same for tokens, which are longer than passwords: the largest token, with room for what is around it.
+pub(crate) const TOKEN_REQUEST_BYTES: usize = highwater_keystore::tokens::TOKEN_BYTES + LOGIN_REQUEST_BYTES;
+/// Requests with a token above this size that a node reads at the same time. Further ones wait.
+pub(crate) const LARGE_TOKEN_BYTES: usize = 64 * 1024;
+pub(crate) const LARGE_TOKENS: usize = 2 * HANDSHAKES_PER_ADDRESS;
+/// Longest session of a token, whatever it says.
+pub(crate) const TOKEN_TIME: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
+/// Time limit for the answer of an identity provider.
 pub(crate) const KEY_FILE_TIME: Duration = Duration::from_secs(10);
-/// Shortest time between two readings of these keys because of a token with an unknown one, and how long its login waits for that.
-pub(crate) const KEY_INTERVAL: Duration = Duration::from_secs(60);
+/// Shortest time between two readings of its keys because of tokens that none of them has signed, and how long their logins wait.
+pub(crate) const KEY_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) const KEY_WAIT: Duration = Duration::from_secs(5);
 /// How long a client has to log in again once the node reads from it, if the node did not when its session ended.
 pub(crate) const LOGIN_GRACE: Duration = Duration::from_secs(2);

@@ -133,10 +133,49 @@ fn unknown_keys_do_not_flood_the_identity_provider() {
     let provider = IdentityProvider::start(&certificates, Reply::Keys(published(&[&key])));
     let node = start(&provider.url(), &[("ssl.truststore.location", &certificates.text("ca.crt"))]);
     assert!(is_good(&node, &key.token("orders", HOUR)));
-    for number in 0..scaled(200, 10_000) {
-        assert!(!is_good(&node, &SigningKey::new(&format!("unknown-{number}")).token("orders", HOUR)));
+    for _ in 0..scaled(2, 100) {
+        std::thread::scope(|scope| {
+            for number in 0..50 {
+                let token = SigningKey::new(&format!("unknown-{number}")).token("orders", HOUR);
+                let mut wire = node.outside();
+                scope.spawn(move || {
+                    assert!(!sasl::log_in_with_token(&mut wire, &token).expect("answers").auth_bytes.is_empty());
+                });
+            }
+        });
     }
-    let minutes = begun.elapsed().as_secs() as usize / 60;
-    assert!((1..=1 + minutes).contains(&provider.requests()), "one request a minute");
+    let requests = provider.requests();
+    assert!((1..=1 + begun.elapsed().as_secs() as usize).contains(&requests), "one request a second: {requests}");
     assert!(is_good(&node, &key.token("orders", HOUR)));
+}
+
+/// Tokens of a new key were rejected until a minute after the last reading, and Java's clients give up at the first rejection.
+#[test]
+fn the_first_token_of_a_new_key_is_good() {
+    let (first, dir) = (SigningKey::new("a"), tempfile::tempdir().expect("a directory"));
+    let file = dir.path().join("keys.json");
+    std::fs::write(&file, published(&[&first])).expect("writes");
+    let node = start(&format!("file://{}", file.display()), &[]);
+    assert!(is_good(&node, &first.token("orders", HOUR)));
+    // Providers for development create a new key of the same name at each start.
+    for key in [SigningKey::new("b"), SigningKey::new("b")] {
+        std::fs::write(&file, published(&[&key])).expect("writes");
+        assert!(is_good(&node, &key.token("orders", HOUR)));
+    }
+}
+
+/// The limit was 64 KiB, which users with many roles exceed.
+#[test]
+fn a_token_may_have_512_kib() {
+    let (key, dir) = (SigningKey::new("a"), tempfile::tempdir().expect("a directory"));
+    let file = dir.path().join("keys.json");
+    std::fs::write(&file, published(&[&key])).expect("writes");
+    let node = start(&format!("file://{}", file.display()), &[]);
+    let token = |kib: usize| {
+        let roles = "r".repeat(kib * 1024 * 3 / 4);
+        key.sign(&json!({ "sub": "orders", "iss": ISSUER, "aud": AUDIENCE, "iat": 1, "exp": 1e30, "roles": roles }))
+    };
+    assert!(is_good(&node, &token(511)));
+    assert!(!is_good(&node, &token(513)));
+    node.logged("bytes, more than 524288");
 }

@@ -6,16 +6,13 @@ mod source;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
-use serde_json::{Map, Value};
+use highwater_keystore::tokens::{Claims, SignedToken};
+use serde_json::Value;
 use tokio::task::JoinHandle;
 
-use self::keys::{KeyStore, TokenKey};
+use self::keys::KeyStore;
 use crate::config::{KafkaListener, TokenSettings};
-use crate::limits::KEY_INTERVAL;
+use crate::limits::{KEY_INTERVAL, TOKEN_TIME};
 
 /// What a good token says.
 #[derive(PartialEq, Eq, Debug)]
@@ -55,51 +52,16 @@ impl TokenCheckers {
 impl TokenChecker {
     /// Checks a token, or returns why it is rejected. May wait for new keys.
     pub(crate) async fn check(&self, token: &str) -> Result<Token, String> {
-        let token = SignedToken::parse(token).ok_or("the token is not a signed JWT")?;
-        let id = token.header.kid.as_deref().ok_or("the token does not name its key (kid)")?;
-        let key = self.0.find(id).await;
-        let key =
-            key.ok_or_else(|| format!("the key {id} of the token is not among those of the identity provider"))?;
+        let claims = self.0.verify(&SignedToken::parse(token)?).await?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        self.0.settings.check(&token, &key, now.as_secs_f64())
+        self.0.settings.check(&claims, now.as_secs_f64())
     }
-}
-
-/// A token in its parts. Nothing of it may be believed before its signature is verified.
-struct SignedToken<'a> {
-    header: Header,
-    claims: Map<String, Value>,
-    signed: &'a str,
-    signature: Vec<u8>,
-}
-
-#[derive(Deserialize)]
-struct Header {
-    alg: String,
-    kid: Option<String>,
-    /// Extensions that have to be understood. None are.
-    crit: Option<Value>,
-}
-
-impl<'a> SignedToken<'a> {
-    fn parse(token: &'a str) -> Option<Self> {
-        let (signed, signature) = token.rsplit_once('.')?;
-        let (header, claims) = signed.split_once('.')?;
-        let header: Header = decoded(header)?;
-        let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;
-        header.crit.is_none().then_some(Self { header, claims: decoded(claims)?, signed, signature })
-    }
-}
-
-fn decoded<T: DeserializeOwned>(part: &str) -> Option<T> {
-    serde_json::from_slice(&URL_SAFE_NO_PAD.decode(part).ok()?).ok()
 }
 
 impl TokenSettings {
-    /// Checks signature and claims. `now` counts seconds since 1970, as claims do.
-    fn check(&self, token: &SignedToken<'_>, key: &TokenKey, now: f64) -> Result<Token, String> {
-        key.verify(&token.header.alg, token.signed.as_bytes(), &token.signature)?;
-        let (claims, skew) = (&token.claims, self.clock_skew.as_secs_f64());
+    /// Checks the claims of a signed token. `now` counts seconds since 1970, as claims do.
+    fn check(&self, claims: &Claims, now: f64) -> Result<Token, String> {
+        let skew = self.clock_skew.as_secs_f64();
         let seconds = |claim: &str| {
             let time = claims.get(claim).and_then(Value::as_f64);
             time.ok_or_else(|| format!("the token has no time in its claim {claim}"))
@@ -127,20 +89,24 @@ impl TokenSettings {
         let user = user.ok_or_else(|| format!("the token has no text in its claim {}, the user", self.user_claim))?;
         // To a clock that is behind, a token may be good that has expired here.
         let left = if expires > now { expires - now } else { expires + skew - now };
-        let lifetime = Duration::try_from_secs_f64(left).unwrap_or(Duration::MAX);
+        let lifetime = Duration::try_from_secs_f64(left).unwrap_or(Duration::MAX).min(TOKEN_TIME);
         Ok(Token { user: user.to_owned(), lifetime })
     }
 }
 
-fn differs(claims: &Map<String, Value>, claim: &str, setting: &str) -> String {
+fn differs(claims: &Claims, claim: &str, setting: &str) -> String {
     format!("{claim} of the token is {}, which is not in {setting}", claims.get(claim).unwrap_or(&Value::Null))
 }
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine;
+    use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+    use highwater_keystore::tokens::{KeySet, TOKEN_BYTES};
     use ring::rand::SystemRandom;
     use ring::signature::{
-        self, ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair, RsaEncoding, RsaKeyPair, RsaPublicKeyComponents,
+        self, ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaEncoding, RsaKeyPair,
+        RsaPublicKeyComponents,
     };
     use rustls::pki_types::PrivatePkcs8KeyDer;
     use rustls::pki_types::pem::PemObject;
@@ -160,6 +126,7 @@ mod tests {
     struct Provider {
         rsa: RsaKeyPair,
         elliptic: EcdsaKeyPair,
+        edwards: Ed25519KeyPair,
     }
 
     impl Provider {
@@ -170,6 +137,7 @@ mod tests {
             Self {
                 rsa: RsaKeyPair::from_pkcs8(rsa.secret_pkcs8_der()).expect("an RSA key"),
                 elliptic: EcdsaKeyPair::from_pkcs8(algorithm, elliptic.as_ref(), &random).expect("just written"),
+                edwards: Ed25519KeyPair::from_seed_unchecked(&[7; 32]).expect("any seed"),
             }
         }
 
@@ -188,6 +156,10 @@ mod tests {
                 { "kty": "RSA", "kid": "encrypts", "use": "enc", "n": n, "e": e },
                 { "kty": "EC", "kid": "ec", "crv": "P-256", "x": encoded(x), "y": encoded(y) },
                 { "kty": "EC", "kid": "unknown curve", "crv": "secp256k1", "x": encoded(x), "y": encoded(y) },
+                { "kty": "OKP", "kid": "ed", "crv": "Ed25519", "x": encoded(self.edwards.public_key()) },
+                { "kty": "EC", "kid": "shared", "crv": "P-256", "x": encoded([&[0], x].concat()), "y": encoded(y) },
+                { "kty": "RSA", "kid": "shared", "n": STANDARD.encode(&public.n), "e": "AAEAAQ==" },
+                { "kty": "RSA", "kid": "short", "n": encoded(&public.n[..128]), "e": e },
                 { "kty": "oct", "kid": "secret", "k": n },
                 { "kty": "OKP" },
             ] })
@@ -207,6 +179,9 @@ mod tests {
                 "RS384" => with_rsa(&signature::RSA_PKCS1_SHA384),
                 "RS512" => with_rsa(&signature::RSA_PKCS1_SHA512),
                 "PS256" => with_rsa(&signature::RSA_PSS_SHA256),
+                "PS384" => with_rsa(&signature::RSA_PSS_SHA384),
+                "PS512" => with_rsa(&signature::RSA_PSS_SHA512),
+                "EdDSA" => self.edwards.sign(signed.as_bytes()).as_ref().to_vec(),
                 "ES256" => {
                     let signature = self.elliptic.sign(&SystemRandom::new(), signed.as_bytes()).expect("signs");
                     signature.as_ref().to_vec()
@@ -250,10 +225,8 @@ mod tests {
 
     /// Checks a token without waiting for keys.
     fn check(provider: &Provider, settings: &TokenSettings, token: &str) -> Result<Token, String> {
-        let keys = keys::parse(provider.keys().to_string().as_bytes()).expect("keys");
-        let token = SignedToken::parse(token).ok_or("not a signed JWT")?;
-        let key = keys.get(token.header.kid.as_deref().ok_or("no kid")?).ok_or("unknown key")?;
-        settings.check(&token, key, NOW)
+        let keys = KeySet::parse(provider.keys().to_string().as_bytes()).expect("keys");
+        settings.check(&SignedToken::parse(token)?.verify(&keys)?, NOW)
     }
 
     #[test]
@@ -267,6 +240,11 @@ mod tests {
             ("rsa", "PS256"),
             ("only RS512", "RS512"),
             ("ec", "ES256"),
+            ("rsa", "PS384"),
+            ("rsa", "PS512"),
+            ("ed", "EdDSA"),
+            ("shared", "ES256"),
+            ("shared", "RS256"),
         ] {
             let token = provider.sign(&json!({ "alg": algorithm, "kid": key }), &claims(&json!({})));
             assert_eq!(check(&provider, &settings(), &token), good(300), "{key} {algorithm}");
@@ -277,6 +255,7 @@ mod tests {
             (json!({ "aud": "events" }), 300),
             (json!({ "iat": NOW + 29.0, "nbf": NOW + 29.0 }), 300),
             (json!({ "exp": NOW - 20.0 }), 10),
+            (json!({ "exp": 1e30 }), TOKEN_TIME.as_secs()),
         ] {
             let token = provider.sign(&header, &claims(&changes));
             assert_eq!(check(&provider, &settings(), &token), good(lifetime), "{changes}");
@@ -286,6 +265,25 @@ mod tests {
         assert_eq!(check(&provider, &open, &token), good(300));
     }
 
+    /// Providers with one key often give it no name, in their tokens or in their set of keys.
+    #[test]
+    fn keys_need_no_names() {
+        let provider = Provider::new();
+        let nameless = json!({ "keys": [{ "kty": "RSA", "n": encoded(provider.modulus()), "e": "AQAB" }] });
+        for (keys, header) in [
+            (provider.keys(), json!({ "alg": "RS256" })),
+            (provider.keys(), json!({ "alg": "ES256" })),
+            (nameless.clone(), json!({ "alg": "RS256" })),
+            (nameless, json!({ "alg": "RS256", "kid": "a" })),
+        ] {
+            let keys = KeySet::parse(format!("\u{feff}{keys}").as_bytes()).expect("keys");
+            let token = provider.sign(&header, &claims(&json!({})));
+            assert_eq!(SignedToken::parse(&token).and_then(|token| token.verify(&keys)).map(drop), Ok(()), "{header}");
+        }
+        let token = Provider::new().sign(&json!({ "alg": "ES256" }), &claims(&json!({})));
+        assert_eq!(check(&provider, &settings(), &token), Err("the signature of the token is wrong".to_owned()));
+    }
+
     #[test]
     fn every_other_token_is_rejected_with_the_reason() {
         let provider = Provider::new();
@@ -293,14 +291,16 @@ mod tests {
         for (header, reason) in [
             (header("none", "rsa"), "not for its algorithm, none"),
             (header("HS256", "rsa"), "not for its algorithm, HS256"),
-            (header("HS256", "secret"), "unknown key"),
+            (header("HS256", "secret"), "not for its algorithm, HS256"),
             (header("RS256", "ec"), "not for its algorithm, RS256"),
             (header("ES256", "rsa"), "not for its algorithm, ES256"),
             (header("RS256", "only RS512"), "not for its algorithm, RS256"),
-            (header("RS256", "encrypts"), "unknown key"),
-            (header("ES256", "unknown curve"), "unknown key"),
-            (header("RS256", "of another provider"), "unknown key"),
-            (json!({ "alg": "RS256" }), "no kid"),
+            (header("RS256", "encrypts"), "is not among those"),
+            (header("ES256", "unknown curve"), "is not among those"),
+            (header("RS256", "of another provider"), "is not among those"),
+            (header("RS256", "short"), "RSA key of 1024 bits can be broken"),
+            (header("RS256", &"k".repeat(TOKEN_BYTES)), "bytes, more than 524288"),
+            (json!({ "alg": "none" }), "not for its algorithm, none"),
             (json!({ "alg": "RS256", "kid": "rsa", "crit": ["b64"], "b64": false }), "not a signed JWT"),
         ] {
             let error = check(&provider, &settings(), &provider.sign(&header, &claims(&json!({})))).expect_err(reason);

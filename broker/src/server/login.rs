@@ -15,6 +15,7 @@ use highwater_protocol::message::{
 };
 use highwater_protocol::wire::{Chunk, Reader};
 use tokio::io::AsyncReadExt;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
 use super::handshake::{self, HandshakeError};
@@ -23,9 +24,14 @@ use super::response::Response;
 use super::transport::Transport;
 use crate::api;
 use crate::config::{LoginSettings, SaslMechanism};
-use crate::limits::{LOGIN_INTERVAL, LOGIN_REQUEST_BYTES, LOGIN_REQUESTS, TOKEN_REQUEST_BYTES};
+use crate::limits::{
+    LARGE_TOKEN_BYTES, LARGE_TOKENS, LOGIN_INTERVAL, LOGIN_REQUEST_BYTES, LOGIN_REQUESTS, TOKEN_REQUEST_BYTES,
+};
 use crate::security::{Event, EventKind, Exchange, Login, LoginError, Session, Step};
 use crate::shell::{Client, Shell};
+
+/// Bounds the memory that unknown clients can fill with large tokens.
+static LARGE_TOKEN_PLACES: Semaphore = Semaphore::const_new(LARGE_TOKENS);
 
 /// A login in progress: the client has chosen a mechanism.
 pub(super) struct StartedLogin {
@@ -112,7 +118,7 @@ pub(super) async fn log_in(
     for _ in 0..LOGIN_REQUESTS {
         let has_token = started.as_ref().is_some_and(|started| started.mechanism == SaslMechanism::OauthBearer);
         let limit = if has_token { TOKEN_REQUEST_BYTES } else { LOGIN_REQUEST_BYTES };
-        let frame = read_frame(stream, limit).await?;
+        let (frame, _place) = read_frame(stream, limit).await?;
         let reply = match started {
             Some(started) => started.next(shell, client, settings, frame).await,
             None => first_request(shell, client, settings, frame, &mut knows_versions),
@@ -193,15 +199,19 @@ async fn write(stream: &mut Transport, response: Response) -> Result<(), Handsha
     Ok(())
 }
 
-/// Reads one request, and nothing beyond it.
-async fn read_frame(stream: &mut Transport, limit: usize) -> Result<BytesMut, HandshakeError> {
+/// Reads one request, and nothing beyond it. A large one comes with its place, which is held until it is answered.
+async fn read_frame(
+    stream: &mut Transport,
+    limit: usize,
+) -> Result<(BytesMut, Option<SemaphorePermit<'static>>), HandshakeError> {
     let mut length = [0; LENGTH_BYTES];
     stream.read_exact(&mut length).await.map_err(handshake::failed)?;
     let length = checked_length(i32::from_be_bytes(length), limit).map_err(HandshakeError::Request)?;
+    let place = if length > LARGE_TOKEN_BYTES { LARGE_TOKEN_PLACES.acquire().await.ok() } else { None };
     // The buffer grows with what arrives.
     let mut frame = Vec::new();
     stream.take(length as u64).read_to_end(&mut frame).await.map_err(handshake::failed)?;
-    if frame.len() < length { Err(HandshakeError::ByClient) } else { Ok(BytesMut::from(&frame[..])) }
+    if frame.len() < length { Err(HandshakeError::ByClient) } else { Ok((BytesMut::from(&frame[..]), place)) }
 }
 
 impl StartedLogin {

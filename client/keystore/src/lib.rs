@@ -9,6 +9,8 @@ mod encryption;
 mod pkcs12;
 mod server;
 mod signing;
+#[cfg(feature = "tokens")]
+pub mod tokens;
 mod trust;
 mod version1;
 

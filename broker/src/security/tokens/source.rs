@@ -4,6 +4,8 @@ use std::fmt::Display;
 use std::path::Path;
 use std::sync::Arc;
 
+use highwater_keystore::Flaw;
+use highwater_keystore::tokens::KEY_SET_BYTES;
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::Bytes;
 use hyper::client::conn::http1;
@@ -17,7 +19,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
 use crate::config::{KeySource, TokenSettings};
-use crate::limits::{KEY_FILE_BYTES, KEY_FILE_TIME};
+use crate::limits::KEY_FILE_TIME;
 use crate::server::certificate::config_for_servers;
 
 const HTTPS: u16 = 443;
@@ -53,7 +55,11 @@ async fn fetch(url: &Uri, settings: &TokenSettings) -> Result<Bytes, String> {
     let name = ServerName::try_from(host.to_owned()).map_err(|error| error.to_string())?;
     let settings = settings.clone();
     let tls = spawn_blocking(move || tls(&settings)).await.map_err(|error| error.to_string())??;
-    let unconnected = |error: std::io::Error| format!("cannot connect: {error}");
+    let unconnected =
+        |error: std::io::Error| match error.get_ref().and_then(|inner| inner.downcast_ref()).and_then(Flaw::of) {
+            Some(flaw) => format!("its certificate {flaw}"),
+            None => format!("cannot connect: {error}"),
+        };
     let socket = TcpStream::connect((host, url.port_u16().unwrap_or(HTTPS))).await.map_err(unconnected)?;
     let stream = tls.connect(name, socket).await.map_err(unconnected)?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(unreadable)?;
@@ -71,7 +77,7 @@ async fn fetch(url: &Uri, settings: &TokenSettings) -> Result<Bytes, String> {
         }
         status => return Err(format!("the answer is {status}")),
     }
-    Limited::new(response.into_body(), KEY_FILE_BYTES).collect().await.map(|body| body.to_bytes()).map_err(unreadable)
+    Limited::new(response.into_body(), KEY_SET_BYTES).collect().await.map(|body| body.to_bytes()).map_err(unreadable)
 }
 
 fn unreadable(error: impl Display) -> String {
