@@ -21,6 +21,7 @@ mod seeds;
 pub mod segment;
 mod store;
 pub mod text;
+pub mod tokens;
 
 pub use memory::FACTOR;
 
@@ -35,11 +36,12 @@ pub struct Target {
 }
 
 /// All of them.
-pub const TARGETS: [Target; 11] = [
+pub const TARGETS: [Target; 12] = [
     Target { name: "requests", run: requests::run, seeds: seeds::requests },
     Target { name: "responses", run: responses::run, seeds: seeds::responses },
     Target { name: "batches", run: batches::run, seeds: seeds::batches },
     Target { name: "inflate", run: inflate::run, seeds: seeds::inflate },
+    Target { name: "tokens", run: tokens::run, seeds: tokens::seeds },
     Target { name: "journal", run: journal::run, seeds: seeds::journal },
     Target { name: "segment", run: segment::run, seeds: seeds::segment },
     Target { name: "machines", run: machines::run, seeds: seeds::machines },
