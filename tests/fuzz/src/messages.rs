@@ -45,7 +45,7 @@ macro_rules! entries {
 }
 
 /// Every key, by its number.
-pub(crate) static ALL: [Entry; 65] = entries! {
+pub(crate) static ALL: [Entry; 66] = entries! {
     ProduceRequest,
     FetchRequest,
     ListOffsetsRequest,
