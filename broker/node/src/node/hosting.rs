@@ -275,7 +275,7 @@ impl Hosting {
         if !is_of_this_start || is_applied && !reconciled.missing.is_retry_due(clock.now) {
             return Ok(());
         }
-        if !node.context.progress.begin_serving() {
+        if !node.context.progress.begin_serving() && !planted!(GoneMadeAnew) {
             return Ok(());
         }
         node.update_peers(clock.now, outbox);

@@ -43,6 +43,9 @@ impl<M: Machine> Replica<M> {
     /// Lets the commit index go along with the next flush. Otherwise a killed node would take the last records of an idle partition for
     /// uncommitted, and let a leader with another history truncate them.
     pub(crate) fn queue_commit_index(&self, inner: &mut Inner<M>) {
+        if planted!(MembersNotFlushed) {
+            return;
+        }
         // With `flush.mode=os`, the entries themselves are not durable.
         if inner.takes_input()
             && inner.machine.flush_mode() != FlushMode::Os

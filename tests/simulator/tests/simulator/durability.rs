@@ -38,11 +38,15 @@ fn records_are_acknowledged_while_the_leader_reads_for_a_follower() {
             world.wait_for_a_record(place, 20_000)?;
             world.live(3000)?;
             world.wait_for_a_record(place, 20_000)?;
+            // If two appends changed places meanwhile, the other follower would wait for the disk, too.
+            world.be_quiet(true);
+            world.live(500)?;
             world.mend();
             world.slow_reads(leader, 30_000);
             world.live(2000)?;
             // This does not speed up the read that is already running.
             world.mend();
+            world.be_quiet(false);
             world.wait_for_a_record(place, 20_000)?;
             if world.agree(place, leader, lags) {
                 return Err(Violation("the follower got its entries without a read from the disk".to_owned()));
