@@ -17,7 +17,7 @@ use highwater_protocol::message::{CreateAclsRequest, CreateAclsResponse, DeleteA
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
 use super::super::change::{AclChange, Change, Kind};
-use super::super::features::{FEATURES, FORMATS};
+use super::super::features::FORMATS;
 use super::super::image::Image;
 use super::super::room::Room;
 use super::super::{Rejection, Reply, error_fields};
@@ -397,8 +397,7 @@ fn check_rules_read(count: usize) -> Result<(), Rejection> {
 fn check_host_level(image: &Image, host: &str) -> Result<(), Rejection> {
     let is_plain =
         host == WILDCARD || host.parse().is_ok_and(|address: IpAddr| address.to_canonical().to_string() == host);
-    let newest = FEATURES.iter().find(|(name, _)| *name == FORMATS).map(|(_, levels)| *levels.end());
-    if is_plain || image.features.get(FORMATS).copied() >= newest.min(Some(HOST_VALUES_LEVEL)) {
+    if is_plain || image.features.get(FORMATS).is_some_and(|level| *level >= HOST_VALUES_LEVEL) {
         return Ok(());
     }
     let message = format!(
