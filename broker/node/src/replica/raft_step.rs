@@ -55,8 +55,9 @@ impl<M: Machine> Replica<M> {
 
     /// Starts an election after the random part of the timeout, unless there is a leader. Nodes that start together would split the votes.
     pub(crate) fn campaign_soon(self: &Arc<Self>, clock: Clock, outbox: &mut dyn Outbox) {
-        self.locked_step(outbox, |_, inner, _| {
+        self.locked_step(outbox, |replica, inner, _| {
             if inner.takes_input() && inner.raw.raft.leader_id == 0 {
+                inner.randomize_election_timeout(replica.context().election_seed);
                 inner.raw.raft.election_elapsed = inner.raw.raft.election_elapsed.max(ELECTION_TICKS);
                 inner.next_tick = inner.next_tick.map(|_| clock.now);
             }
