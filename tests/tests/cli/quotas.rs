@@ -72,17 +72,17 @@ fn an_upgrade_that_is_finished_says_so() {
             "highwater.version is at level 5; the upgrade is finished",
             "transaction.version is at level 2",
             "BROKER SUPPORTED RELEASE STATE",
-            concat!("1 1-4 ", env!("CARGO_PKG_VERSION"), " alive")
+            concat!("1 1-5 ", env!("CARGO_PKG_VERSION"), " alive")
         ]
     );
     let object = broker.ok(&["cluster", "upgrade", "status", "--json"], "").objects().remove(0);
-    let brokers = json!([{ "id": 1, "lowest": 1, "highest": 4, "release": env!("CARGO_PKG_VERSION") }]);
+    let brokers = json!([{ "id": 1, "lowest": 1, "highest": 5, "release": env!("CARGO_PKG_VERSION") }]);
     let transactions = json!({ "level": 2, "highest": 2 });
     let expected = json!({
-        "level": 4, "highest": 4, "brokers": brokers, "silent": [], "obstacle": null, "transaction_version": transactions,
+        "level": 5, "highest": 5, "brokers": brokers, "silent": [], "obstacle": null, "transaction_version": transactions,
     });
     assert_eq!(object, expected);
     let object = broker.ok(&["cluster", "upgrade", "finish", "--json"], "").objects().remove(0);
-    let unchanged = json!({ "level": 4, "was": 4, "transaction_version": { "level": 2, "was": 2 } });
+    let unchanged = json!({ "level": 5, "was": 5, "transaction_version": { "level": 2, "was": 2 } });
     assert_eq!(object, unchanged, "no confirmation is needed for nothing");
 }
