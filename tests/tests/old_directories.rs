@@ -222,6 +222,14 @@ fn a_start_without_the_volume_strands_nothing() {
     cluster.wait_until_healthy(WHOLE_WITHIN);
     assert_eq!([0, 1].map(|partition| records(&cluster, partition)), ["only copy,", "new,"]);
     assert_eq!(kept_with(&cluster, 1, "only copy").len(), 1, "the first history of t-1");
+
+    // The volume is missing once more. A partition that had been recovered before started empty by itself.
+    cluster.stop(1);
+    cluster.lose_disk(1);
+    cluster.start_missing();
+    wait_until_health_says(&cluster, "the data directory of broker 2 was replaced: 1 partition has no majority");
+    cluster.operate(&["partition", "recover", "t", "0", "--empty", "--yes"]);
+    cluster.wait_until_healthy(WHOLE_WITHIN);
     cluster.finish(EXPECTED);
 }
 

@@ -28,7 +28,7 @@ pub(super) fn changes(image: &Image, topic_id: Uuid, index: i32, end: LogEnd) ->
     let mut next_replica = image.next_replica;
     if partition.recovers_from == end.raft_id {
         partition = partition.restarted_from(&end, &mut next_replica);
-    } else if partition.lacks_majority() && partition.has_all_log_ends() {
+    } else if partition.lacks_majority() && partition.has_all_log_ends() && !partition.has_lost_only_log() {
         partition = partition.restarted_from_longest_log(&mut next_replica);
     }
     if partition == *before {
@@ -50,7 +50,9 @@ impl Partition {
         let is_able = self.has_usable_majority(old)
             && self.has_usable_majority(self.replicas.iter())
             && self.leaving.iter().all(|leader| self.has_usable_majority(self.replicas.iter().chain([leader])));
-        let is_in_doubt = self.sole_voter.is_some() || !self.log_ends.is_empty();
+        // A single replica stays the sole voter for good. If its disk is lost, no other log is left to look for.
+        let has_followers = self.sole_voter.is_some() && self.replicas.len() > 1;
+        let is_in_doubt = has_followers || !self.log_ends.is_empty();
         is_in_doubt && !is_able
     }
 
@@ -86,6 +88,11 @@ impl Partition {
     fn has_all_log_ends(&self) -> bool {
         let mut all = self.replicas.iter().chain(&self.leaving);
         all.all(|one| self.lost.contains(&one.raft_id) || self.is_withdrawn(one.raft_id))
+    }
+
+    /// Whether the log of a single replica is damaged or gone. Only an operator may start such a partition empty.
+    fn has_lost_only_log(&self) -> bool {
+        self.replicas.len() == 1 && self.log_ends.iter().all(|end| end.last == EntryId::default())
     }
 
     /// Returns the partition with the longest log as its only voter, and new ids for all replicas.
