@@ -64,7 +64,9 @@ pub(crate) struct SharedLog {
     /// Whether the directory has names that are not durable.
     pub(crate) has_new_names: AtomicBool,
     /// Unsynced bytes of all logs in the data directory.
-    pub(crate) unsynced: Arc<AtomicU64>,
+    unsynced: Arc<AtomicU64>,
+    /// This log's part of them. It lacks the bytes that a start found in a damaged log, which are never marked as synced.
+    counted: AtomicU64,
     /// The last index covered by a durable checkpoint record; 0 after a truncation until the next checkpoint.
     pub(crate) checkpointed_index: AtomicU64,
     /// Identifies the last entry and truncation as of the previous idle check.
@@ -117,6 +119,7 @@ impl Log {
             syncing: Mutex::new(()),
             has_new_names: AtomicBool::new(false),
             unsynced: Arc::clone(unsynced),
+            counted: AtomicU64::new(0),
             checkpointed_index: AtomicU64::new(0),
             idle_marker: AtomicU64::new(0),
             poison: OnceLock::new(),
@@ -297,7 +300,7 @@ impl Log {
         // Computed before taking the locks below, because other threads wait for them.
         let newest = cheap_max_timestamp(frame, entry.frame.len());
         // Add first: a sync that sees the new bytes subtracts them.
-        self.shared.unsynced.fetch_add(length, Ordering::AcqRel);
+        self.shared.count_unsynced(length);
         let (next_offset, truncations) = {
             let mut state = self.shared.state.write();
             let mut content = segment.content.write();
@@ -477,6 +480,22 @@ impl SharedLog {
         done
     }
 
+    fn count_unsynced(&self, bytes: u64) {
+        self.unsynced.fetch_add(bytes, Ordering::AcqRel);
+        self.counted.fetch_add(bytes, Ordering::AcqRel);
+    }
+
+    /// Stops counting bytes that were synced or truncated.
+    pub(crate) fn discount_unsynced(&self, bytes: u64) {
+        self.counted.fetch_sub(bytes, Ordering::AcqRel);
+        self.unsynced.fetch_sub(bytes, Ordering::AcqRel);
+    }
+
+    /// Stops counting the bytes of a deleted log.
+    pub(crate) fn discount_all(&self) {
+        self.unsynced.fetch_sub(self.counted.swap(0, Ordering::AcqRel), Ordering::AcqRel);
+    }
+
     pub(crate) fn sync_names(&self) -> Result<(), StorageError> {
         self.files.disk().sync_dir(&self.dir).context("sync the directory", &self.dir)
     }
@@ -502,7 +521,7 @@ impl SharedLog {
                 continue;
             }
             for (segment, end) in &segments {
-                self.unsynced.fetch_sub(segment.mark_synced(*end), Ordering::AcqRel);
+                self.discount_unsynced(segment.mark_synced(*end));
             }
             drop(state);
             segments.iter().for_each(|(segment, _)| segment.after_sync());

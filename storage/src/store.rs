@@ -318,7 +318,7 @@ impl Store {
     /// its directory can be removed.
     fn detach<'a>(&self, log: &'a LogHandle) -> [MutexGuard<'a, ()>; 2] {
         let alone = [log.0.syncing.lock(), log.0.rewriting.lock()];
-        self.unsynced.fetch_sub(log.unsynced_bytes(), Ordering::AcqRel);
+        log.0.discount_all();
         self.idle.lock().retain(|idle| idle.id() != log.id());
         log.0.state.write().segments.clear();
         alone

@@ -157,6 +157,30 @@ fn log_that_fails_to_recover_keeps_its_journal_entries() {
     }
 }
 
+/// The bytes of a damaged log were never counted as unsynced, but its deletion subtracted them. The count wrapped around, and the
+/// node read no more requests.
+#[test]
+fn deleting_a_damaged_log_leaves_no_unsynced_bytes() {
+    let disk = SimDisk::new();
+    let store = open(&disk, 1).unwrap().store;
+    let mut log = store.create_log("two", &Snapshot::default()).unwrap();
+    append_internal(&mut log, FrameKind::Noop, 3);
+    append_batch(&mut log, 3, 4, 200, 0);
+    flush(&store, &mut log);
+    let checkpoint = log.handle().sync().unwrap();
+    store.write_journal(&[LogChanges { log: log.id(), changes: vec![Change::Checkpoint(checkpoint)] }]).unwrap();
+
+    let image = disk.after_kill();
+    let file = image.open(Path::new(SEGMENT), OpenMode::ReadWrite).unwrap();
+    file.set_len(file.length().unwrap() - 20).unwrap();
+    let opened = open(&image, 2).unwrap();
+    let two = named(&opened, "two").unwrap();
+    assert!(two.damage.is_some());
+
+    opened.store.delete_log(two.log.id()).unwrap();
+    assert_eq!(opened.store.unsynced_bytes(), 0);
+}
+
 /// After a downgrade, the last frame has a version that this one does not know. It was removed as if it were torn.
 #[test]
 fn frame_of_a_newer_version_is_not_truncated() {
