@@ -22,7 +22,7 @@ const SENT: &str = ".shipment";
 pub(crate) fn id(disk: &dyn Disk, dir: &Path) -> Result<LogId, StorageError> {
     let corrupt = |reason: &str| StorageError::corrupt(&dir.join(META), 0, reason);
     let bytes = atomic_file::read(disk, dir, META)?
-        .ok_or_else(|| corrupt("the file is missing: restore it, or delete the topic"))?;
+        .ok_or_else(|| corrupt("the file is missing: restore it, or see `highwater partition recover --dry-run`"))?;
     let number = <[u8; 8]>::try_from(&bytes[..]).map_err(|_| corrupt("not a log id"))?;
     Ok(LogId(u64::from_be_bytes(number)))
 }
