@@ -186,13 +186,22 @@ impl Budget {
         Ok((claim, self.socket(PortKind::Http).await))
     }
 
+    /// Whether HTTP callers use less than half of their claims.
+    pub(crate) fn has_plenty_for_http(&self) -> bool {
+        self.usage.lock().http_claims < self.http_limit() / 2
+    }
+
     /// HTTP callers get at most half of the claims, so that they cannot keep Kafka clients out.
+    fn http_limit(&self) -> usize {
+        (self.descriptors.connections() / 2).min(HTTP_REQUESTS)
+    }
+
     fn count_claim(&self, usage: &mut Usage, port: PortKind) -> Result<(), ConnectionLimit> {
         let (connections, limit) = (self.descriptors.connections(), self.descriptors.limit());
         if usage.claims >= connections {
             return Err(ConnectionLimit::OpenFiles { open: usage.claims, limit });
         }
-        if port == PortKind::Http && usage.http_claims >= (connections / 2).min(HTTP_REQUESTS) {
+        if port == PortKind::Http && usage.http_claims >= self.http_limit() {
             return Err(ConnectionLimit::Http { open: usage.http_claims, limit });
         }
         usage.claims += 1;

@@ -193,6 +193,8 @@ pub(crate) const HTTP_RECORD_HEADERS: usize = 10_000;
 /// Producers that the node keeps for HTTP callers, and for how long. Further requests get one each.
 pub(crate) const HTTP_PRODUCERS: usize = 256;
 pub(crate) const HTTP_PRODUCER_TIME: Duration = Duration::from_secs(300);
+/// Producers that it keeps even when HTTP callers use half of their connections.
+pub(crate) const FEW_HTTP_PRODUCERS: usize = 8;
 /// How long they try to write a record.
 pub(crate) const HTTP_DELIVERY_TIME: Duration = Duration::from_secs(20);
 /// Bytes of a log that an HTTP route reads at a time, and the largest batch after decompression.

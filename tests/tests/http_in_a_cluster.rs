@@ -2,12 +2,13 @@
 
 use std::io::Read;
 use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 
 use highwater_tests::caller::Caller;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::pause;
+use highwater_tests::process::{binary, pause};
 use serde_json::json;
 
 const EXPECTED: &[&str] = &["node is silent", "fencing a silent broker", "a majority of the replicas does not answer"];
@@ -96,5 +97,31 @@ fn a_user_reaches_all_partitions_through_one_node_with_tls_also_while_another_is
     cluster.kill(&[1, 2]);
     let found = http.get("/v1/topics/triple/search?from=earliest").found();
     assert!(found.failures.is_empty() && !found.records.is_empty(), "{found:?}");
+    cluster.finish(EXPECTED);
+}
+
+/// The node kept a producer for each topic. Their idle connections to other nodes used up the budget, and further writes timed out.
+#[test]
+fn idle_producers_leave_connections_for_further_writes() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let few_files = dir.path().join("few-files");
+    let script = format!("#!/bin/sh\nulimit -n 256 && exec '{}' \"$@\"\n", binary().display());
+    std::fs::write(&few_files, script).expect("writes");
+    std::fs::set_permissions(&few_files, std::fs::Permissions::from_mode(0o755)).expect("makes it a program");
+    let mut cluster = Cluster::prepare(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: &[] });
+    cluster.set_program(0, &few_files);
+    cluster.start_missing();
+    cluster.wait_until_healthy(Duration::from_secs(60));
+
+    // HTTP callers have 64 connections, and the producer of each topic needs two.
+    let topics: Vec<String> = (0..40).map(|number| format!("t{number}")).collect();
+    for topic in &topics {
+        cluster.operate(&["topic", "create", topic, "-p", "3", "-r", "1"]);
+    }
+    cluster.wait_until_healthy(Duration::from_secs(60));
+    let http = Caller::new(cluster.process(0).http());
+    for topic in &topics {
+        http.post(&format!("/v1/topics/{topic}/records"), &records("a")).json(200);
+    }
     cluster.finish(EXPECTED);
 }

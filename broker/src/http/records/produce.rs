@@ -22,7 +22,7 @@ use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, Json, Query, next_piece, whole_body};
-use crate::limits::{HTTP_BODY_BYTES, HTTP_DELIVERY_TIME, HTTP_PRODUCER_TIME, HTTP_PRODUCERS};
+use crate::limits::{FEW_HTTP_PRODUCERS, HTTP_BODY_BYTES, HTTP_DELIVERY_TIME, HTTP_PRODUCER_TIME, HTTP_PRODUCERS};
 
 /// `POST …/records`
 pub(super) async fn produce(
@@ -156,8 +156,10 @@ impl Producers {
         let builder = builder.delivery_timeout(HTTP_DELIVERY_TIME).max_block(HTTP_DELIVERY_TIME);
         // The topic's limit decides whether a record is too large.
         let producer = builder.max_request_bytes(2 * HTTP_BODY_BYTES).max_buffered_bytes(2 * HTTP_BODY_BYTES).build();
+        // An idle producer keeps its connections to other nodes, and each of them counts as a request.
+        let limit = if caller.port.budget.has_plenty_for_http() { HTTP_PRODUCERS } else { FEW_HTTP_PRODUCERS };
         let mut all = self.0.lock();
-        if all.len() < HTTP_PRODUCERS && !all.contains_key(&key) {
+        if all.len() < limit && !all.contains_key(&key) {
             all.insert(key.clone(), producer.clone());
             let all = Arc::clone(&self.0);
             tokio::spawn(async move {
