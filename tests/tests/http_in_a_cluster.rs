@@ -1,6 +1,6 @@
 //! The HTTP port of one node serves the partitions of all.
 
-use std::io::Read;
+use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
@@ -41,6 +41,19 @@ fn a_node_that_is_starting_lets_tails_reconnect_and_limits_strangers() {
         let mut silent: Vec<_> = (0..140).map(|_| TcpStream::connect(cluster.peer(0)).expect("connects")).collect();
         silent[0].set_read_timeout(Some(Duration::from_secs(4))).expect("a deadline");
         assert_eq!(silent[0].read(&mut [0]).expect("the oldest makes room"), 0);
+
+        // Those that had sent the first bytes of HTTP/2 did not count, and took the descriptors of the logs.
+        drop(silent);
+        let begin = |_| {
+            let mut stream = TcpStream::connect(cluster.peer(0)).expect("connects");
+            stream.set_read_timeout(Some(Duration::from_secs(4))).expect("a deadline");
+            stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").expect("writes");
+            stream
+        };
+        let mut begun: Vec<_> = (0..140).map(begin).collect();
+        if let Err(error) = begun[0].read_to_end(&mut Vec::new()) {
+            assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset, "the oldest makes room");
+        }
     });
 }
 

@@ -9,6 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
+use tonic::transport::server::Connected;
 
 use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_node};
 use super::tls::{PeerStream, Protocol};
@@ -65,8 +66,7 @@ async fn serve_connection(
     stranger.yield_after(SILENCE_GRACE);
     let ended = match handshake_step(&stranger, accept(stream, &stranger, &port)).await {
         Ok((stream, Protocol::Frames)) => receive_frames(stream, stranger, &port).await,
-        // `listen` notices if the gRPC server has ended.
-        Ok((stream, Protocol::Grpc)) => return drop(requests.send(Ok(stream)).await),
+        Ok((stream, Protocol::Grpc)) => pass_to_grpc(stream, stranger, &requests).await,
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
             tracing::warn!(from, reason = %error, "rejected a connection on the port for other nodes");
             return;
@@ -76,6 +76,23 @@ async fn serve_connection(
     if let Err(error) = ended {
         tracing::debug!(from, %error, "connection of another node ended");
     }
+}
+
+/// Gives a connection to the gRPC server. Without a certificate, only its first request shows that it comes from a node.
+async fn pass_to_grpc(
+    stream: PeerStream,
+    stranger: Socket,
+    requests: &mpsc::Sender<io::Result<PeerStream>>,
+) -> io::Result<()> {
+    let connection = stream.connect_info();
+    // `listen` notices if the gRPC server has ended.
+    drop(requests.send(Ok(stream)).await);
+    if connection.sender.known().is_some() {
+        return Ok(());
+    }
+
+    stranger.yield_after(SILENCE_GRACE);
+    handshake_step(&stranger, connection.first_request()).await.inspect_err(|_| connection.end_now())
 }
 
 /// Runs a step of the handshake, unless it takes too long or a new connection needs the place of this one.

@@ -250,6 +250,7 @@ where
     }
 
     fn call(&mut self, request: http::Request<B>) -> Self::Future {
+        request.extensions().get::<ConnectionHandle>().into_iter().for_each(ConnectionHandle::note_request);
         if let Some(reason) = self.misdirection(&request) {
             tracing::debug!(reason, "rejected a request of another node");
             // The other node resolves the name again when it reconnects.

@@ -7,10 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
+use futures_util::task::AtomicWaker;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConnection, ServerConfig};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
+use tokio::sync::Notify;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use tonic::transport::server::Connected;
 
@@ -60,21 +62,46 @@ impl SenderIds {
 pub(super) struct PeerStream {
     transport: PeerTransport,
     pub(super) sender: SenderIds,
-    is_ended: Arc<AtomicBool>,
+    state: Arc<ConnectionState>,
 }
 
 /// What the handler of a gRPC request knows of its connection.
 #[derive(Clone, Default)]
 pub(super) struct ConnectionHandle {
     pub(super) sender: SenderIds,
-    is_ended: Arc<AtomicBool>,
+    state: Arc<ConnectionState>,
 }
 
 impl ConnectionHandle {
     /// Ends the connection at its next read.
     pub(super) fn end(&self) {
-        self.is_ended.store(true, Ordering::Relaxed);
+        self.state.is_ended.store(true, Ordering::Relaxed);
     }
+
+    /// Ends the connection, even if nothing more arrives.
+    pub(super) fn end_now(&self) {
+        self.end();
+        self.state.reader.wake();
+    }
+
+    /// Notes that a request for this service has arrived.
+    pub(super) fn note_request(&self) {
+        self.state.requested.notify_one();
+    }
+
+    /// Completes when the first such request has arrived.
+    pub(super) async fn first_request(&self) -> io::Result<()> {
+        self.state.requested.notified().await;
+        Ok(())
+    }
+}
+
+/// What a connection shares with its handles.
+#[derive(Default)]
+struct ConnectionState {
+    is_ended: AtomicBool,
+    reader: AtomicWaker,
+    requested: Notify,
 }
 
 enum PeerTransport {
@@ -84,7 +111,7 @@ enum PeerTransport {
 
 impl PeerStream {
     fn new(transport: PeerTransport, sender: SenderIds) -> Self {
-        Self { transport, sender, is_ended: Arc::default() }
+        Self { transport, sender, state: Arc::default() }
     }
 
     pub(super) fn plain(stream: TcpStream) -> Self {
@@ -183,13 +210,14 @@ impl Connected for PeerStream {
     type ConnectInfo = ConnectionHandle;
 
     fn connect_info(&self) -> ConnectionHandle {
-        ConnectionHandle { sender: self.sender.clone(), is_ended: Arc::clone(&self.is_ended) }
+        ConnectionHandle { sender: self.sender.clone(), state: Arc::clone(&self.state) }
     }
 }
 
 impl AsyncRead for PeerStream {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        if self.is_ended.load(Ordering::Relaxed) {
+        self.state.reader.register(context.waker());
+        if self.state.is_ended.load(Ordering::Relaxed) {
             return Poll::Ready(Err(ErrorKind::ConnectionAborted.into()));
         }
         match &mut self.get_mut().transport {
