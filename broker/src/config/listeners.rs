@@ -102,6 +102,16 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
     }
     let of_directory = tls::of_directory(given)?;
     let external = own_address(given, "node.external")?;
+    if external.is_some()
+        && of_directory.is_none()
+        && let Some(secured) = bound.iter().find(|one| one.is_tls || one.has_login)
+    {
+        return Err(ConfigError::BadValue(format!(
+            "node.external (--external) opens a port on every address, where clients would need neither the TLS nor the login \
+             of {}: remove it, and add that port to listeners and advertised.listeners",
+            secured.name
+        )));
+    }
     let advertised = advertised(given, &bound)?;
     let is_only = this.is_alone && bound.len() == 1 && external.is_none();
     let mut listeners: Vec<KafkaListener> = Vec::new();
@@ -421,6 +431,7 @@ mod tests {
                 &[("listeners", "PLAINTEXT://:2")],
                 "tls.dir (--tls) has no effect on the listeners",
             ),
+            (&[("node.external", "a:1")], &[("listeners", "SASL_PLAINTEXT://:2")], "neither the TLS nor the login"),
             (&[], &[("listeners", "PLAINTEXT://:1,PLAINTEXT://:2")], "two listeners have the name PLAINTEXT"),
             (&[], &[("listeners", ":9092")], "\":9092\" is not NAME://HOST:PORT"),
             (
