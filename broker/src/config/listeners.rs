@@ -21,6 +21,7 @@ pub(crate) const EXTERNAL: &str = "EXTERNAL";
 /// Name of the listener for controllers, unless `controller.listener.names` has another.
 const CONTROLLER: &str = "CONTROLLER";
 const EVERY_ADDRESS: &str = "0.0.0.0";
+const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 
 /// A listener for Kafka's clients.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -175,6 +176,7 @@ pub(super) fn for_clients(given: &RawConfig, this: &ThisHost<'_>) -> Result<Vec<
             tls: of_directory,
         });
     }
+    check_protocol_map(given, &listeners)?;
     Ok(listeners)
 }
 
@@ -303,15 +305,37 @@ fn parse_listener(text: &str) -> Option<ListenerAddress> {
 /// Returns the security protocol of a listener. By default, a listener named after a protocol uses it, and the one for
 /// peers uses PLAINTEXT.
 fn protocol(given: &RawConfig, name: &str) -> Option<String> {
-    let map = given.kafka.get("listener.security.protocol.map").map_or("", String::as_str);
-    let mapped = map.split(',').filter_map(|pair| pair.trim().split_once(':'));
+    let mapped = map_items(given).filter_map(|pair| pair.split_once(':'));
     let is_protocol = matches!(name, PLAINTEXT | SSL | SASL_PLAINTEXT | SASL_SSL);
+    // As in Kafka, the last item for a name counts.
     mapped
-        .filter(|(listener, _)| listener.eq_ignore_ascii_case(name))
-        .map(|(_, protocol)| protocol.to_ascii_uppercase())
-        .next()
+        .filter(|(listener, _)| listener.trim().eq_ignore_ascii_case(name))
+        .map(|(_, protocol)| protocol.trim().to_ascii_uppercase())
+        .next_back()
         .or_else(|| is_protocol.then(|| name.to_owned()))
         .or_else(|| is_for_peers(given, name).then(|| PLAINTEXT.to_owned()))
+}
+
+/// Returns the items of `listener.security.protocol.map`.
+fn map_items(given: &RawConfig) -> impl DoubleEndedIterator<Item = &str> {
+    let map = given.kafka.get(PROTOCOL_MAP).map_or("", String::as_str);
+    map.split(',').map(str::trim).filter(|item| !item.is_empty())
+}
+
+/// Rejects a map of protocols that cannot be read, or that secures a listener which has neither TLS nor logins.
+fn check_protocol_map(given: &RawConfig, listeners: &[KafkaListener]) -> Result<(), ConfigError> {
+    if let Some(item) = map_items(given).find(|item| !item.contains(':')) {
+        return Err(ConfigError::BadValue(format!("{PROTOCOL_MAP}: {item:?} is not NAME:PROTOCOL")));
+    }
+    for KafkaListener { name, .. } in listeners.iter().filter(|one| one.tls.is_none() && one.login.is_none()) {
+        if let Some(protocol) = protocol(given, name).filter(|protocol| protocol != PLAINTEXT) {
+            return Err(ConfigError::BadValue(format!(
+                "{PROTOCOL_MAP} has {name}:{protocol}, which counts only for what listeners defines: add {name}://HOST:PORT \
+                 there, in place of --kafka or --external"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the listener whose certificate the nodes present to each other, if one of Kafka's settings says that they use TLS.
@@ -432,6 +456,11 @@ mod tests {
                 "tls.dir (--tls) has no effect on the listeners",
             ),
             (&[("node.external", "a:1")], &[("listeners", "SASL_PLAINTEXT://:2")], "neither the TLS nor the login"),
+            (&[], &[(PROTOCOL_MAP, "PLAINTEXT=SSL")], "is not NAME:PROTOCOL"),
+            (&[], &[(PROTOCOL_MAP, "PLAINTEXT:SSL")], "has PLAINTEXT:SSL, which counts only"),
+            (&[("node.external", "a:1")], &[(PROTOCOL_MAP, "EXTERNAL:SSL")], "has EXTERNAL:SSL, which counts only"),
+            (&[], &[(PROTOCOL_MAP, "PLAINTEXT : SSL"), ("listeners", "PLAINTEXT://:1")], "PLAINTEXT speaks TLS"),
+            (&[], &[(PROTOCOL_MAP, "A:PLAINTEXT,A:SSL"), ("listeners", "A://:1")], "listener A speaks TLS"),
             (&[], &[("listeners", "PLAINTEXT://:1,PLAINTEXT://:2")], "two listeners have the name PLAINTEXT"),
             (&[], &[("listeners", ":9092")], "\":9092\" is not NAME://HOST:PORT"),
             (
