@@ -1,6 +1,6 @@
 //! Kafka's settings that would have no effect here. Those that protect something stop the start, and the log lists the others.
 
-use super::of_listener::{OfListener, find_setting};
+use super::of_listener::{OfListener, find_setting, listener_of};
 use super::security::is_kafkas;
 use super::{Config, ConfigError, KafkaListener, RawConfig, listeners};
 
@@ -21,6 +21,17 @@ pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<()
     for (key, instead) in PLUG_INS {
         if let Some(class) = given.kafka.get(key).filter(|class| !class.is_empty()) {
             return unloadable(key, class, instead);
+        }
+    }
+
+    // Kafka ignores such a setting, too. To honour it could open a listener that is closed there.
+    for key in given.kafka.keys().chain(given.secret_files.keys()) {
+        let Some(name) = listener_of(key).filter(|name| name.chars().any(char::is_uppercase)) else { continue };
+        if listeners.iter().any(|listener| listener.name.eq_ignore_ascii_case(name)) {
+            let meant = key.to_lowercase();
+            return Err(ConfigError::BadValue(format!(
+                "{key} has no effect with capitals: write {meant}, or remove it"
+            )));
         }
     }
 
