@@ -13,6 +13,9 @@ use crate::security::NameRules;
 
 /// Our own key for a directory with certificates.
 const DIRECTORY: &str = "tls.dir";
+/// Kafka's settings that count with it, for all its ports together.
+pub(super) const OF_DIRECTORY: [&str; 3] =
+    ["ssl.cipher.suites", "ssl.enabled.protocols", "ssl.principal.mapping.rules"];
 
 /// The TLS settings of a listener, or of the port for other nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -85,8 +88,7 @@ impl fmt::Debug for PemSource {
 /// Returns how `tls.dir` is used, if it is set. Kafka's settings for key stores do not change that.
 pub(super) fn of_directory(given: &RawConfig) -> Result<Option<TlsSettings>, ConfigError> {
     let Some(dir) = given.own.get(DIRECTORY) else { return Ok(None) };
-    let kept = ["ssl.cipher.suites", "ssl.enabled.protocols", "ssl.principal.mapping.rules"];
-    let kept = kept.into_iter().filter_map(|key| Some((key.to_owned(), given.kafka.get(key)?.clone())));
+    let kept = OF_DIRECTORY.into_iter().filter_map(|key| Some((key.to_owned(), given.kafka.get(key)?.clone())));
     let given =
         RawConfig { own: [(DIRECTORY.to_owned(), dir.clone())].into(), kafka: kept.collect(), ..RawConfig::default() };
     for_listener(&given, DIRECTORY, false).map(Some)

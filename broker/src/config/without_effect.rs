@@ -2,7 +2,7 @@
 
 use super::of_listener::{OfListener, find_setting, listener_of};
 use super::security::is_kafkas;
-use super::{Config, ConfigError, KafkaListener, RawConfig, listeners};
+use super::{Config, ConfigError, KafkaListener, RawConfig, listeners, tls};
 
 /// Classes that reject requests or limit clients, with what does that here.
 const PLUG_INS: [(&str, &str); 3] = [
@@ -42,6 +42,14 @@ pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<()
         let settings = OfListener::new(given, &listener.name);
         if let Some(class) = settings.get("principal.builder.class").filter(|class| !is_kafkas(class)) {
             return unloadable("principal.builder.class", class, "ssl.principal.mapping.rules names users");
+        }
+        if is_of_directory(listener)
+            && let Some(key) = tls::OF_DIRECTORY.into_iter().find(|key| settings.own(key).is_some())
+        {
+            return Err(ConfigError::BadValue(format!(
+                "listener.name.{}.{key} has no effect on a listener of tls.dir (--tls): set {key}",
+                listener.name.to_lowercase()
+            )));
         }
         let client_auth = if are_all_of_directory { settings.get(CLIENT_AUTH) } else { settings.own(CLIENT_AUTH) };
         if is_of_directory(listener) && client_auth.is_some_and(|value| value.eq_ignore_ascii_case("required")) {

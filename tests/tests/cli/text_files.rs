@@ -68,6 +68,11 @@ fn a_start_that_fails_names_the_cause_and_no_secret() {
         ("a.properties", "listener.name.a.ssl.client.auht=required".to_owned(), "did you mean ssl.client.auth?"),
         ("a.toml", "tls.dir = 'tls'\nkafka.ssl.client.auth = 'required'".to_owned(), "where a password is enough"),
         ("a.properties", "listener.name.PLAINTEXT.ssl.client.auth=required".to_owned(), "no effect with capitals"),
+        (
+            "a.toml",
+            "tls.dir = 'tls'\nkafka.listener.name.sasl_ssl.ssl.enabled.protocols = 'TLSv1.3'".to_owned(),
+            "set ssl.enabled.protocols",
+        ),
         ("a.properties", "#".repeat(5 << 20), "larger than the limit of 4 MiB"),
     ] {
         let mut command = Command::new("timeout");
