@@ -214,9 +214,9 @@ fn mechanism(name: &str) -> Result<SaslMechanism, String> {
 /// Rejects classes that would have to be loaded. Kafka's own do what Highwater does.
 fn check_classes(settings: &OfListener<'_>, mechanisms: &[SaslMechanism]) -> Result<(), String> {
     for key in LOGIN_CLASSES {
-        let class =
-            mechanisms.iter().find_map(|one| settings.of_mechanism(one.name(), key)).or_else(|| settings.get(key));
-        if let Some(class) = class.filter(|class| !is_kafkas(class)) {
+        let mut classes =
+            mechanisms.iter().filter_map(|one| settings.of_mechanism(one.name(), key).or_else(|| settings.get(key)));
+        if let Some(class) = classes.find(|class| !is_kafkas(class)) {
             return Err(format!("{key} {class} cannot be loaded, because there is no JVM here; remove it"));
         }
     }
@@ -326,6 +326,16 @@ mod tests {
             let error = users(&given(&[(key, value)])).expect_err(reason);
             assert!(error.starts_with("listener SASL_SSL: ") && error.contains(reason), "{error}");
         }
+    }
+
+    /// Kafka's own class for one mechanism hid a foreign one for the next.
+    #[test]
+    fn the_class_of_each_mechanism_is_checked() {
+        let kafka = [
+            ("listener.name.sasl_ssl.scram-sha-512.sasl.server.callback.handler.class", "org.apache.kafka.A"),
+            ("listener.name.sasl_ssl.plain.sasl.server.callback.handler.class", "a.B"),
+        ];
+        assert!(users(&given(&kafka)).expect_err("a foreign class").contains("a.B cannot be loaded"));
     }
 
     #[test]
