@@ -112,7 +112,9 @@ pub(super) fn for_peers(given: &RawConfig) -> Result<Option<TlsSettings>, Config
 /// Returns where the CAs are that a listener trusts.
 pub(super) fn authorities(given: &RawConfig, listener: &str) -> Result<Option<PemSource>, ConfigError> {
     let settings = OfListener::new(given, listener);
-    if let Some(text) = settings.secret("ssl.truststore.certificates")? {
+    let has_own_file =
+        settings.own("ssl.truststore.location").is_some() && settings.own("ssl.truststore.certificates").is_none();
+    if let Some(text) = settings.secret("ssl.truststore.certificates")?.filter(|_| !has_own_file) {
         return Ok(Some(PemSource::Inline(text.text().to_owned())));
     }
     let file = settings.get("ssl.truststore.location").or_else(|| given.own.get(DIRECTORY).map(String::as_str));
@@ -196,6 +198,17 @@ mod tests {
         assert_eq!(found.client_auth, ClientAuth::None);
         assert_eq!(found.protocols, ["TLSv1.2", "TLSv1.3"]);
         assert!(!format!("{found:?}").contains("secret"));
+    }
+
+    /// The listener trusted the CAs of all listeners, and not its own.
+    #[test]
+    fn the_trust_store_of_a_listener_wins_over_general_certificates() {
+        let found = settings(&[
+            ("ssl.keystore.location", "/all.pem"),
+            ("ssl.truststore.certificates", "of all"),
+            ("listener.name.outside.ssl.truststore.location", "/outside.pem"),
+        ]);
+        assert_eq!(found.expect("good").authorities, Some(PemSource::File("/outside.pem".into(), "ca.crt")));
     }
 
     /// Clients who logged in were rejected without a certificate, which Kafka does not want from them.
