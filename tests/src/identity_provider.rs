@@ -143,15 +143,18 @@ fn answer(stream: TcpStream, config: Arc<ServerConfig>, reply: Reply) -> io::Res
     stream.set_read_timeout(Some(DEADLINE))?;
     let connection = ServerConnection::new(config).map_err(io::Error::other)?;
     let mut stream = BufReader::new(StreamOwned::new(connection, stream));
-    let mut line = String::new();
+    let (mut line, mut names_program) = (String::new(), false);
     while line != "\r\n" {
         line.clear();
         if stream.read_line(&mut line)? == 0 {
             return Ok(());
         }
+        names_program |= line.to_lowercase().starts_with("user-agent:");
     }
     let head = |status: &str, more: &str| format!("HTTP/1.1 {status}\r\n{more}\r\n\r\n");
     match reply {
+        // As the common rules of AWS WAF do.
+        _ if !names_program => stream.get_mut().write_all(head("403 Forbidden", "Content-Length: 0").as_bytes())?,
         Reply::Keys(text) => {
             let head = head("200 OK", &format!("Content-Length: {}", text.len()));
             stream.get_mut().write_all((head + &text).as_bytes())?;

@@ -9,7 +9,7 @@ use highwater_keystore::tokens::KEY_SET_BYTES;
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::Bytes;
 use hyper::client::conn::http1;
-use hyper::header::{ACCEPT, HOST};
+use hyper::header::{ACCEPT, HOST, USER_AGENT};
 use hyper::{Request, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
@@ -23,6 +23,8 @@ use crate::limits::KEY_FILE_TIME;
 use crate::server::certificate::config_for_servers;
 
 const HTTPS: u16 = 443;
+/// Firewalls in front of identity providers reject requests that name no program.
+const PROGRAM: &str = concat!("highwater/", env!("CARGO_PKG_VERSION"));
 
 /// Returns the text that describes the keys.
 pub(super) async fn read(settings: &TokenSettings) -> Result<Bytes, String> {
@@ -68,7 +70,7 @@ async fn fetch(url: &Uri, settings: &TokenSettings) -> Result<Bytes, String> {
     connected.spawn(connection);
     let path = url.path_and_query().map_or("/", |path| path.as_str());
     let request = Request::get(path).header(HOST, authority.as_str()).header(ACCEPT, "application/json");
-    let request = request.body(Empty::<Bytes>::new()).map_err(|error| error.to_string())?;
+    let request = request.header(USER_AGENT, PROGRAM).body(Empty::<Bytes>::new()).map_err(|error| error.to_string())?;
     let response = sender.send_request(request).await.map_err(unreadable)?;
     match response.status() {
         StatusCode::OK => {}
