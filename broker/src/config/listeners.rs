@@ -427,6 +427,29 @@ mod tests {
         assert!(error.starts_with("listener CONTROLLER uses SASL_PLAINTEXT: nodes know each other by"), "{error}");
     }
 
+    /// These settings were accepted without a word.
+    #[test]
+    fn ignored_settings_for_certificates_of_clients_are_reported() {
+        for (has_directory, key, value, is_ignored) in [
+            (true, "ssl.truststore.location", "/other.crt", true),
+            (true, "ssl.truststore.certificates", "text", true),
+            (true, "ssl.client.auth", "none", true),
+            (true, "ssl.client.auth", "requested", false),
+            (false, "ssl.client.auth", "required", true),
+            (false, "listener.name.plaintext.ssl.client.auth", "required", true),
+            (false, "ssl.client.auth", "none", false),
+        ] {
+            let mut given = RawConfig::default();
+            given.kafka.insert(key.to_owned(), value.to_owned());
+            if has_directory {
+                given.own.insert("tls.dir".to_owned(), "/tls".to_owned());
+            }
+            let listeners = for_clients(&given, &ThisHost { name: "hw-1", is_alone: true }).expect("good");
+            let warnings = crate::config::without_effect::ignored_for_certificates(&given, &listeners);
+            assert_eq!(warnings.len(), usize::from(is_ignored), "{key}={value}: {warnings:?}");
+        }
+    }
+
     #[test]
     fn addresses_that_no_client_can_use_are_rejected() {
         for (own, kafka, reason) in [

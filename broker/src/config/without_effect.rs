@@ -11,6 +11,8 @@ const PLUG_INS: [(&str, &str); 3] = [
     ("client.quota.callback.class", "`highwater quota` limits clients"),
 ];
 const CLIENT_AUTH: &str = "ssl.client.auth";
+const TRUST_STORE: [&str; 2] = ["ssl.truststore.location", "ssl.truststore.certificates"];
+const TOKEN_KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
 
 /// Rejects settings without which the node would allow what they forbid.
 pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<(), ConfigError> {
@@ -36,7 +38,6 @@ pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<()
     }
 
     // The listeners of `tls.dir` take a password in place of a certificate.
-    let is_of_directory = |one: &KafkaListener| one.login.as_ref().is_some_and(|login| login.accepts_certificates);
     let are_all_of_directory = listeners.iter().all(is_of_directory);
     for listener in listeners {
         let settings = OfListener::new(given, &listener.name);
@@ -62,6 +63,48 @@ pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<()
     Ok(())
 }
 
+fn is_of_directory(listener: &KafkaListener) -> bool {
+    listener.login.as_ref().is_some_and(|login| login.accepts_certificates)
+}
+
+/// Returns a warning for each setting about the certificates of clients that a listener ignores.
+pub(super) fn ignored_for_certificates(given: &RawConfig, listeners: &[KafkaListener]) -> Vec<String> {
+    let has_tls = listeners.iter().any(|listener| listener.tls.is_some());
+    let mut warnings = Vec::new();
+    for listener in listeners {
+        let (name, settings) = (&listener.name, OfListener::new(given, &listener.name));
+        // The general setting is meant for the listeners with TLS, if there are any.
+        let is_meant = listener.tls.is_some() || !has_tls;
+        let client_auth = if is_meant { settings.get(CLIENT_AUTH) } else { settings.own(CLIENT_AUTH) };
+        let client_auth = client_auth.map(str::to_lowercase);
+        if listener.tls.is_none() && client_auth.as_deref() == Some("required") {
+            warnings.push(format!(
+                "{CLIENT_AUTH}=required has no effect on listener {name}, which has no TLS: its clients need no certificate"
+            ));
+        }
+        if !is_of_directory(listener) {
+            continue;
+        }
+
+        if let Some(value) = client_auth.filter(|value| value != "requested") {
+            warnings.push(format!(
+                "{CLIENT_AUTH}={value} has no effect on listener {name} of tls.dir (--tls): clients log in there with a \
+                 certificate or a password"
+            ));
+        }
+
+        // The trust store also names the CA of an identity provider.
+        let token_keys = settings.of_mechanism("OAUTHBEARER", TOKEN_KEYS).or_else(|| settings.get(TOKEN_KEYS));
+        let has_provider = token_keys.is_some_and(|address| address.starts_with("https:"));
+        if !has_provider && let Some(key) = TRUST_STORE.into_iter().find(|key| settings.get(key).is_some()) {
+            warnings.push(format!(
+                "{key} has no effect on listener {name} of tls.dir (--tls): it trusts the CAs in ca.crt of that directory"
+            ));
+        }
+    }
+    warnings
+}
+
 impl Config {
     /// Logs the known settings that have no effect, unless they have their default.
     pub(super) fn log_settings_without_effect(&self) {
@@ -71,6 +114,11 @@ impl Config {
         let names: Vec<&str> = self.kafka_settings.iter().filter(is_ignored).map(|(key, _)| key.as_str()).collect();
         if !names.is_empty() {
             tracing::info!(names = %names.join(" "), "ignoring settings that have no effect in Highwater");
+        }
+
+        let given = RawConfig { kafka: self.kafka_settings.clone(), ..RawConfig::default() };
+        for warning in ignored_for_certificates(&given, &self.listeners) {
+            tracing::warn!("{warning}");
         }
     }
 
