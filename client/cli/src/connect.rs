@@ -51,6 +51,9 @@ pub(crate) struct Connect {
     /// The properties, read once: the file may be a pipe.
     #[arg(skip)]
     read: Arc<OnceLock<ClientProperties>>,
+    /// Set after the warning of unused properties, which is printed once.
+    #[arg(skip)]
+    warned: Arc<OnceLock<()>>,
 }
 
 impl Connect {
@@ -89,7 +92,34 @@ impl Connect {
         for (key, value) in of_flags.iter().filter(|(key, _)| is_in(Client::properties(), key)) {
             builder = builder.set(key, value).map_err(usage)?;
         }
+        self.warn_of_unused_security(&builder)?;
         Ok(builder)
+    }
+
+    /// As in Kafka's clients, properties for TLS and for the login turn on neither.
+    fn warn_of_unused_security(&self, builder: &ClientBuilder) -> Result<(), Failure> {
+        let properties = self.properties()?;
+        let mut warnings = Vec::new();
+        for (prefix, is_used, advice) in [
+            ("ssl.", builder.has_tls(), "connects without TLS: set security.protocol to SSL or SASL_SSL"),
+            (
+                "sasl.",
+                builder.has_login(),
+                "sends no password or token: set security.protocol to SASL_SSL or SASL_PLAINTEXT",
+            ),
+        ] {
+            if !is_used
+                && let Some((key, _)) =
+                    properties.all().find(|(key, value)| key.starts_with(prefix) && !value.is_empty())
+            {
+                warnings.push(format!("highwater: {key} has no effect, and this command {advice}"));
+            }
+        }
+
+        if !warnings.is_empty() && self.warned.set(()).is_ok() {
+            eprintln!("{}", warnings.join("\n"));
+        }
+        Ok(())
     }
 
     /// Rejects flags that would be ignored. Variables are set for many commands, so they may be unused.

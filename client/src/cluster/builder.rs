@@ -182,6 +182,22 @@ impl ClientBuilder {
         Ok(self)
     }
 
+    /// Whether a setting or the bootstrap list turns on TLS.
+    #[doc(hidden)]
+    pub fn has_tls(&self) -> bool {
+        self.settings.tls.is_enabled() || self.protocol_of_bootstrap().is_some_and(Protocol::has_tls)
+    }
+
+    /// Whether a setting or the bootstrap list turns on the login.
+    #[doc(hidden)]
+    pub fn has_login(&self) -> bool {
+        self.settings.sasl.is_enabled() || self.protocol_of_bootstrap().is_some_and(Protocol::has_login)
+    }
+
+    fn protocol_of_bootstrap(&self) -> Option<Protocol> {
+        Bootstrap::parse(&self.bootstrap).ok()?.protocol
+    }
+
     /// Turns on TLS and the login if the protocol has them. What was asked for otherwise stays.
     fn add_protocol(&mut self, protocol: Option<Protocol>) {
         if protocol.is_some_and(Protocol::has_tls) {

@@ -150,3 +150,18 @@ fn an_address_may_have_a_limit_of_its_own() {
     let locked = open.run(&["cluster", "config", "--set", &format!("{LIMITS}=127.0.0.1:0")], "");
     assert!(locked.code != OK && locked.stderr.contains("from a loopback address"), "{}", locked.stderr);
 }
+
+/// The command connected anonymously and without TLS, and did not say so.
+#[test]
+fn properties_for_security_without_a_protocol_cause_a_warning() {
+    let broker = TestBroker::new();
+    let login = format!("sasl.jaas.config={PLAIN} username=\"a\" password=\"s3cret\";");
+    for (property, warning) in [
+        ("sasl.username=a", "sasl.username has no effect"),
+        (login.as_str(), "sasl.jaas.config has no effect"),
+        ("ssl.ca.location=ca.crt", "connects without TLS"),
+    ] {
+        let said = broker.ok(&["topics", "-X", property], "").stderr;
+        assert!(said.matches(warning).count() == 1 && !said.contains("s3cret"), "{said}");
+    }
+}
