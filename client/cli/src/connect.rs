@@ -229,6 +229,20 @@ impl Connect {
         Ok(self.properties()?.get(name).map(str::to_owned))
     }
 
+    /// Returns the value of an option that is also a property: that of `-X`, or else of the flag, or else of the file.
+    pub(crate) fn flag_or_property<T>(
+        &self,
+        flag: Option<T>,
+        name: &str,
+        parse: fn(&str) -> Result<T, String>,
+    ) -> Result<Option<T>, Failure> {
+        let properties = self.properties()?;
+        if flag.is_some() && properties.of_flags.iter().all(|(key, _)| key != name) {
+            return Ok(flag);
+        }
+        properties.get(name).map(parse).transpose().map_err(Failure::Usage)
+    }
+
     fn properties(&self) -> Result<&ClientProperties, Failure> {
         if let Some(properties) = self.read.get() {
             return Ok(properties);

@@ -165,3 +165,18 @@ fn properties_for_security_without_a_protocol_cause_a_warning() {
         assert!(said.matches(warning).count() == 1 && !said.contains("s3cret"), "{said}");
     }
 }
+
+/// The benchmark measured `acks=all` without compression, whatever the properties said.
+#[test]
+fn bench_produce_honours_properties() {
+    let broker = TestBroker::new();
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = save(dir.path(), "client.properties", "acks=1\ncompression.type=lz4\n");
+    let bench = ["bench", "produce", "--for", "100ms", "--batch-size", "2k", "--json", "--command-config", &file];
+    for (more, acks, codec) in
+        [(&["--acks", "all"][..], -1, "lz4"), (&["--codec", "gzip", "-X", "compression.type=zstd"], 1, "zstd")]
+    {
+        let report = broker.ok(&[&bench[..], more].concat(), "").objects().remove(0);
+        assert_eq!((report["acks"].as_i64(), report["codec"].as_str()), (Some(acks), Some(codec)), "{report}");
+    }
+}

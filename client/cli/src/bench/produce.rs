@@ -26,6 +26,8 @@ use crate::failure::Failure;
 use crate::progress::Progress;
 use crate::units;
 
+/// Kafka's number for `acks=all`.
+const ALL_REPLICAS: i16 = -1;
 /// The timeout in the requests.
 const TIMEOUT_MS: i32 = 30_000;
 /// The correlation id in a request frame, after the length, the API key and the version.
@@ -51,9 +53,9 @@ pub struct ProduceArguments {
     /// Send batches of this size, one per request.
     #[arg(long, default_value = "65536", value_parser = units::size)]
     batch_size: usize,
-    /// Wait for no replica (0), the leader (1) or a majority of the replicas (all).
-    #[arg(long, default_value = "all", value_parser = acks, allow_negative_numbers = true)]
-    acks: i16,
+    /// Wait for no replica (0), the leader (1) or a majority of the replicas (all, the default).
+    #[arg(long, value_parser = acks, allow_negative_numbers = true)]
+    acks: Option<i16>,
     /// Keep this many requests in flight on each connection.
     #[arg(long, default_value_t = 5, value_parser = units::number::<usize>(1))]
     depth: usize,
@@ -69,9 +71,9 @@ pub struct ProduceArguments {
     /// Send this many records per second over all connections (default: as many as possible).
     #[arg(long, value_name = "N/s", value_parser = units::rate)]
     rate: Option<f64>,
-    /// Compress with none, gzip, snappy, lz4 or zstd.
-    #[arg(long, default_value = "none", value_parser = codec)]
-    codec: Compression,
+    /// Compress with none (the default), gzip, snappy, lz4 or zstd.
+    #[arg(long, value_parser = codec)]
+    codec: Option<Compression>,
     /// Delete the topic afterwards if this run created it. Without it, `bench consume` can read the records.
     #[arg(long)]
     delete: bool,
@@ -80,8 +82,28 @@ pub struct ProduceArguments {
     json: bool,
 }
 
+impl ProduceArguments {
+    /// Applies the client properties that stand for options.
+    fn with_properties(&self) -> Result<Self, Failure> {
+        Ok(Self {
+            acks: self.connect.flag_or_property(self.acks, "acks", acks)?,
+            codec: self.connect.flag_or_property(self.codec, "compression.type", codec)?,
+            ..self.clone()
+        })
+    }
+
+    fn acks(&self) -> i16 {
+        self.acks.unwrap_or(ALL_REPLICAS)
+    }
+
+    fn codec(&self) -> Compression {
+        self.codec.unwrap_or(Compression::None)
+    }
+}
+
 /// Runs `bench produce`.
 pub(super) fn run(arguments: &ProduceArguments) -> Result<(), Failure> {
+    let arguments = &arguments.with_properties()?;
     let (connect, name) = (&arguments.connect, &arguments.topic);
     let is_new = crate::block_on(topic::create(connect, name, arguments.partitions, arguments.replication))?;
     if is_new && arguments.delete {
@@ -145,8 +167,8 @@ fn settings(
 ) -> Map<String, Value> {
     let settings = json!({
         "topic": arguments.topic, "partitions": topic.leaders.len(), "record_bytes": arguments.record_size,
-        "batch_bytes": batch, "batch_records": records, "acks": arguments.acks, "depth": arguments.depth,
-        "connections": arguments.connections, "codec": arguments.codec.name(), "rate_per_second": arguments.rate,
+        "batch_bytes": batch, "batch_records": records, "acks": arguments.acks(), "depth": arguments.depth,
+        "connections": arguments.connections, "codec": arguments.codec().name(), "rate_per_second": arguments.rate,
         "api_version": version,
     });
     match settings {
@@ -158,7 +180,7 @@ fn settings(
 /// Builds a batch of about the requested size, and returns it with its number of records: at least one, and no more
 /// than `--rate` allows in the whole run.
 fn batch(arguments: &ProduceArguments) -> Result<(Bytes, u64), Failure> {
-    let mut builder = BatchBuilder::new(arguments.codec);
+    let mut builder = BatchBuilder::new(arguments.codec());
     let timestamp = crate::now_ms();
     let mut noise = Noise(0x9e37_79b9_7f4a_7c15);
     let records_of_run = arguments.rate.map_or(f64::INFINITY, |rate| rate * arguments.duration.as_secs_f64());
@@ -285,7 +307,7 @@ impl<'a> Load<'a> {
         }
         let mut parts = [IoSlice::new(&request.head), IoSlice::new(&self.batch), IoSlice::new(&request.tail)];
         self.wire.write(&mut parts)?;
-        if self.arguments.acks == 0 {
+        if self.arguments.acks() == 0 {
             // There is no response, so written requests count. `wait_for_broker` waits until the broker has read them.
             self.count(due, None);
         } else {
@@ -323,7 +345,7 @@ impl<'a> Load<'a> {
 
     /// With `acks=0`, waits until the broker has read all requests. It handles them in order, so the answer to one more request is enough.
     fn wait_for_broker(&mut self) -> Result<(), Failure> {
-        if self.arguments.acks == 0 && self.tally.requests > 0 {
+        if self.arguments.acks() == 0 && self.tally.requests > 0 {
             self.wire.call(&MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() })?;
             self.tally.ended = self.tally.ended.max(Some(Instant::now()));
         }
@@ -351,7 +373,7 @@ fn prepare(
         topic_id: if by_id { topic.id } else { uuid::Uuid::nil() },
         partition_data: vec![partition],
     };
-    let acks = arguments.acks;
+    let acks = arguments.acks();
     let request = ProduceRequest { transactional_id: None, acks, timeout_ms: TIMEOUT_MS, topic_data: vec![data] };
     let chunks = frame::request(0, CLIENT_ID, &request, version).map_err(|error| Failure::error(error.to_string()))?;
     let whole = frame::concatenated(&chunks);
@@ -371,7 +393,7 @@ pub(super) fn acks(text: &str) -> Result<i16, String> {
     match text.to_ascii_lowercase().as_str() {
         "0" => Ok(0),
         "1" => Ok(1),
-        "all" | "-1" => Ok(-1),
+        "all" | "-1" => Ok(ALL_REPLICAS),
         _ => Err(format!("acks {text}: write 0, 1 or all")),
     }
 }
