@@ -93,6 +93,10 @@ struct Authority {
 /// Creates what is missing, and prints what it did.
 pub fn run(arguments: &CertificatesArguments) -> Result<(), CertificatesError> {
     check_names(arguments)?;
+    if !arguments.host.is_empty() && arguments.nodes.is_empty() && !arguments.renewal.renew {
+        eprintln!("highwater: --host has no effect without --nodes or --renew: only certificates of nodes have hosts");
+    }
+
     let dir = &arguments.dir;
     arguments.renewal.run(dir, &arguments.host)?;
     std::fs::create_dir_all(dir).map_err(|source| CertificatesError::File { path: dir.clone(), source })?;

@@ -180,3 +180,22 @@ fn bench_produce_honours_properties() {
         assert_eq!((report["acks"].as_i64(), report["codec"].as_str()), (Some(acks), Some(codec)), "{report}");
     }
 }
+
+/// These were ignored, or selected nothing, without a word.
+#[test]
+fn options_without_effect_cause_a_warning() {
+    let broker = TestBroker::new();
+    let dir = tempfile::tempdir().expect("a directory");
+    let tls = dir.path().to_str().expect("text");
+    broker.ok(&["topic", "create", "t"], "");
+    for (arguments, warning) in [
+        (&["consume", "t", "-e", "-X", "auto.offset.reset=latest"][..], "use --offset end"),
+        (&["group", "list", "--state", "nonsense"], "use one of Stable"),
+        (&["group", "list", "--type", "nonsense"], "use one of classic"),
+        (&["certificates", tls, "--client", "app", "--host", "broker.example"], "--host has no effect"),
+        (&["certificates", tls, "--new-ca", "--host", "broker.example"], "--host has no effect"),
+    ] {
+        let said = broker.ok(arguments, "").stderr;
+        assert!(said.contains(warning), "{arguments:?}: {said}");
+    }
+}

@@ -26,6 +26,13 @@ pub(super) async fn run(
     arguments: &ConsumeArguments,
     deadline: Option<Instant>,
 ) -> Result<(), Failure> {
+    let reset = arguments.connect.value_of("auto.offset.reset")?.map(|value| value.to_ascii_lowercase());
+    if matches!(reset.as_deref(), Some("latest" | "largest" | "end"))
+        && matches!(arguments.offset.begin, OffsetSpec::Start)
+    {
+        eprintln!("highwater: without --group, auto.offset.reset does not choose where to begin: use --offset end");
+    }
+
     let selection = select(client, arguments).await?;
     let mut reader = Reader::new(client, arguments, &selection, deadline);
     if reader.limits.records > 0 && !reader.is_at_end() {

@@ -6,6 +6,11 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
 
+/// Kafka's states and types of groups. Other brokers may have more, so another name is no error.
+const STATES: [&str; 8] =
+    ["Stable", "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady", "Dead"];
+const TYPES: [&str; 4] = ["classic", "consumer", "share", "streams"];
+
 /// Arguments of `group list`.
 #[derive(clap::Args, Clone, Debug)]
 pub struct ListArguments {
@@ -24,6 +29,9 @@ pub struct ListArguments {
 
 /// Runs `group list`.
 pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
+    warn_if_unknown("--state", arguments.state.as_deref(), &STATES);
+    warn_if_unknown("--type", arguments.kind.as_deref(), &TYPES);
+
     let matches = |wanted: &Option<String>, own: &str| wanted.as_ref().is_none_or(|one| one.eq_ignore_ascii_case(own));
     let mut groups = super::list_live(&arguments.connect.client().await?.admin()).await?;
     groups.retain(|group| matches(&arguments.state, &group.state) && matches(&arguments.kind, &group.kind));
@@ -37,4 +45,10 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let rows: Vec<_> =
         groups.into_iter().map(|group| vec![group.group, group.state, group.kind, group.protocol_type]).collect();
     output::table(&["GROUP", "STATE", "TYPE", "PROTOCOL"], &rows)
+}
+
+fn warn_if_unknown(flag: &str, value: Option<&str>, known: &[&str]) {
+    if let Some(value) = value.filter(|value| !known.iter().any(|name| name.eq_ignore_ascii_case(value))) {
+        eprintln!("highwater: {flag} {value:?} is unknown: use one of {}", known.join(", "));
+    }
 }
