@@ -151,9 +151,10 @@ mod tests {
             let (n, e) = (encoded([&[0], &public.n[..]].concat()), encoded(public.e));
             let (x, y) = self.elliptic.public_key().as_ref()[1..].split_at(32);
             json!({ "keys": [
-                { "kty": "RSA", "kid": "rsa", "use": "sig", "n": n, "e": e, "x5c": ["MII"] },
+                { "kty": "RSA", "kid": "rsa", "use": "sig", "key_ops": ["verify"], "n": n, "e": e, "x5c": ["MII"] },
                 { "kty": "RSA", "kid": "only RS512", "alg": "RS512", "n": n, "e": e },
                 { "kty": "RSA", "kid": "encrypts", "use": "enc", "n": n, "e": e },
+                { "kty": "RSA", "kid": "wraps", "key_ops": ["wrapKey"], "n": n, "e": e },
                 { "kty": "EC", "kid": "ec", "crv": "P-256", "x": encoded(x), "y": encoded(y) },
                 { "kty": "EC", "kid": "unknown curve", "crv": "secp256k1", "x": encoded(x), "y": encoded(y) },
                 { "kty": "OKP", "kid": "ed", "crv": "Ed25519", "x": encoded(self.edwards.public_key()) },
@@ -296,6 +297,7 @@ mod tests {
             (header("ES256", "rsa"), "not for its algorithm, ES256"),
             (header("RS256", "only RS512"), "not for its algorithm, RS256"),
             (header("RS256", "encrypts"), "is not among those"),
+            (header("RS256", "wraps"), "is not among those"),
             (header("ES256", "unknown curve"), "is not among those"),
             (header("RS256", "of another provider"), "is not among those"),
             (header("RS256", "short"), "RSA key of 1024 bits can be broken"),

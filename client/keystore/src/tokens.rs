@@ -77,6 +77,7 @@ struct Jwk {
     kid: Option<String>,
     #[serde(rename = "use")]
     usage: Option<String>,
+    key_ops: Option<Vec<String>>,
     alg: Option<String>,
     crv: Option<String>,
     n: Option<String>,
@@ -203,6 +204,9 @@ impl Jwk {
     /// Returns the key, if it can sign tokens.
     fn into_key(self) -> Option<Key> {
         if self.usage.is_some_and(|usage| usage != "sig") {
+            return None;
+        }
+        if self.key_ops.is_some_and(|operations| !operations.iter().any(|operation| operation == "verify")) {
             return None;
         }
         // An uncompressed point.
