@@ -50,6 +50,7 @@ fn the_content_type_is_honoured() {
         ("application/json, application/json", record, 415, "several content types"),
         ("application/json-seq", record, 415, "application/x-ndjson"),
         ("application/vnd.kafka.json.v2+json", record, 415, "is not supported"),
+        ("application/cloudevents-batch+json", "[{},{}]", 415, "is not supported"),
         ("multipart/mixed; boundary=x", record, 415, "is not supported"),
         (JSON, r#"{"timestamp":1766686896}"#, 400, "looks like seconds"),
         (JSON, r#"{"headers":{"a":"b"}}"#, 400, "pairs of name and value"),

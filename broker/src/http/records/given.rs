@@ -43,7 +43,11 @@ impl BodyType {
         let lines = headers.get_all(CONTENT_TYPE);
         if whole.contains(',') || lines.iter().any(|line| Some(line) != headers.get(CONTENT_TYPE)) {
             Err(HttpError::unsupported("the request has several content types: send one"))
-        } else if group == "multipart" || suffix == "jsonseq" || name.starts_with("vnd.kafka.") {
+        } else if group == "multipart"
+            || suffix == "jsonseq"
+            || name.starts_with("vnd.kafka.")
+            || name.starts_with("cloudevents-batch")
+        {
             Err(HttpError::unsupported(format!(
                 "the content type {whole} is not supported: send records as application/json or application/x-ndjson, or one \
                  value as application/octet-stream"
