@@ -13,6 +13,13 @@ const PLUG_INS: [(&str, &str); 3] = [
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const TRUST_STORE: [&str; 2] = ["ssl.truststore.location", "ssl.truststore.certificates"];
 const TOKEN_KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
+/// These do not choose the port for other nodes, as they do in Kafka. But they decide whether it has TLS.
+const FOR_PEERS: [&str; 2] = ["inter.broker.listener.name", "security.inter.broker.protocol"];
+
+/// Whether this is a known setting whose value changes nothing.
+pub(super) fn has_no_effect(key: &str) -> bool {
+    !FOR_PEERS.contains(&key) && find_setting(key).is_some_and(|def| def.doc.starts_with("Has no effect"))
+}
 
 /// Rejects settings without which the node would allow what they forbid.
 pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<(), ConfigError> {
@@ -109,7 +116,7 @@ impl Config {
     /// Logs the known settings that have no effect, unless they have their default.
     pub(super) fn log_settings_without_effect(&self) {
         let is_ignored = |(key, value): &(&String, &String)| {
-            find_setting(key).is_some_and(|def| def.doc.starts_with("Has no effect") && def.default != Some(value))
+            has_no_effect(key) && find_setting(key).is_some_and(|def| def.default != Some(value))
         };
         let names: Vec<&str> = self.kafka_settings.iter().filter(is_ignored).map(|(key, _)| key.as_str()).collect();
         if !names.is_empty() {
@@ -126,5 +133,18 @@ impl Config {
     pub(crate) fn has_ignored_peer_login(&self) -> bool {
         let given = RawConfig { kafka: self.kafka_settings.clone(), ..RawConfig::default() };
         self.peer.is_some() && self.peer_tls.is_none() && listeners::has_login_for_peers(&given)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The log called them ignored, and without them the nodes talk to each other without TLS.
+    #[test]
+    fn settings_that_give_nodes_tls_have_an_effect() {
+        assert!(!has_no_effect("inter.broker.listener.name"));
+        assert!(!has_no_effect("security.inter.broker.protocol"));
+        assert!(has_no_effect("sasl.kerberos.service.name"));
     }
 }
