@@ -2,6 +2,7 @@
 
 use highwater_text::providers::{self, Providers};
 
+use super::without_effect::has_no_effect;
 use super::{ConfigError, RawConfig};
 
 impl RawConfig {
@@ -10,9 +11,34 @@ impl RawConfig {
         let providers = Providers::new(&self.kafka);
         self.kafka.retain(|key, _| key == "config.providers" || !providers::is_setting(key));
         for (key, value) in self.own.iter_mut().chain(&mut self.kafka) {
-            *value = providers.resolve(key, value).map_err(ConfigError::BadValue)?;
+            match providers.resolve(key, value) {
+                Ok(resolved) => *value = resolved,
+                // Nothing uses the value, so its text cannot become a password.
+                Err(_) if has_no_effect(key) => {}
+                Err(reason) => return Err(ConfigError::BadValue(reason)),
+            }
         }
         self.providers = providers;
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A secret for delegation tokens from a provider that cannot be loaded stopped the start.
+    #[test]
+    fn only_settings_with_an_effect_need_their_provider() {
+        for (key, is_accepted) in [
+            ("delegation.token.secret.key", true),
+            ("sasl.kerberos.service.name", true),
+            ("security.inter.broker.protocol", false),
+            ("ssl.key.password", false),
+        ] {
+            let mut given = RawConfig::default();
+            given.kafka.insert(key.to_owned(), "${vault:kafka:key}".to_owned());
+            assert_eq!(given.replace_placeholders().is_ok(), is_accepted, "{key}");
+        }
     }
 }
