@@ -165,6 +165,8 @@ pub(crate) fn rules(
 pub(crate) fn check_user(user: &str) -> Result<(), String> {
     let kind = user.split_once(':').map(|(kind, _)| kind.to_lowercase());
     let is_of_certificate = user.contains('=');
+    // A comma after a backslash is a part of a value, as in `O=Example\, Inc.`
+    let has_spaced_parts = user.replace("\\,", "").contains(", ");
     let reason = match kind.as_deref() {
         _ if user.starts_with(USER) || user == WILDCARD => return Ok(()),
         Some("user") => "leave out user:",
@@ -172,7 +174,7 @@ pub(crate) fn check_user(user: &str) -> Result<(), String> {
         _ if user.trim() != user => "remove the spaces around it",
         _ if user.ends_with(WILDCARD) => "* stands for all users only on its own",
         _ if user.contains(',') && !is_of_certificate => "each ACL names one user",
-        _ if user.contains(", ") && is_of_certificate => "the name in a certificate has no spaces after its commas",
+        _ if has_spaced_parts && is_of_certificate => "the name in a certificate has no spaces after its commas",
         _ => return Ok(()),
     };
     Err(format!("{user:?} names no user: {reason}. If a user has just this name, write {:?}", principal(user)))
@@ -248,6 +250,13 @@ mod tests {
         for wrong in ["orders", "topic", "topic:", "cluster:x", "any:x", "topic:a,b", "topic:a*b", "topic:a b"] {
             assert!(wrong.parse::<Resource>().is_err(), "{wrong}");
         }
+    }
+
+    /// The name of a company was refused as a mistake.
+    #[test]
+    fn a_value_in_the_name_of_a_certificate_may_have_a_comma() {
+        assert_eq!(check_user(r"CN=billing,O=Example\, Inc.,C=US"), Ok(()));
+        assert!(check_user(r"CN=billing, O=Example\, Inc.").is_err());
     }
 
     #[test]
