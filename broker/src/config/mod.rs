@@ -11,6 +11,7 @@ mod environment;
 mod file;
 mod first_topics;
 mod first_users;
+mod host_limits;
 mod http;
 mod image_variables;
 mod kafka_only;
@@ -120,6 +121,8 @@ pub struct Config {
     pub dir: PathBuf,
     /// A mounted volume that is not used, because the node has data in another directory.
     pub unused_volume: Option<PathBuf>,
+    /// Hosts in `max.connections.per.ip.overrides` that had no address at the start.
+    pub unresolved_hosts: Vec<String>,
     /// Topics to create if they do not exist.
     pub first_topics: Vec<FirstTopic>,
     /// Settings that only Apache Kafka knows.
@@ -299,6 +302,7 @@ impl Config {
         }
         let mut given = given;
         given.replace_placeholders()?;
+        let unresolved_hosts = given.resolve_limited_hosts();
         // Clients can see Kafka's settings of a broker, and this one.
         given.kafka.extend(given.own.remove_entry(ENFORCE));
         for (key, value) in &mut given.kafka {
@@ -338,6 +342,7 @@ impl Config {
             future_peer,
             dir,
             unused_volume,
+            unresolved_hosts,
             first_topics: first_topics::parse_first_topics(&own("cluster.topics").unwrap_or_default())?,
             listeners,
             security: SecuritySettings::read(&given)?,
@@ -371,6 +376,9 @@ impl Config {
         self.security.log_warnings(&self.listeners);
         self.log_unused_listeners();
         self.log_http_warnings();
+        for host in &self.unresolved_hosts {
+            tracing::warn!(%host, "ignoring a host in max.connections.per.ip.overrides whose name does not resolve");
+        }
         if let Some(volume) = &self.unused_volume {
             tracing::warn!(
                 dir = %self.dir.display(), volume = %volume.display(),
@@ -528,6 +536,17 @@ mod tests {
         assert_eq!(error.to_string(), "unknown configuration key num.partition; did you mean num.partitions?");
         let own = RawConfig { own: BTreeMap::from([("node.dri".to_owned(), "x".to_owned())]), ..RawConfig::default() };
         assert!(Config::resolve(own).expect_err("unknown").to_string().contains("node.dir"));
+    }
+
+    /// A host name stopped the start.
+    #[test]
+    fn hosts_with_a_limit_are_resolved() {
+        const LIMITS: &str = "max.connections.per.ip.overrides";
+        // The second name fails without a request to a name server.
+        let config = Config::resolve(kafka(LIMITS, "localhost:7, no\0host:0,[::2]:5,10.0.0.7:0")).expect("good");
+        let list = &config.kafka_settings[LIMITS];
+        assert!(list.contains("127.0.0.1:7,") && list.ends_with(":7,[::2]:5,10.0.0.7:0"), "{list}");
+        assert_eq!(config.unresolved_hosts, ["no\0host"]);
     }
 
     #[test]

@@ -115,9 +115,9 @@ pub fn check(def: &ConfigDef, value: &str) -> Result<(), String> {
         _ if def.name.ends_with(".replication.throttled.replicas") && !is_replica_list(value) => {
             wrong("Value must be *, or a comma-separated list of partition:broker")
         }
-        _ if def.name == ADDRESS_LIMITS && address_limits(value).any(|item| item.is_none()) => {
-            wrong("Value must be a comma-separated list of IP_ADDRESS:COUNT; host names are not supported")
-        }
+        _ if def.name == ADDRESS_LIMITS && address_limits(value).any(|item| item.is_none()) => wrong(
+            "Value must be a comma-separated list of IP_ADDRESS:COUNT; host names work only in the configuration of a node",
+        ),
         _ if def.name == "remote.storage.enable" && value.trim().eq_ignore_ascii_case("true") => {
             wrong("tiered storage is not supported yet")
         }

@@ -1,0 +1,43 @@
+//! Replaces the host names in `max.connections.per.ip.overrides` by their addresses, once at the start, as Kafka does.
+
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+
+use highwater_core::config::address_limits::ADDRESS_LIMITS;
+
+use super::RawConfig;
+
+impl RawConfig {
+    /// Removes the hosts that have no address, and returns their names.
+    pub(super) fn resolve_limited_hosts(&mut self) -> Vec<String> {
+        let Some(list) = self.kafka.get_mut(ADDRESS_LIMITS) else { return Vec::new() };
+        let mut items: Vec<String> = Vec::new();
+        let mut unresolved: Vec<String> = Vec::new();
+        for item in list.split(',') {
+            let Some((host, limit)) = host_and_limit(item) else {
+                items.push(item.to_owned());
+                continue;
+            };
+            match (host, 0_u16).to_socket_addrs() {
+                Ok(addresses) => items.extend(addresses.map(|address| with_limit(address, limit))),
+                Err(_) => unresolved.push(host.to_owned()),
+            }
+        }
+        *list = items.join(",");
+        unresolved
+    }
+}
+
+/// Returns `None` for an item with an IP address, and for one that the check of the setting rejects.
+fn host_and_limit(item: &str) -> Option<(&str, usize)> {
+    let (host, limit) = item.split_once(':')?;
+    let (host, limit) = (host.trim(), limit.trim().parse::<usize>().ok()?);
+    let is_name = !host.is_empty() && !host.starts_with('[') && host.parse::<IpAddr>().is_err();
+    is_name.then_some((host, limit))
+}
+
+fn with_limit(address: SocketAddr, limit: usize) -> String {
+    match address.ip() {
+        IpAddr::V4(address) => format!("{address}:{limit}"),
+        IpAddr::V6(address) => format!("[{address}]:{limit}"),
+    }
+}
