@@ -123,6 +123,8 @@ pub struct Config {
     pub unused_volume: Option<PathBuf>,
     /// Hosts in `max.connections.per.ip.overrides` that had no address at the start.
     pub unresolved_hosts: Vec<String>,
+    /// Names of passwords for TLS that are not used, and whose placeholder cannot be replaced.
+    pub unresolved_passwords: Vec<String>,
     /// Topics to create if they do not exist.
     pub first_topics: Vec<FirstTopic>,
     /// Settings that only Apache Kafka knows.
@@ -187,6 +189,8 @@ pub struct RawConfig {
     pub foreign: KafkaOnlySettings,
     /// The config providers, once all sources are read.
     pub providers: highwater_text::providers::Providers,
+    /// Passwords for TLS whose placeholder cannot be replaced, with the reason. Reading one of them is an error.
+    pub unresolved_passwords: BTreeMap<String, String>,
 }
 
 /// The values may be passwords.
@@ -364,6 +368,7 @@ impl Config {
             unsynced_max_bytes: long("log.unsynced.max.bytes"),
             journal_file_bytes: long("log.journal.file.bytes"),
             scrub_bytes_per_second: long("log.scrub.bytes.per.second"),
+            unresolved_passwords: given.unresolved_passwords.into_keys().collect(),
             foreign: given.foreign,
             kafka_settings: without_passwords(given.kafka),
         })
@@ -376,6 +381,9 @@ impl Config {
         self.security.log_warnings(&self.listeners);
         self.log_unused_listeners();
         self.log_http_warnings();
+        for setting in &self.unresolved_passwords {
+            tracing::warn!(%setting, "ignoring an unused password whose placeholder cannot be replaced");
+        }
         for host in &self.unresolved_hosts {
             tracing::warn!(%host, "ignoring a host in max.connections.per.ip.overrides whose name does not resolve");
         }
@@ -547,6 +555,20 @@ mod tests {
         let list = &config.kafka_settings[LIMITS];
         assert!(list.contains("127.0.0.1:7,") && list.ends_with(":7,[::2]:5,10.0.0.7:0"), "{list}");
         assert_eq!(config.unresolved_hosts, ["no\0host"]);
+    }
+
+    /// Such a password stopped the start of a node without TLS.
+    #[test]
+    fn a_placeholder_in_a_password_is_rejected_only_with_tls() {
+        for key in ["ssl.keystore.password", "ssl.truststore.password", "listener.name.ssl.ssl.key.password"] {
+            let mut given = kafka(key, "${X}");
+            assert_eq!(Config::resolve(given.clone()).expect("no TLS").unresolved_passwords, [key]);
+
+            given.define("listeners", "SSL://127.0.0.1:0");
+            given.define("ssl.keystore.location", "/store.p12");
+            let error = Config::resolve(given).expect_err("TLS").to_string();
+            assert!(error.starts_with(&format!("{key}: the value has a placeholder")), "{error}");
+        }
     }
 
     #[test]

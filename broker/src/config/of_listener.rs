@@ -70,6 +70,9 @@ impl<'a> OfListener<'a> {
     /// Returns a secret, which may be in a file.
     pub(super) fn secret(&self, key: &str) -> Result<Option<Password>, ConfigError> {
         for key in [format!("{}{key}", self.prefix), key.to_owned()] {
+            if let Some(reason) = self.given.unresolved_passwords.get(&key) {
+                return Err(ConfigError::BadValue(reason.clone()));
+            }
             if let Some(value) = self.given.kafka.get(&key).filter(|value| !value.trim().is_empty()) {
                 return Ok(Some(Password::new(value.trim())));
             }

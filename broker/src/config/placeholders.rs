@@ -5,6 +5,9 @@ use highwater_text::providers::{self, Providers};
 use super::without_effect::has_no_effect;
 use super::{ConfigError, RawConfig};
 
+/// These are read only by `OfListener::secret`, and only where TLS is used.
+const TLS_PASSWORDS: [&str; 3] = ["ssl.key.password", "ssl.keystore.password", "ssl.truststore.password"];
+
 impl RawConfig {
     /// Also removes the settings of single providers, which are not in the table of settings.
     pub(super) fn replace_placeholders(&mut self) -> Result<(), ConfigError> {
@@ -15,6 +18,9 @@ impl RawConfig {
                 Ok(resolved) => *value = resolved,
                 // Nothing uses the value, so its text cannot become a password.
                 Err(_) if has_no_effect(key) => {}
+                Err(reason) if TLS_PASSWORDS.iter().any(|name| key.ends_with(*name)) => {
+                    self.unresolved_passwords.insert(key.clone(), reason);
+                }
                 Err(reason) => return Err(ConfigError::BadValue(reason)),
             }
         }
@@ -34,7 +40,7 @@ mod tests {
             ("delegation.token.secret.key", true),
             ("sasl.kerberos.service.name", true),
             ("security.inter.broker.protocol", false),
-            ("ssl.key.password", false),
+            ("sasl.jaas.config", false),
         ] {
             let mut given = RawConfig::default();
             given.kafka.insert(key.to_owned(), "${vault:kafka:key}".to_owned());
