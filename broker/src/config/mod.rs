@@ -380,6 +380,7 @@ impl Config {
         self.log_settings_without_effect();
         self.security.log_warnings(&self.listeners);
         self.log_unused_listeners();
+        self.log_unused_principal_builders();
         self.log_http_warnings();
         for setting in &self.unresolved_passwords {
             tracing::warn!(%setting, "ignoring an unused password whose placeholder cannot be replaced");
@@ -392,6 +393,15 @@ impl Config {
                 dir = %self.dir.display(), volume = %volume.display(),
                 "the volume is not used, because the node has data in another directory; to use the volume, stop the node and copy the data there"
             );
+        }
+    }
+
+    /// Logs foreign classes for the names of users. One that would decide anything has stopped the start.
+    fn log_unused_principal_builders(&self) {
+        for (setting, class) in &self.kafka_settings {
+            if setting.ends_with("principal.builder.class") && !class.is_empty() && !security::is_kafkas(class) {
+                tracing::warn!(%setting, %class, "ignoring a class that cannot be loaded, because there is no JVM here");
+            }
         }
     }
 
@@ -568,6 +578,24 @@ mod tests {
             given.define("ssl.keystore.location", "/store.p12");
             let error = Config::resolve(given).expect_err("TLS").to_string();
             assert!(error.starts_with(&format!("{key}: the value has a placeholder")), "{error}");
+        }
+    }
+
+    /// The class stopped the start of a node that has no users.
+    #[test]
+    fn a_foreign_principal_builder_is_rejected_only_with_users() {
+        let given = kafka("principal.builder.class", "a.B");
+        Config::resolve(given.clone()).expect("no users");
+        for (key, value) in [
+            ("authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"),
+            ("listeners", "SASL_PLAINTEXT://127.0.0.1:0"),
+            ("listeners", "SSL://127.0.0.1:0"),
+        ] {
+            let mut given = given.clone();
+            given.define(key, value);
+            given.define("ssl.keystore.location", "/store.p12");
+            let error = Config::resolve(given).expect_err(value).to_string();
+            assert!(error.contains("a.B cannot be loaded"), "{error}");
         }
     }
 

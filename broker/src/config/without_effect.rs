@@ -46,9 +46,11 @@ pub(super) fn check(given: &RawConfig, listeners: &[KafkaListener]) -> Result<()
 
     // The listeners of `tls.dir` take a password in place of a certificate.
     let are_all_of_directory = listeners.iter().all(is_of_directory);
+    let has_authorizer = given.kafka.get("authorizer.class.name").is_some_and(|class| !class.trim().is_empty());
+    let has_users = has_authorizer || listeners.iter().any(|one| one.tls.is_some() || one.login.is_some());
     for listener in listeners {
         let settings = OfListener::new(given, &listener.name);
-        if let Some(class) = settings.get("principal.builder.class").filter(|class| !is_kafkas(class)) {
+        if let Some(class) = settings.get("principal.builder.class").filter(|class| has_users && !is_kafkas(class)) {
             return unloadable("principal.builder.class", class, "ssl.principal.mapping.rules names users");
         }
         if is_of_directory(listener)

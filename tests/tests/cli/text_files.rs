@@ -63,7 +63,7 @@ fn a_start_that_fails_names_the_cause_and_no_secret() {
         ("a.properties", format!("{login}{PLAIN} user_a=my s3cret;"), "option 2 of"),
         ("a.properties", format!("{login}{PLAIN} user_a=\"${{s3cret:a}}\";"), "config.providers lists no provider"),
         ("a.properties", "create.topic.policy.class.name=a.B".to_owned(), "a.B cannot be loaded"),
-        ("a.properties", "principal.builder.class=a.B".to_owned(), "a.B cannot be loaded"),
+        ("a.properties", format!("{login}\nprincipal.builder.class=a.B"), "a.B cannot be loaded"),
         ("a.properties", "max.connections.per.ip.overrides=127.0.0.1".to_owned(), "list of IP_ADDRESS:COUNT"),
         ("a.properties", "listener.name.a.ssl.client.auht=required".to_owned(), "did you mean ssl.client.auth?"),
         ("a.toml", "tls.dir = 'tls'\nkafka.ssl.client.auth = 'required'".to_owned(), "where a password is enough"),
