@@ -24,7 +24,7 @@ const MAX_PLACEHOLDERS: usize = 1000;
 
 /// `${NAME:KEY}` and `${NAME:PATH:KEY}`, and `${NAME}` as a shell or Java would replace it.
 static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"\$\{\s*(?<name>[A-Za-z0-9_.-]+)\s*(?::(?:(?<path>[^}:]*):)?(?<key>[^}]*))?\}")
+    Regex::new(r"\$\{\s*(?<name>[A-Za-z0-9_./-]+)\s*(?::(?:(?<path>[^}:]*):)?(?<key>[^}]*))?\}")
         .expect("a valid pattern")
 });
 
@@ -204,6 +204,11 @@ mod tests {
         ] {
             assert_eq!(resolve(&limits, value).as_deref(), Ok(expected));
         }
+        let settings = [(LIST, "my/p".to_owned()), ("config.providers.my/p.class", format!("{PACKAGE}{VARIABLE}"))];
+        let settings = BTreeMap::from(settings.map(|(key, value)| (key.to_owned(), value)));
+        let providers = Providers { variable: |_| Some("b".into()), ..Providers::new(&settings) };
+        assert_eq!(providers.resolve("ssl.key.password", "${my/p:A}").as_deref(), Ok("b"));
+
         let rule = "RULE:^CN=(?<cn>.*)$/${cn}/";
         assert_eq!(Providers::default().resolve("ssl.principal.mapping.rules", rule).as_deref(), Ok(rule));
     }
@@ -213,6 +218,7 @@ mod tests {
         let limits = [("dir.param.allowed.paths", "DIR"), ("env.param.allowlist.pattern", "A|B")];
         for (value, reason) in [
             ("${s3cret:a}", "config.providers lists no provider"),
+            ("${my/s3cret:a:b}", "config.providers lists no provider"),
             ("${s3cret}", "config.providers lists no provider"),
             ("${vault:a:b}", "other classes cannot be loaded"),
             ("${file:DIR/all:z}", "DIR/all has no property z"),
