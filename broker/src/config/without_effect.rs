@@ -13,12 +13,10 @@ const PLUG_INS: [(&str, &str); 3] = [
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const TRUST_STORE: [&str; 2] = ["ssl.truststore.location", "ssl.truststore.certificates"];
 const TOKEN_KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
-/// These do not choose the port for other nodes, as they do in Kafka. But they decide whether it has TLS.
-const FOR_PEERS: [&str; 2] = ["inter.broker.listener.name", "security.inter.broker.protocol"];
 
 /// Whether this is a known setting whose value changes nothing.
 pub(super) fn has_no_effect(key: &str) -> bool {
-    !FOR_PEERS.contains(&key) && find_setting(key).is_some_and(|def| def.doc.starts_with("Has no effect"))
+    find_setting(key).is_some_and(|def| def.doc.starts_with("Has no effect"))
 }
 
 /// Rejects settings without which the node would allow what they forbid.
