@@ -195,17 +195,6 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         cluster_id: node.image().cluster_id.to_string(),
         dir: config.dir.display().to_string(),
     };
-    let (topics, partitions) = (node.image().topics().count(), node.partitions().len());
-    tracing::info!(
-        node_id = banner.node_id,
-        cluster_id = banner.cluster_id,
-        listeners =
-            banner.listeners.iter().map(|one| format!("{}://{}", one.name, one.address)).collect::<Vec<_>>().join(","),
-        http = banner.http,
-        topics,
-        partitions,
-        "node is ready"
-    );
     let first_session = i32::try_from(random() & 0x3fff_ffff).unwrap_or(1);
     let shell = Arc::new(Shell {
         node,
@@ -253,7 +242,19 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     if let Some(port) = &peers {
         port.accept_tunnels(Delegate { shell: Arc::clone(&shell), stopping: stopped });
     }
+    let (topics, partitions) = (shell.node.image().topics().count(), shell.node.partitions().len());
     started.get_or_init(|| shell);
+    // Scripts connect as soon as they see this line, so all ports have to listen.
+    tracing::info!(
+        node_id = banner.node_id,
+        cluster_id = banner.cluster_id,
+        listeners =
+            banner.listeners.iter().map(|one| format!("{}://{}", one.name, one.address)).collect::<Vec<_>>().join(","),
+        http = banner.http,
+        topics,
+        partitions,
+        "node is ready"
+    );
     Ok(Running { banner, drivers, audit, events, threads, stopping, listeners, metrics, _lock: lock })
 }
 

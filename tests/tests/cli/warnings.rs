@@ -35,6 +35,8 @@ fn a_node_that_enforces_neither_users_nor_acls_says_so() {
         assert!(said.contains(&format!("node 1 {warning}")), "{said}");
         assert!(node.wait_for_log(warning, DEADLINE).is_some_and(|line| line.contains("WARN")), "{warning}");
     }
+    // This line came before the last steps of the start, when the port for clients did not listen yet.
+    assert!(node.wait_for_log("node is ready", DEADLINE).is_some(), "the line follows the warnings");
     run(&node, &["user", "delete", "orders", "--yes"]);
     assert!(!run(&node, &["cluster", "health"]).contains("password"));
 }
