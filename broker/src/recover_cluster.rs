@@ -15,7 +15,7 @@ use crate::start::random;
 pub struct RecoverArguments {
     /// Data directory of a stopped node.
     dir: PathBuf,
-    /// Let this node join its cluster again, after a recovery from another node or if its directory is refused. It keeps its partitions.
+    /// Let this node join its cluster again, after a recovery from another node or if its directory is rejected. It keeps its partitions.
     #[arg(long)]
     rejoin: bool,
     /// Apply the change. Without this flag, only explain it.

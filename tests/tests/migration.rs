@@ -81,10 +81,13 @@ struct PlaintextProxy {
 
 impl PlaintextProxy {
     fn serve(&self, listener: &TcpListener, to: SocketAddr) {
-        for from in listener.incoming().flatten() {
-            // Nodes that start or end leave connections behind, and try again.
-            let _broken = self.pass(from, to);
-        }
+        // A node may open a second connection before it writes to the first.
+        std::thread::scope(|scope| {
+            for from in listener.incoming().flatten() {
+                // Nodes that start or end leave connections behind, and try again.
+                scope.spawn(move || drop(self.pass(from, to)));
+            }
+        });
     }
 
     fn pass(&self, mut from: TcpStream, to: SocketAddr) -> io::Result<()> {

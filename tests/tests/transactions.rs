@@ -305,6 +305,8 @@ fn transactions_that_no_coordinator_knows_are_aborted() {
     cluster.stop(0);
     cluster.kill(&[1, 2]);
     std::fs::remove_dir_all(&dir).and_then(|()| std::fs::rename(&old, &dir)).expect("restores");
+    // The other nodes would notice the old copy.
+    (1..3).for_each(|node| drop(std::fs::remove_file(cluster.directory(node).join("progress"))));
     cluster.start_missing();
     lead_on_first_node(&cluster);
 
