@@ -16,7 +16,7 @@ use super::tls::{PeerStream, Protocol};
 use super::{PeerPort, ServingNode, rpc};
 use crate::actions::Actions;
 use crate::budget::{PortKind, Socket};
-use crate::limits::{HANDSHAKE_GRACE, SILENCE_GRACE};
+use crate::limits::SILENCE_GRACE;
 use crate::server::handshake::TLS_HANDSHAKE;
 
 /// Minimum buffer space for a read.
@@ -27,6 +27,8 @@ const RPC_BACKLOG: usize = 16;
 const GRPC_PREFACE: &[u8; 24] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// Time limit for the handshake.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a TLS handshake keeps its place while other connections wait for one. Nodes give up on a connection after 2 s.
+const TLS_GRACE: Duration = Duration::from_millis(250);
 /// Interval between checks for the first bytes of a connection.
 const PEEK_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -108,8 +110,8 @@ async fn handshake_step<T>(stranger: &Socket, step: impl Future<Output = io::Res
 async fn accept(stream: TcpStream, stranger: &Socket, port: &PeerPort) -> io::Result<(PeerStream, Protocol)> {
     super::set_socket_options(&stream)?;
     let first = first_bytes::<{ MAGIC.len() }>(&stream).await?;
-    if first == *MAGIC || first[0] == TLS_HANDSHAKE {
-        stranger.yield_after(HANDSHAKE_GRACE);
+    if first[0] == TLS_HANDSHAKE {
+        stranger.yield_after(TLS_GRACE);
     }
     let protocol = if first == *MAGIC { Protocol::Frames } else { Protocol::Grpc };
     match &port.tls {
