@@ -28,11 +28,11 @@ pub(crate) fn has_records(found: &OpenedLog) -> bool {
     found.damage.is_some() || found.log.next_offset() > Offset(0)
 }
 
-/// Whether a replica that is being removed may have records that its partition lacks: it differs from its leader, or an operator
-/// has recovered the partition without it.
+/// Whether a replica that is being removed may have records that its partition lacks: it differs from its leader, or another
+/// replica has continued alone without it.
 pub(crate) fn may_be_last_copy<M: Machine>(node: &Node, replica: &Arc<Replica<M>>, partition: &Partition) -> bool {
     let status = replica.raft_status();
-    let is_left_out = status.term < partition.recovered_in_term;
+    let is_left_out = status.term < partition.sole_voter.map_or(0, |alone| alone.term).max(partition.recovered_in_term);
     let has_records = status.is_offline || replica.reader().next_offset() > Offset(0);
     node.context.progress.has_conflict(status.raft_id) || is_left_out && has_records
 }

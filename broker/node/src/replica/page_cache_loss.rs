@@ -95,9 +95,9 @@ pub(crate) fn has_reported_log(found: &OpenedLog, alone: &SoleVoter) -> bool {
 /// Whether an operator recovered the partition without this log. The chosen replica may since have written other
 /// records, so the log must not be used. The term shows whether the replica has already joined the new Raft group.
 pub(crate) fn is_superseded(found: &OpenedLog, partition: &Partition, raft_id: u64) -> bool {
-    // A partition that starts empty has no chosen log.
-    let is_chosen =
-        partition.sole_voter.is_some_and(|alone| alone.raft_id == raft_id && alone.last != EntryId::default());
+    // A partition that starts empty has no chosen log. But a damaged one may be of the new history, and its term is unknown.
+    let is_own = |alone: SoleVoter| alone.last != EntryId::default() || found.damage.is_some();
+    let is_chosen = partition.sole_voter.is_some_and(|alone| alone.raft_id == raft_id && is_own(alone));
     let term = found.hard_state.term.max(term_number(found.log.last()));
     !is_chosen && term < partition.recovered_in_term && !planted!(OldHistoryKept)
 }
