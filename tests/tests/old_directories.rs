@@ -233,9 +233,9 @@ fn a_start_without_the_volume_strands_nothing() {
     cluster.finish(EXPECTED);
 }
 
-/// It came back under its old Raft id with an empty copy of the controller's log, having forgotten its votes, and exited.
+/// One came back under its old Raft id with an empty copy of the controller's log, and exited. If all did, no copy was left.
 #[test]
-fn a_node_that_rejoins_without_need_comes_back() {
+fn nodes_that_rejoin_without_need_come_back() {
     if skips(Size::Full, "ten seconds or more") {
         return;
     }
@@ -244,6 +244,16 @@ fn a_node_that_rejoins_without_need_comes_back() {
     produce(&cluster, 0, "before");
     cluster.stop(2);
     rejoin(&cluster, 2);
+    cluster.start_missing();
+    cluster.wait_until_healthy(WHOLE_WITHIN);
+    assert_eq!(records(&cluster, 0), "before,");
+
+    for node in 0..3 {
+        cluster.stop(node);
+        rejoin(&cluster, node);
+    }
+    let chosen = Command::new(binary()).args(["recover-cluster", "--yes"]).arg(cluster.directory(0)).output();
+    assert!(chosen.as_ref().expect("runs").status.success(), "{chosen:?}");
     cluster.start_missing();
     cluster.wait_until_healthy(WHOLE_WITHIN);
     assert_eq!(records(&cluster, 0), "before,");

@@ -33,6 +33,9 @@ pub struct ProgressFile {
     /// Raft ids of replicas that have stopped, because their committed entries differ from their leader's.
     #[prost(uint64, repeated, tag = "5")]
     pub(crate) conflicts: Vec<u64>,
+    /// While the directory rejoins: the Raft id to which its copy of the controller's log belongs.
+    #[prost(uint64, optional, tag = "6")]
+    pub(crate) rejoins_from: Option<u64>,
 }
 
 /// A process that used the directory. It wrote the journal's records from `first_sequence` up to those of the next run.

@@ -62,6 +62,7 @@ use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::peer_list::PeerList;
 use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
+use crate::node::recover_cluster::finish_rejoin;
 use crate::peer::queue::PeerQueue;
 use crate::replica::Replica;
 use crate::replica::partition::Partition;
@@ -107,16 +108,17 @@ impl Node {
         mut random: Box<dyn FnMut() -> u64 + Send>,
         outbox: &mut dyn Outbox,
     ) -> Result<Arc<Self>, NodeError> {
-        let progress = ProgressFile::read(disk.as_ref(), &options.data_dir)?;
+        let mut progress = ProgressFile::read(disk.as_ref(), &options.data_dir)?;
         if let Some(refusal) = progress.refusal_message(&options.data_dir) {
             return Err(NodeError::Identity(refusal));
         }
         let storage = Options { is_log: is_log_name, ..options.storage.clone() };
-        let opened = Store::open(Arc::clone(&disk), &options.data_dir, storage, &mut *random)?;
+        let mut opened = Store::open(Arc::clone(&disk), &options.data_dir, storage, &mut *random)?;
         for folder in &opened.unknown_dirs {
             tracing::warn!(folder, "ignoring a folder that is not a log; move it out of the data directory");
         }
         let identity = open_identity(disk.as_ref(), &options, &mut *random)?;
+        finish_rejoin(disk.as_ref(), &options.data_dir, &identity, &mut progress, &mut opened)?;
         let (election_seed, incarnation) = (random(), random());
         let progress =
             Progress::new(progress, identity.directory_id, incarnation, opened.store.durable_sequence(), clock.now);

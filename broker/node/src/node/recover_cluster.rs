@@ -12,7 +12,7 @@ use highwater_core::machine::Machine;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
 use highwater_storage::disk::Disk;
 use highwater_storage::entry::{FrameKind, LogEntry, internal_frame};
-use highwater_storage::store::{OpenedLog, Options, Store};
+use highwater_storage::store::{OpenedLog, OpenedStore, Options, Store};
 use uuid::Uuid;
 
 use crate::base::ids::{CONTROLLER, ReplicaKey, controller_log_name, is_log_name};
@@ -20,7 +20,7 @@ use crate::cluster::identity::{Identity, random_uuid};
 use crate::cluster::progress_file::ProgressFile;
 use crate::error::NodeError;
 use crate::peer::directories::Refusal;
-use crate::replica::open::first_snapshot;
+use crate::replica::open::{first_snapshot, new_log};
 use crate::replica::page_cache_loss::continue_alone;
 use crate::replica::raft_storage::term_number;
 use crate::replica::rebuild::rebuild;
@@ -71,9 +71,15 @@ impl StoppedNode {
     /// Makes this node decide alone for the cluster from its next start on, with its copy of the controller's log.
     pub fn decide_alone(mut self) -> Result<(), NodeError> {
         let (image, last) = self.image()?;
-        if self.identity.cluster_id.is_nil() || image.cluster_id.is_nil() {
-            let reason = "this directory has given it up in order to rejoin; choose another remaining node".to_owned();
+        let Some(broker) = image.brokers.get(&self.identity.node_id) else {
+            let reason =
+                "this directory's copy of it does not know this node yet; choose another remaining node".to_owned();
             return Err(NodeError::Controller { reason });
+        };
+        // This undoes a rejoin that no cluster has answered.
+        (self.identity.cluster_id, self.identity.directory_id) = (image.cluster_id, broker.directory_id);
+        if self.progress.rejoins_from.take().is_some() {
+            self.progress.write(self.disk.as_ref(), &self.root)?;
         }
         let replica = image.recovery_replica(self.identity.node_id);
         let found = self.controller.as_mut().expect("the log was read above");
@@ -96,32 +102,28 @@ impl StoppedNode {
         self.accept_directory()
     }
 
-    /// Makes this node join its cluster again at its next start. It keeps its partitions and gets the controller's log from the
-    /// others. The identity changes first, so that the old Raft id never votes with another log.
+    /// Makes this node join its cluster again at its next start, with its partitions. It keeps its copy of the controller's log until
+    /// the cluster has admitted it, because there may be no other.
     pub fn rejoin(mut self, random: &mut dyn FnMut() -> u64) -> Result<(), NodeError> {
-        let is_alone =
-            self.identity.founders.len() < 2 && self.image().is_ok_and(|(image, _)| image.brokers.len() == 1);
-        if is_alone && self.refusal().is_none() {
+        let has_peers =
+            self.image().is_ok_and(|(image, _)| image.brokers.len() != 1) || !self.progress.peers.is_empty();
+        if self.identity.founders.len() < 2 && !has_peers && self.refusal().is_none() {
             return Err(NodeError::Identity(
-                "this is the only node of its cluster, so there is none to rejoin".to_owned(),
+                "this directory knows of no other node, so there is nothing to rejoin. If the cluster has others, keep this directory, and start the node with a new one. Otherwise restore a backup; `highwater inspect --records` prints the records".to_owned(),
             ));
         }
+
+        // This comes first, so that a new Raft id never runs with the old log.
+        self.progress.rejoins_from = Some(self.progress.rejoins_from.unwrap_or(self.identity.raft_id));
+        self.progress.write(self.disk.as_ref(), &self.root)?;
+
         if self.refusal().is_some() {
             // To the controller, this is a new disk: all its replicas get new Raft ids, and learn before they vote (rule 12).
             self.identity.directory_id = random_uuid(random);
             self.progress.conflicts.clear();
         }
-        let first = first_snapshot(&self.identity.first_voters());
         let (founders, given_up) = (self.identity.founders.clone(), self.identity.raft_id);
         self.identity.join_cluster(self.disk.as_ref(), &self.root, Uuid::nil(), founders, given_up)?;
-
-        if let Some(before) = self.controller.take() {
-            if before.log.last().index > Index(0) {
-                self.store.keep_files(before.log.id(), before.log.name())?;
-            }
-            self.store.delete_log(before.log.id())?;
-        }
-        self.store.create_log(&controller_log_name(), &first)?;
 
         // What this directory has seen of other nodes may belong to a history that the operator has given up.
         self.progress.peers.clear();
@@ -147,4 +149,24 @@ impl StoppedNode {
         };
         Err(NodeError::Controller { reason })
     }
+}
+
+/// Replaces the controller's log of a directory that has rejoined by an empty one, before its new Raft id says anything.
+pub(crate) fn finish_rejoin(
+    disk: &dyn Disk,
+    root: &Path,
+    identity: &Identity,
+    progress: &mut ProgressFile,
+    opened: &mut OpenedStore,
+) -> Result<(), NodeError> {
+    let Some(old_id) = progress.rejoins_from.take() else { return Ok(()) };
+    if old_id != identity.raft_id {
+        let name = controller_log_name();
+        for old in opened.logs.extract_if(.., |old| old.log.name() == name) {
+            opened.store.keep_files(old.log.id(), &name)?;
+            opened.store.delete_log(old.log.id())?;
+        }
+        opened.logs.push(new_log(opened.store.create_log(&name, &first_snapshot(&identity.first_voters()))?));
+    }
+    Ok(progress.write(disk, root)?)
 }
