@@ -160,7 +160,7 @@ impl Trust {
         all.filter(|certificate| !certificate.is_authority())
     }
 
-    /// Checks a certificate that is in the trust store, whoever has issued it.
+    /// Checks a certificate that is in the trust store, regardless of its issuer.
     fn verify_known(
         &self,
         encoded: &CertificateDer<'_>,

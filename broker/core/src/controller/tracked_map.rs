@@ -14,7 +14,7 @@ const REMEMBERED_CHANGES: usize = 1024;
 pub(super) struct TrackedMap<K: Ord, V> {
     entries: RedBlackTreeMapSync<K, V>,
     /// The keys of the last changes, the newest first. A copy shares the list, so the address of its first element shows where
-    /// a later copy went on. The list starts anew once reading all entries is no dearer than reading it.
+    /// a later copy went on. The list starts again once reading all entries costs no more than reading it.
     changes: ListSync<K>,
 }
 
