@@ -156,7 +156,7 @@ export function testMessages(node) {
       { key: "tab\tü", value_text: "\u001b[31mred\r\nline" },
     ]);
     await withPage(node, "topics/binary/messages?start=oldest", async (page) => {
-      await see(page, "3 records");
+      await records(page).nth(2).waitFor();
       assert.deepEqual(await page.locator("ol .record-key").allTextContents(), ["int6442", "int32-2", "tab\tü"]);
       const values = ["int647", "hex00 00 00 00 01 06 41 6e 6e", "\\x1b[31mred\r\nline"];
       assert.deepEqual(await page.locator("ol .record-value").allTextContents(), values);
