@@ -15,7 +15,7 @@ async fn within<T>(future: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(60), future).await.expect("in time")
 }
 
-/// `docs/client.md` links to this test as its example.
+/// `docs/build/client.md` links to this test as its example.
 #[tokio::test]
 async fn an_order_arrives() -> Result<(), Box<dyn std::error::Error>> {
     let broker = Broker::start()?;

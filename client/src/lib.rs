@@ -60,5 +60,5 @@ pub use tls::Tls;
 
 /// Compiles the examples of the manual page.
 #[cfg(doctest)]
-#[doc = include_str!("../../docs/client.md")]
+#[doc = include_str!("../../docs/build/client.md")]
 mod guide {}

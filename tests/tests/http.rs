@@ -15,7 +15,7 @@ use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
 
 const COORDINATOR_WITHIN: Duration = Duration::from_secs(10);
-const OPERATIONS: &str = include_str!("../../docs/operations.md");
+const OPERATIONS: &str = include_str!("../../docs/operate/operations.md");
 
 fn batch() -> bytes::BytesMut {
     let mut builder = BatchBuilder::new(Compression::None);
@@ -75,7 +75,7 @@ fn a_scrape_is_well_formed_and_every_family_is_documented() {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970").as_secs_f64();
     assert!((now - samples["process_start_time_seconds"]).abs() < 600.0, "{page}");
     let unlisted: Vec<_> = kinds.keys().filter(|name| !OPERATIONS.contains(&format!("`{name}`"))).collect();
-    assert!(unlisted.is_empty(), "docs/operations.md does not list {unlisted:?}");
+    assert!(unlisted.is_empty(), "docs/operate/operations.md does not list {unlisted:?}");
 }
 
 #[test]

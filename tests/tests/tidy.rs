@@ -6,7 +6,7 @@ use std::process::Command;
 use highwater_core::config::{ConfigDef, table};
 use highwater_tests::process::binary;
 
-const CONFIGURATION: &str = include_str!("../../docs/configuration.md");
+const CONFIGURATION: &str = include_str!("../../docs/reference/configuration.md");
 const WORKSPACE: &str = include_str!("../../Cargo.toml");
 
 /// How the documentation of a setting begins that does nothing.
@@ -46,7 +46,7 @@ fn the_documentation_lists_exactly_the_settings_with_an_effect() {
         .filter(|def| is_documented(def) == def.doc.starts_with(INERT))
         .map(|def| def.name)
         .collect();
-    assert!(wrong.is_empty(), "docs/configuration.md and the table of settings disagree on {wrong:?}");
+    assert!(wrong.is_empty(), "docs/reference/configuration.md and the table of settings disagree on {wrong:?}");
 }
 
 #[test]

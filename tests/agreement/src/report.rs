@@ -142,7 +142,7 @@ fn shown(case: &CaseName) -> String {
 
 /// Where the page lies.
 pub fn page_path() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/compatibility.md")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/compatibility.md")
 }
 
 const INTRODUCTION: &str = "\

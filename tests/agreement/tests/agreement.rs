@@ -1,6 +1,6 @@
 //! Highwater answers as Apache Kafka 4.4 did when the transcript was taken.
 //!
-//! `AGREEMENT_KAFKA=host:port` takes a new transcript from that broker first, `REWRITE=1` writes docs/compatibility.md anew.
+//! `AGREEMENT_KAFKA=host:port` takes a new transcript from that broker first, `REWRITE=1` writes docs/reference/compatibility.md anew.
 
 use std::net::SocketAddr;
 
@@ -34,7 +34,7 @@ fn highwater_answers_as_kafka_does() {
     assert!(report.open.is_empty(), "{} open differences:\n{}", report.open.len(), report.open.join("\n"));
     assert!(report.cases() >= CASES, "only {} cases", report.cases());
     let committed = std::fs::read_to_string(page_path()).unwrap_or_default();
-    assert!(committed == page, "docs/compatibility.md is out of date: run with REWRITE=1");
+    assert!(committed == page, "docs/reference/compatibility.md is out of date: run with REWRITE=1");
 }
 
 fn asked(address: SocketAddr) -> Vec<(CaseName, Answer)> {

@@ -1,6 +1,6 @@
 //! Every setting of Kafka 4.4 with its type and default, and what it does in Highwater.
 //!
-//! The documentation of a setting without effect begins with "Has no effect", which a test compares with `docs/configuration.md`.
+//! The documentation of a setting without effect begins with "Has no effect", which a test compares with `docs/reference/configuration.md`.
 
 use super::{ConfigDef, ConfigType::*};
 

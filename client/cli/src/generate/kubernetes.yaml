@@ -1,5 +1,5 @@
 # Printed by `highwater generate kubernetes`. Clients in the cluster connect to <name>.<namespace>.svc:9092.
-# The pod <name>-0 is node 1, and so on. Pods are restarted by hand, one at a time: see docs/deployment.md of Highwater.
+# The pod <name>-0 is node 1, and so on. Pods are restarted by hand, one at a time: see docs/operate/deployment.md of Highwater.
 # #if tls
 # Create the certificate first. All nodes share it, and it is also the administrator's: #if tls
 #   highwater certificates tls --nodes <name>.<namespace>.svc --host <hosts> #if tls

@@ -1,4 +1,4 @@
-//! Exact schedules for the rules in `docs/transaction-rules.md`. Each runs as it is, and again with its rule switched off.
+//! Exact schedules for the rules in `docs/internals/transaction-rules.md`. Each runs as it is, and again with its rule switched off.
 
 mod anomalies;
 mod coordinators;
