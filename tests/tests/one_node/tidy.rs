@@ -6,8 +6,8 @@ use std::process::Command;
 use highwater_core::config::{ConfigDef, table};
 use highwater_tests::process::binary;
 
-const CONFIGURATION: &str = include_str!("../../docs/reference/configuration.md");
-const WORKSPACE: &str = include_str!("../../Cargo.toml");
+const CONFIGURATION: &str = include_str!("../../../docs/reference/configuration.md");
+const WORKSPACE: &str = include_str!("../../../Cargo.toml");
 
 /// How the documentation of a setting begins that does nothing.
 const INERT: &str = "Has no effect";

@@ -15,7 +15,7 @@ use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
 
 const COORDINATOR_WITHIN: Duration = Duration::from_secs(10);
-const OPERATIONS: &str = include_str!("../../docs/operate/operations.md");
+const OPERATIONS: &str = include_str!("../../../docs/operate/operations.md");
 
 fn batch() -> bytes::BytesMut {
     let mut builder = BatchBuilder::new(Compression::None);
