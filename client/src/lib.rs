@@ -58,7 +58,9 @@ pub use sasl::{Mechanism, Sasl, ScramMechanism};
 pub use statistics::{Counters, Statistics};
 pub use tls::Tls;
 
-/// Compiles the examples of the manual page.
+/// Compiles the examples of the manual.
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/build/client.md")]
+#[doc = include_str!("../../docs/build/client-producer.md")]
+#[doc = include_str!("../../docs/build/client-consumer.md")]
 mod guide {}

@@ -15,7 +15,7 @@ use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
 
 const COORDINATOR_WITHIN: Duration = Duration::from_secs(10);
-const OPERATIONS: &str = include_str!("../../../docs/operate/operations.md");
+const METRICS_PAGE: &str = include_str!("../../../docs/reference/metrics.md");
 
 fn batch() -> bytes::BytesMut {
     let mut builder = BatchBuilder::new(Compression::None);
@@ -74,8 +74,8 @@ fn a_scrape_is_well_formed_and_every_family_is_documented() {
     assert!(samples["process_resident_memory_bytes"] > 1e6 && samples["process_open_fds"] > 3.0, "{page}");
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970").as_secs_f64();
     assert!((now - samples["process_start_time_seconds"]).abs() < 600.0, "{page}");
-    let unlisted: Vec<_> = kinds.keys().filter(|name| !OPERATIONS.contains(&format!("`{name}`"))).collect();
-    assert!(unlisted.is_empty(), "docs/operate/operations.md does not list {unlisted:?}");
+    let unlisted: Vec<_> = kinds.keys().filter(|name| !METRICS_PAGE.contains(&format!("`{name}`"))).collect();
+    assert!(unlisted.is_empty(), "docs/reference/metrics.md does not list {unlisted:?}");
 }
 
 #[test]
