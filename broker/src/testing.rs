@@ -1,4 +1,4 @@
-//! A broker inside the process of a test, for programs that use Kafka. `broker/tests/in_process.rs` has examples.
+//! A broker inside the process of a test, for programs that use Kafka. `broker/tests/broker/in_process.rs` has examples.
 
 use std::sync::mpsc;
 use std::thread::JoinHandle;

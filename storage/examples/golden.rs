@@ -1,4 +1,4 @@
-//! Writes the data directory that `tests/golden.rs` reads: `cargo run -p highwater-storage --example golden DIR`.
+//! Writes the data directory that `tests/storage/golden.rs` reads: `cargo run -p highwater-storage --example golden DIR`.
 //!
 //! It contains three logs as a power cut leaves them: segments end where they were synced, and the journal holds the
 //! rest. `first` has two sealed segments and an active one. After its checkpoint come more entries, a truncation of one

@@ -33,7 +33,7 @@ impl From<storage::Bug> for Bug {
     }
 }
 
-/// Mistakes of storage that lose data of a cluster. `storage/tests/crash` knows all of them.
+/// Mistakes of storage that lose data of a cluster. `storage/tests/storage/crash` knows all of them.
 const OF_STORAGE: [storage::Bug; 10] = [
     storage::Bug::RecordNotSynced,
     storage::Bug::HardStateNotRepeated,

@@ -1,0 +1,50 @@
+//! Limits of what clients can pile up in the controller. There were none.
+
+use highwater_protocol::capacity::{MAX_ACLS, MAX_QUOTAS, MAX_USERS, NAME_BYTES};
+
+use super::TestController;
+use crate::transcript::{Command, Script};
+
+#[test]
+fn names_have_a_limit() {
+    let mut bench = TestController::new();
+    bench.run(&Command::parse("register 1"));
+    for (line, length) in [
+        ("acl allow User:NAME read topic:t", NAME_BYTES - "User:".len()),
+        ("acl allow User:a read group:NAME", NAME_BYTES),
+        ("credential NAME 256", NAME_BYTES),
+        ("credential a 256 salt=NAME", NAME_BYTES),
+        ("quota user=NAME producer_byte_rate=1", NAME_BYTES),
+        ("quota client-id=NAME producer_byte_rate=1", NAME_BYTES),
+    ] {
+        let mut is_stored = |length| {
+            let before = bench.image().security.epoch;
+            let answer = bench.run(&Command::parse(&line.replace("NAME", &"n".repeat(length))));
+            (bench.image().security.epoch > before, answer.contains("the limit is 1024"))
+        };
+        assert_eq!([is_stored(length + 1), is_stored(length)], [(false, true), (true, false)], "{line}");
+    }
+}
+
+#[test]
+fn counts_have_a_limit_and_deleting_makes_room() {
+    let kinds = [
+        (
+            1000,
+            ("incremental-alter", "metrics:m# set:interval.ms=500"),
+            ("incremental-alter", "metrics:m# delete:interval.ms"),
+        ),
+        (MAX_ACLS, ("acl", "allow User:a read topic:t#"), ("delete-acls", "topic:t#")),
+        (MAX_USERS, ("credential", "u# 256"), ("credential", "u# 256 gone")),
+        (MAX_QUOTAS, ("quota", "user=u# producer_byte_rate=1"), ("quota", "user=u# producer_byte_rate=")),
+    ];
+    let is_long = std::env::var("TEST_SIZE").is_ok_and(|size| size == "long");
+    for (limit, (create, new), (delete, old)) in kinds.into_iter().filter(|(limit, ..)| is_long || *limit <= 1000) {
+        let mut bench = TestController::large();
+        let rejected = |answer: String| answer.matches(&format!("the limit is {limit}: delete unused ones")).count();
+        assert_eq!(rejected(bench.run_for_each(create, new, 0..limit + 2)), 2, "{new}");
+        assert_eq!(rejected(bench.run_for_each(create, new, 0..1)), 0, "what exists needs no room: {new}");
+        bench.run_for_each(delete, old, 0..1);
+        assert_eq!(rejected(bench.run_for_each(create, new, limit + 2..limit + 4)), 1, "{new}");
+    }
+}

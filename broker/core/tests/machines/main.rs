@@ -1,0 +1,8 @@
+//! The tests of the four machines: transcripts, models and properties.
+
+mod controller_machine;
+mod data_machine;
+mod group_machine;
+mod group_model;
+mod transcript;
+mod txn_machine;

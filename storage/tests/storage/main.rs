@@ -1,0 +1,14 @@
+//! The tests of a store and its logs, most of them on a simulated disk.
+
+mod common;
+mod compaction;
+mod crash;
+mod full_disk;
+mod golden;
+mod indexes;
+mod log;
+mod scrub;
+mod start;
+mod times;
+mod transactions;
+mod transfer;
