@@ -170,8 +170,8 @@ pub const ACCEPTED: &[Accepted] = &[
         "*",
         "supported_features",
         ("*", "0 elements"),
-        Reason::NotYet,
-        "Highwater has none of Kafka's features with levels yet.",
+        Reason::Design,
+        "Features start at level 0, which old Java clients reject. Highwater lists them from version 4 on.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -179,7 +179,7 @@ pub const ACCEPTED: &[Accepted] = &[
         "finalized_features[*]",
         ("{*", "absent"),
         Reason::NotYet,
-        "Of Kafka's features with levels, Highwater has only group.version.",
+        "Of Kafka's features with levels, Highwater has only group.version and transaction.version.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -187,7 +187,7 @@ pub const ACCEPTED: &[Accepted] = &[
         "supported_features[*]",
         ("{*", "absent"),
         Reason::NotYet,
-        "Of Kafka's features with levels, Highwater has only group.version.",
+        "Of Kafka's features with levels, Highwater has only group.version and transaction.version.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
