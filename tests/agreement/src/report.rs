@@ -148,11 +148,34 @@ pub fn page_path() -> PathBuf {
 const INTRODUCTION: &str = "\
 # Compatibility with Apache Kafka 4.4
 
+Kafka's clients and tools work with Highwater unchanged. This page lists what differs: first what you may notice, then each answer.
+
+## Ten differences that users notice
+
+1. **`acks=all` waits for the disk.** Kafka answers from the page cache. For that, set `flush.mode=os` on a topic.
+2. **A partition needs a majority of its replicas**, not one that is in sync. Three replicas survive the loss of one, and two survive
+   none. `min.insync.replicas` can only ask for more, and an unclean election is a [step of recovery](../operate/recovery.md).
+3. **Topics get three replicas by default**, or one on each node of a smaller cluster. In Kafka they get one.
+4. **Share groups, streams groups, tiered storage and two-phase commit are missing.** Kafka Streams works with classic groups.
+5. **There is no ZooKeeper, no KRaft and no separate controller.** A node cannot join a cluster of Kafka or read its data directory.
+   Copy topics with MirrorMaker 2.
+6. **Java plug-ins and Kerberos do not work.** A node [does not start](../operate/security.md#settings-written-for-kafka) with a class
+   for policies, quotas or logins that it would have to run.
+7. **There is no JMX.** Each node serves [metrics](metrics.md) for Prometheus, under the names of kafka_exporter where it has one.
+8. **Many of Kafka's settings are stored and have no effect.** [Configuration](configuration.md#kafkas-settings) lists the others.
+   Listeners, and the settings of TLS and logins, change only with a restart.
+9. **Topics have two more settings**, `flush.mode` and `delete.protection`. Kafka rejects them, so
+   [exclude them](../operate/cluster.md#racks-and-mirrors) when you mirror there.
+10. **During an election, a partition has no leader**, where Kafka names the old one. Give sarama
+    [more retries](../build/transactions.md#differences-from-apache-kafka).
+
+## How the answers are compared
+
 `tests/agreement` generates this page; do not edit it. The test sends the same requests to Apache Kafka 4.4.0 (one node, default
 settings) and to Highwater. It compares the decoded responses field by field, and whether the connection stays open. A case is one
 request in one version. Any difference that is not listed below fails the test.
 
-Some things differ from run to run or from broker to broker, so the test does not compare them exactly:
+Some things differ from run to run or from server to server, so the test does not compare them exactly:
 
 - **Ids**: topic ids, producer ids, session ids and leader epochs are numbered in the order in which they appear. The test checks that
   the same id comes back.
