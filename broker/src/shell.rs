@@ -13,22 +13,22 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_storage::error::StorageError;
 use parking_lot::Mutex;
 
-use crate::actions::Actions;
 use crate::api::Resets;
-use crate::api::fetch::read_ahead::ReadAheads;
-use crate::api::fetch::session::Sessions;
-use crate::broad_requests::BroadRequests;
-use crate::budget::Budget;
+use crate::base::actions::Actions;
+use crate::base::broad_requests::BroadRequests;
+use crate::base::budget::Budget;
+use crate::base::heavy_tasks::HeavyTasks;
+use crate::base::limits;
+use crate::base::memory::MemoryBudget;
+use crate::base::meters::Meters;
 use crate::config::Config;
 use crate::events::EventLog;
-use crate::heavy_tasks::HeavyTasks;
-use crate::limits;
-use crate::meters::Meters;
 use crate::metrics::Metrics;
+use crate::read::ahead::ReadAheads;
+use crate::read::sessions::Sessions;
 use crate::security::{Audit, Authorizer, PasswordChecker, TokenCheckers};
-use crate::server::certificate::Certificates;
-use crate::server::memory::MemoryBudget;
-use crate::threads::{Clocks, Notifiers};
+use crate::start::threads::{Clocks, Notifiers};
+use crate::tls::certificate::Certificates;
 
 /// A node, and the process state around it.
 pub(crate) struct Shell {

@@ -12,8 +12,8 @@ use highwater_protocol::message::api_versions_response::{ApiVersion, FinalizedFe
 use highwater_protocol::message::{ApiVersionsRequest, ApiVersionsResponse};
 
 use super::RequestContext;
+use super::request::response::Response;
 use super::routes::served_keys;
-use crate::server::response::Response;
 
 /// First version in which a feature may start at level 0.
 const KNOWS_LEVEL_0: i16 = 4;

@@ -1,41 +1,17 @@
 //! The Kafka API: decodes requests and passes each to its handler. A handler does its work at once; the future that it
 //! returns only waits.
 
-mod acknowledged;
-mod acls;
-mod admin;
+pub(crate) mod access;
 mod api_versions;
-mod authorization;
-mod batch;
-mod by_topic;
-mod changes;
-mod cluster;
-mod commit_deadline;
-mod configs;
-mod describe;
-mod elections;
-mod events;
-pub(crate) mod fetch;
-mod groups;
-mod lags;
-pub(crate) mod leaderless;
-mod leadership;
-mod list_offsets;
-mod log_dirs;
-mod loggers;
-mod metadata;
-mod nodes;
-mod offset_for_leader_epoch;
-mod produce;
-mod producers;
-mod quorum;
-mod quotas;
-mod reassignments;
+pub(crate) mod cluster;
+pub(crate) mod configs;
+pub(crate) mod groups;
+pub(crate) mod leaders;
+pub(crate) mod records;
+pub(crate) mod request;
 mod routes;
-mod sasl;
-mod throttling;
-mod transactions;
-mod users;
+pub(crate) mod topics;
+pub(crate) mod transactions;
 
 use std::borrow::Cow;
 use std::future::Future;
@@ -57,17 +33,18 @@ use highwater_protocol::message::{ApiVersionsRequest, Message};
 use highwater_protocol::wire::{Chunk, Reader};
 use highwater_storage::reader::Slice;
 
-use self::authorization::Asked;
-pub(crate) use self::changes::describe_rule;
 pub(crate) use self::groups::Resets;
-pub(crate) use self::metadata::{PartitionLeader, ReplicaNodes};
+pub(crate) use self::request::changes::describe_rule;
+use self::request::mute::Mute;
+use self::request::response::Response;
+use self::request::rights::Asked;
 pub(crate) use self::routes::served_keys;
-use crate::actions::Actions;
-use crate::broad_requests::SharedRequest;
+pub(crate) use self::topics::metadata::{PartitionLeader, ReplicaNodes};
+use crate::base::actions::Actions;
+use crate::base::broad_requests::SharedRequest;
 use crate::config::listeners::other_name;
+use crate::read::acknowledged;
 use crate::security::{Event, EventKind, Session};
-use crate::server::mute::Mute;
-use crate::server::response::Response;
 use crate::shell::{Client, Shell};
 
 /// Outcome of handling a request.

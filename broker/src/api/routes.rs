@@ -5,12 +5,14 @@ use highwater_protocol::error::DecodeError;
 use highwater_protocol::message::Message;
 use highwater_protocol::wire::Reader;
 
-use super::{
-    Answer, RequestContext, acls, admin, api_versions, changes, cluster, configs, describe, elections, events, fetch,
-    groups, lags, list_offsets, log_dirs, metadata, nodes, offset_for_leader_epoch, produce, producers, quorum, quotas,
-    reassignments, sasl, transactions, users,
-};
-use crate::actions::Actions;
+use super::access::{acls, quotas, sasl, users};
+use super::cluster::{changes as cluster, elections, events, log_dirs, nodes, quorum, reassignments};
+use super::records::{fetch, lags, list_offsets, offset_for_leader_epoch, produce};
+use super::request::changes;
+use super::topics::{create, describe, metadata};
+use super::transactions::{self, producers};
+use super::{Answer, RequestContext, api_versions, configs, groups};
+use crate::base::actions::Actions;
 
 /// Decodes a request's body and handles it.
 pub(super) type Handler = fn(&RequestContext, Reader, &mut Actions) -> Result<Answer, DecodeError>;
@@ -33,10 +35,10 @@ const ROUTES: &[(ApiKey, Handler)] = &[
     (ApiKey::SyncGroup, |context, reader, actions| Ok(groups::sync(context, body(context, reader)?, actions))),
     (ApiKey::DescribeGroups, |context, reader, actions| Ok(groups::describe(context, body(context, reader)?, actions))),
     (ApiKey::ListGroups, |context, reader, actions| Ok(groups::list(context, &body(context, reader)?, actions))),
-    (ApiKey::CreateTopics, |context, reader, actions| changes::report(context, reader, actions, admin::create_topics)),
-    (ApiKey::DeleteTopics, |context, reader, actions| changes::report(context, reader, actions, admin::delete_topics)),
+    (ApiKey::CreateTopics, |context, reader, actions| changes::report(context, reader, actions, create::create_topics)),
+    (ApiKey::DeleteTopics, |context, reader, actions| changes::report(context, reader, actions, create::delete_topics)),
     (ApiKey::DeleteRecords, |context, reader, actions| {
-        changes::report(context, reader, actions, admin::delete_records)
+        changes::report(context, reader, actions, create::delete_records)
     }),
     (ApiKey::InitProducerId, |context, reader, _| Ok(producers::init(context, body(context, reader)?))),
     (ApiKey::OffsetForLeaderEpoch, |context, reader, _| {
@@ -64,7 +66,7 @@ const ROUTES: &[(ApiKey, Handler)] = &[
     (ApiKey::DescribeLogDirs, |context, reader, _| Ok(describe::log_dirs(context, body(context, reader)?))),
     (ApiKey::SaslAuthenticate, |context, _, _| Ok(sasl::authenticate(context))),
     (ApiKey::CreatePartitions, |context, reader, actions| {
-        changes::report(context, reader, actions, admin::create_partitions)
+        changes::report(context, reader, actions, create::create_partitions)
     }),
     (ApiKey::DeleteGroups, |context, reader, actions| changes::report(context, reader, actions, groups::delete)),
     (ApiKey::ElectLeaders, |context, reader, actions| {

@@ -7,9 +7,9 @@ use std::path::PathBuf;
 
 use highwater_keystore::Passwords;
 
+use super::name_rules::NameRules;
 use super::of_listener::OfListener;
 use super::{ConfigError, Password, RawConfig, listeners};
-use crate::security::NameRules;
 
 /// Our own key for a directory with certificates.
 const DIRECTORY: &str = "tls.dir";

@@ -7,6 +7,8 @@ mod budget;
 mod event;
 mod file;
 mod layer;
+pub mod log_fields;
+pub mod log_levels;
 mod runtime;
 
 use std::io::ErrorKind;
@@ -24,7 +26,7 @@ pub(crate) use self::file::Selection;
 pub use self::layer::layer;
 pub use self::runtime::NodeRuntime;
 pub(crate) use self::runtime::{current, inheriting};
-use crate::limits::{EVENT_RETRY, EVENT_WRITE_WAIT, QUEUED_EVENTS};
+use crate::base::limits::{EVENT_RETRY, EVENT_WRITE_WAIT, QUEUED_EVENTS};
 
 /// Takes the events of one node, and writes them on a thread of its own.
 #[derive(Default)]

@@ -14,8 +14,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::Port;
 use super::memory::MemoryShare;
-use crate::budget::{Claim, Socket};
-use crate::limits::{HANDSHAKE_TIME, LINGER_TIME, SHORTAGE_CHECK, SHORTAGE_STALL, SILENCE_GRACE, WRITE_STALL};
+use crate::base::budget::{Claim, Socket};
+use crate::base::limits::{HANDSHAKE_TIME, LINGER_TIME, SHORTAGE_CHECK, SHORTAGE_STALL, SILENCE_GRACE, WRITE_STALL};
 
 /// The activity of one connection.
 pub(super) struct Activity {

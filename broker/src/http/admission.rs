@@ -16,8 +16,8 @@ use super::connection::Remote;
 use super::error::HttpError;
 use super::memory::HttpMemory;
 use super::{Port, body};
-use crate::budget::{ConnectionLimit, PortKind};
-use crate::limits::{PROBE_GRACE, REJECTION_INTERVAL};
+use crate::base::budget::{ConnectionLimit, PortKind};
+use crate::base::limits::{PROBE_GRACE, REJECTION_INTERVAL};
 
 /// Runs a request if the node has a connection left for it.
 pub(super) async fn admit_caller(

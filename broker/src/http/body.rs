@@ -19,7 +19,7 @@ use tokio::time::{Instant, timeout};
 use super::Port;
 use super::error::HttpError;
 use super::memory::MemoryShare;
-use crate::limits::{HTTP_BODY_BYTES, READ_BYTES, READ_STALL, READ_STALL_BYTES, SHORTAGE_CHECK, SHORTAGE_STALL};
+use crate::base::limits::{HTTP_BODY_BYTES, READ_BYTES, READ_STALL, READ_STALL_BYTES, SHORTAGE_CHECK, SHORTAGE_STALL};
 
 /// What a route has read of a body. The memory for it is free again when this and the body are dropped.
 pub(super) struct Intake {

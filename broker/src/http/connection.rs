@@ -24,10 +24,10 @@ use tokio_rustls::TlsAcceptor;
 use super::Port;
 use super::activity::{Activity, Exchange, WatchedStream};
 use super::admission::closing;
-use crate::budget::Socket;
-use crate::limits::{HANDSHAKE_GRACE, HTTP_HEAD_BYTES, LINGER_PAUSE, LINGER_TIME, READ_BYTES, SILENCE_GRACE};
-use crate::server::certificate::Certificate;
+use crate::base::budget::Socket;
+use crate::base::limits::{HANDSHAKE_GRACE, HTTP_HEAD_BYTES, LINGER_PAUSE, LINGER_TIME, READ_BYTES, SILENCE_GRACE};
 use crate::server::handshake::TLS_HANDSHAKE;
+use crate::tls::certificate::Certificate;
 
 /// The other end of a connection. Each request has it as an extension.
 #[derive(Clone, Copy, Debug)]

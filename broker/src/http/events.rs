@@ -18,8 +18,8 @@ use super::caller::Caller;
 use super::error::HttpError;
 use super::extract::header;
 use super::memory::{HttpMemory, MemoryShare};
-use crate::limits::{EVENT_BYTES, EVENT_KEEPALIVE};
-use crate::server::memory::{MemoryBudget, Permit};
+use crate::base::limits::{EVENT_BYTES, EVENT_KEEPALIVE};
+use crate::base::memory::{MemoryBudget, Permit};
 
 pub(super) const TAIL: &str = "/v1/tail";
 pub(super) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");

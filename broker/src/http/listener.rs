@@ -7,8 +7,8 @@ use axum::Router;
 use tokio::net::TcpListener;
 
 use super::{Port, connection};
-use crate::budget::PortKind;
-use crate::server::certificate::Certificate;
+use crate::base::budget::PortKind;
+use crate::tls::certificate::Certificate;
 
 /// Accepts connections until the node stops.
 pub(super) async fn accept(socket: TcpListener, certificate: Option<Arc<Certificate>>, router: Router, port: Port) {

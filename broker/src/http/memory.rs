@@ -8,8 +8,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::time::timeout;
 
 use super::error::HttpError;
-use crate::limits::{MEMORY_WAIT, READ_BYTES};
-use crate::server::memory::{MemoryBudget, Permit};
+use crate::base::limits::{MEMORY_WAIT, READ_BYTES};
+use crate::base::memory::{MemoryBudget, Permit};
 
 /// A part of a larger budget.
 pub(super) struct HttpMemory {

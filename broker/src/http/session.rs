@@ -21,7 +21,7 @@ use super::error::HttpError;
 use super::extract::Json;
 use super::login::{Login, Secret};
 use super::{Port, browser};
-use crate::limits::{HTTP_SESSION_TIME, HTTP_SESSIONS, HTTP_SESSIONS_PER_USER};
+use crate::base::limits::{HTTP_SESSION_TIME, HTTP_SESSIONS, HTTP_SESSIONS_PER_USER};
 use crate::shell::Shell;
 
 const CSRF_TOKEN: HeaderName = HeaderName::from_static("x-csrf-token");

@@ -21,7 +21,7 @@ use super::error::HttpError;
 use super::extract::{Json, Query};
 use super::login::{Login, password_stamp};
 use super::{Port, browser};
-use crate::limits::{HTTP_SESSION_TIME, TICKET_TOPICS};
+use crate::base::limits::{HTTP_SESSION_TIME, TICKET_TOPICS};
 use crate::shell::Shell;
 
 const DEFAULT_SECONDS: u64 = 3600;

@@ -14,9 +14,9 @@ use tonic::transport::server::Connected;
 use super::hello::{Hello, MAGIC, Welcome, read_message, write_message, wrong_node};
 use super::tls::{PeerStream, Protocol};
 use super::{PeerPort, ServingNode, rpc};
-use crate::actions::Actions;
-use crate::budget::{PortKind, Socket};
-use crate::limits::SILENCE_GRACE;
+use crate::base::actions::Actions;
+use crate::base::budget::{PortKind, Socket};
+use crate::base::limits::SILENCE_GRACE;
 use crate::server::handshake::TLS_HANDSHAKE;
 
 /// Minimum buffer space for a read.

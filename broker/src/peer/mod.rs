@@ -6,9 +6,7 @@
 mod connections;
 mod dialer;
 mod hello;
-pub(crate) mod identity;
 mod incoming;
-pub(crate) mod link;
 mod outgoing;
 mod resolver;
 mod rpc;
@@ -30,9 +28,9 @@ use tokio::time::Instant;
 use self::connections::Connections;
 use self::rpc::PeerClients;
 use self::tls::PeerTls;
-use crate::budget::Budget;
+use crate::base::budget::Budget;
 use crate::config::PeerAddress;
-use crate::threads::{Clocks, Notifiers};
+use crate::start::threads::{Clocks, Notifiers};
 
 /// How often a node without a cluster asks its peers.
 const FORMATION_INTERVAL: Duration = Duration::from_millis(50);

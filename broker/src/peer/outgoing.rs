@@ -10,9 +10,9 @@ use tokio::sync::watch;
 use super::ServingNode;
 use super::dialer::Dialer;
 use super::hello::Hello;
-use super::link::Link;
 use super::tls::PeerStream;
-use crate::actions::Actions;
+use crate::base::actions::Actions;
+use crate::base::links::Link;
 
 /// Pause before reconnecting.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);

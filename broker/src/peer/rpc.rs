@@ -30,7 +30,7 @@ use super::dialer::Dialer;
 use super::hello::wrong_node;
 use super::tls::{ConnectionHandle, PeerStream, PeerTls};
 use super::{PEER_TIMEOUT, PeerPort, PortState, ServingNode};
-use crate::actions::Actions;
+use crate::base::actions::Actions;
 use crate::config::PeerAddress;
 
 const METHOD: &str = "/highwater.Peer/Call";

@@ -17,8 +17,8 @@ use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use tonic::transport::server::Connected;
 
 use crate::config::PeerAddress;
-use crate::server::certificate::Certificate;
-use crate::server::verifier::explain;
+use crate::tls::certificate::Certificate;
+use crate::tls::verifier::explain;
 
 /// The protocol in a TLS connection, as its handshake names it.
 #[derive(Clone, Copy, PartialEq, Eq)]

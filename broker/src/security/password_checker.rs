@@ -14,7 +14,7 @@ use tokio::sync::{Semaphore, oneshot};
 use zeroize::Zeroizing;
 
 use super::password;
-use crate::limits::{KNOWN_PASSWORD_TIME, KNOWN_PASSWORDS};
+use crate::base::limits::{KNOWN_PASSWORD_TIME, KNOWN_PASSWORDS};
 
 /// Niceness of the threads: somebody who guesses passwords must not slow down those who have logged in.
 const NICENESS: i32 = 10;

@@ -19,16 +19,16 @@ use tokio::sync::watch;
 use tokio::time::{Instant, Sleep};
 
 use super::login::{Reply, StartedLogin, report_success};
-use super::memory::Permit;
-use super::mute::Mute;
-use super::response::Response;
 use super::transport::Transport;
-use crate::actions::Actions;
+use crate::api::request::mute::Mute;
+use crate::api::request::response::Response;
 use crate::api::{self, Answer};
-use crate::limits::{
+use crate::base::actions::Actions;
+use crate::base::limits::{
     FAILED_LOGIN_DELAY, IDLE_BUFFER, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_BYTES, READ_STALL,
     READ_STALL_BYTES, SMALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
 };
+use crate::base::memory::Permit;
 use crate::metrics::CountedClient;
 use crate::security::{Session, SessionEnd};
 use crate::shell::{Client, Shell};

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::connection;
 use super::listener::new_client;
 use super::transport::Transport;
-use crate::limits::{DELEGATED_BUFFER_BYTES, TUNNEL_CHECK};
+use crate::base::limits::{DELEGATED_BUFFER_BYTES, TUNNEL_CHECK};
 use crate::peer::PeerPort;
 use crate::security::Session;
 use crate::shell::Shell;

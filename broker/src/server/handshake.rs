@@ -18,17 +18,17 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
 
-use super::certificate::Certificate;
 use super::listener::counted_as;
 use super::login;
 use super::transport::Transport;
-use crate::config::LoginSettings;
-use crate::limits::{
+use crate::base::limits::{
     FAILED_LOGIN_DELAY, FIRST_BYTE_TIME, HANDSHAKE_BYTES, HANDSHAKE_TIME, HANDSHAKES, HANDSHAKES_PER_ADDRESS,
     REJECTION_INTERVAL, REJECTIONS,
 };
+use crate::config::LoginSettings;
 use crate::security::Session;
 use crate::shell::{Client, Shell};
+use crate::tls::certificate::Certificate;
 
 /// The first byte of a TLS connection. A Kafka request begins with its length, whose first byte is smaller.
 pub(crate) const TLS_HANDSHAKE: u8 = 0x16;

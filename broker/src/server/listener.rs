@@ -12,9 +12,9 @@ use tokio::sync::watch;
 
 use super::handshake::{self, Entrance};
 use super::{connection, neighbour};
-use crate::budget::{Claim, ConnectionLimit, PortKind, Socket};
-use crate::limits::LISTEN_BACKLOG;
-use crate::meters::BURST;
+use crate::base::budget::{Claim, ConnectionLimit, PortKind, Socket};
+use crate::base::limits::LISTEN_BACKLOG;
+use crate::base::meters::BURST;
 use crate::metrics::Metrics;
 use crate::shell::{Client, Shell};
 

@@ -18,16 +18,17 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
+use super::exchange::{Exchange, LoginError, Step};
 use super::handshake::{self, HandshakeError};
 use super::listener::new_client;
-use super::response::Response;
 use super::transport::Transport;
 use crate::api;
-use crate::config::{LoginSettings, SaslMechanism};
-use crate::limits::{
+use crate::api::request::response::Response;
+use crate::base::limits::{
     LARGE_TOKEN_BYTES, LARGE_TOKENS, LOGIN_INTERVAL, LOGIN_REQUEST_BYTES, LOGIN_REQUESTS, TOKEN_REQUEST_BYTES,
 };
-use crate::security::{Event, EventKind, Exchange, Login, LoginError, Session, Step};
+use crate::config::{LoginSettings, SaslMechanism};
+use crate::security::{Event, EventKind, Login, Session};
 use crate::shell::{Client, Shell};
 
 /// Bounds the memory that unknown clients can fill with large tokens.

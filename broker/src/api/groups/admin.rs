@@ -13,10 +13,10 @@ use highwater_protocol::message::{
 };
 
 use super::{PendingReply, coordinator_reply, submit, submit_to};
-use crate::actions::Actions;
-use crate::api::authorization::Resource;
+use crate::api::request::rights::Resource;
 use crate::api::{Answer, RequestContext};
-use crate::broad_requests;
+use crate::base::actions::Actions;
+use crate::base::broad_requests;
 
 /// First version that reports a missing group as an error.
 const GROUP_NOT_FOUND: i16 = 6;

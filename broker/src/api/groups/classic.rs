@@ -10,8 +10,8 @@ use highwater_protocol::message::{
 };
 
 use super::{check_group, coordinator_reply, submit};
-use crate::actions::Actions;
 use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
 
 /// First version in which the protocol may be null.
 const NULLABLE_PROTOCOL: i16 = 7;

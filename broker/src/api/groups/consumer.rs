@@ -14,9 +14,9 @@ use highwater_protocol::message::{
 };
 
 use super::{check_group, coordinator_reply, submit};
-use crate::actions::Actions;
-use crate::api::authorization::{Resource, Rights};
+use crate::api::request::rights::{Resource, Rights};
 use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
 
 pub(crate) fn heartbeat(
     context: &RequestContext,

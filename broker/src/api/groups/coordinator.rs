@@ -15,14 +15,14 @@ use highwater_protocol::message::find_coordinator_response::Coordinator;
 use highwater_protocol::message::{FindCoordinatorRequest, FindCoordinatorResponse};
 use uuid::Uuid;
 
-use super::super::authorization::{Resource, Rights};
-use super::super::leaderless::has_majority;
-use super::super::leadership::leadership_transfers;
-use super::super::metadata::PartitionLeader;
-use super::super::{Answer, RequestContext};
-use crate::actions::Actions;
+use crate::api::leaders::changing::leadership_transfers;
+use crate::api::leaders::leaderless::has_majority;
+use crate::api::request::rights::{Resource, Rights};
+use crate::api::topics::metadata::PartitionLeader;
 use crate::api::transactions::NO_TRANSACTIONS;
-use crate::limits;
+use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits;
 use crate::shell::Shell;
 
 /// First version with several keys per request.

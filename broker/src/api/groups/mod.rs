@@ -23,9 +23,9 @@ pub(crate) use self::coordinator::find;
 pub(crate) use self::offsets::{commit, commit_in_transaction, delete_offsets, fetch};
 pub(crate) use self::resets::Resets;
 use super::RequestContext;
-use super::authorization::Resource;
-use super::leaderless::has_majority;
-use crate::actions::Actions;
+use super::leaders::leaderless::has_majority;
+use super::request::rights::Resource;
+use crate::base::actions::Actions;
 
 /// A coordinator's pending reply.
 type PendingReply = Result<highwater_node::Reply<Reply>, ErrorCode>;

@@ -27,10 +27,10 @@ use highwater_protocol::message::{
 use uuid::Uuid;
 
 use super::{PendingReply, check_group, coordinator_reply, resets, submit};
-use crate::actions::Actions;
-use crate::api::authorization::{Resource, Rights};
-use crate::api::by_topic::by_topic;
+use crate::api::request::rights::{Resource, Rights};
 use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::by_topic::by_topic;
 
 /// First version with topic ids instead of names.
 const BY_ID: i16 = 10;

@@ -11,8 +11,9 @@ use highwater_protocol::message::offset_commit_request::OffsetCommitRequestTopic
 use highwater_protocol::message::offset_commit_response::OffsetCommitResponseTopic;
 use parking_lot::Mutex;
 
-use crate::api::{RequestContext, changes};
-use crate::limits::{COMMIT_SERIES, COMMIT_SERIES_PAUSE, RESETS_OF_A_SERIES};
+use crate::api::RequestContext;
+use crate::api::request::changes;
+use crate::base::limits::{COMMIT_SERIES, COMMIT_SERIES_PAUSE, RESETS_OF_A_SERIES};
 
 /// Series of commits without a member.
 #[derive(Default)]

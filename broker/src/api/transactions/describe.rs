@@ -11,10 +11,10 @@ use highwater_protocol::message::{
 };
 
 use super::ask;
-use crate::actions::Actions;
-use crate::api::authorization::Resource;
 use crate::api::groups::{coordinator_reply, submit_to};
+use crate::api::request::rights::Resource;
 use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRequest) -> Answer {
     let image = context.shell.image();

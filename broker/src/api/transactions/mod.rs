@@ -7,6 +7,7 @@
 mod abort;
 mod describe;
 mod markers;
+pub(crate) mod producers;
 
 use std::sync::Arc;
 
@@ -31,11 +32,11 @@ use highwater_protocol::records::marker::Marker;
 
 pub(crate) use self::describe::{describe, list};
 pub(crate) use self::markers::write_markers;
-use super::authorization::Resource;
+use self::producers::{init_failed, next_id};
 use super::groups::{coordinator_reply, create_topic, submit_to};
-use super::producers::{init_failed, next_id};
+use super::request::rights::Resource;
 use super::{Answer, RequestContext};
-use crate::actions::Actions;
+use crate::base::actions::Actions;
 
 /// Why a cluster that is being upgraded rejects transactions.
 pub(super) const NO_TRANSACTIONS: &str =

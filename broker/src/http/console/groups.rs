@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
-use crate::lag;
+use crate::metrics::lag;
 
 /// A group with its committed offsets.
 type Group = (GroupDescription, Vec<CommittedOffset>);

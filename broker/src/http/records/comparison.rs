@@ -8,7 +8,7 @@ use std::str::FromStr;
 use serde::de::{Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use crate::limits::FILTER_PATH_NAMES;
+use crate::base::limits::FILTER_PATH_NAMES;
 
 /// Each operator, with the outcomes that fulfil it. `None` is that of values of different types. Longer ones come first.
 const OPERATORS: [(&str, &[Option<Ordering>]); 7] = [

@@ -4,9 +4,9 @@ use highwater_protocol::records::record::{Header, Record};
 use memchr::memmem::Finder;
 
 use super::comparison::Comparison;
+use crate::base::limits::FILTERS;
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
-use crate::limits::FILTERS;
 
 pub(super) const PARAMETERS: &[&str] = &["text", "key", "header", "where"];
 

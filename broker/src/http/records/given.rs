@@ -13,9 +13,9 @@ use serde::de::{Deserializer, IgnoredAny, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::position::TIMES_IN_SECONDS;
+use crate::base::limits::{HTTP_RECORD_HEADERS, HTTP_RECORDS};
 use crate::http::error::HttpError;
 use crate::http::extract::content_type;
-use crate::limits::{HTTP_RECORD_HEADERS, HTTP_RECORDS};
 
 /// The longest message of the JSON parser. It quotes the input.
 const MESSAGE_BYTES: usize = 300;

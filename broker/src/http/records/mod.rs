@@ -34,8 +34,8 @@ use super::Port;
 use super::caller::Caller;
 use super::error::HttpError;
 use super::events::TAIL;
-use crate::heavy_tasks::HeavyTasks;
-use crate::limits::{SEARCHES, SMALL_BYTES, TAILS};
+use crate::base::heavy_tasks::HeavyTasks;
+use crate::base::limits::{SEARCHES, SMALL_BYTES, TAILS};
 
 /// What these routes share.
 pub(super) struct Records {

@@ -18,11 +18,13 @@ use uuid::Uuid;
 
 use super::find_topic;
 use super::given::{self, BodyType, check_count};
+use crate::base::limits::{
+    FEW_HTTP_PRODUCERS, HTTP_BODY_BYTES, HTTP_DELIVERY_TIME, HTTP_PRODUCER_TIME, HTTP_PRODUCERS,
+};
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, Json, Query, next_piece, whole_body};
-use crate::limits::{FEW_HTTP_PRODUCERS, HTTP_BODY_BYTES, HTTP_DELIVERY_TIME, HTTP_PRODUCER_TIME, HTTP_PRODUCERS};
 
 /// `POST …/records`
 pub(super) async fn produce(

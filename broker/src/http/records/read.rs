@@ -16,14 +16,14 @@ use super::format::{self, Format};
 use super::position::Position;
 use super::reader::{self, Located, Reader, TopicPartition};
 use super::scan::{Direction, Scan};
+use crate::base::limits::{
+    HTTP_BODY_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_WAIT, HTTP_READ_WAIT_MS, HTTP_RECORDS,
+    HTTP_SCAN_BYTES,
+};
 use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
 use crate::http::ticket::ReadingCaller;
-use crate::limits::{
-    HTTP_BODY_BYTES, HTTP_CHUNK_BYTES, HTTP_FETCH_WAIT, HTTP_LEADER_WAIT, HTTP_READ_WAIT_MS, HTTP_RECORDS,
-    HTTP_SCAN_BYTES,
-};
 
 const DEFAULT_MAX: usize = 100;
 

@@ -29,12 +29,12 @@ use tokio::time::{Instant, sleep};
 
 use super::find_topic;
 use super::position::Position;
-use crate::api::fetch::aborted_transaction;
+use crate::api::records::fetch::aborted_transaction;
+use crate::base::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
 use crate::http::caller::{CLIENT_ID, Caller};
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
 use crate::http::ticket::ReadingCaller;
-use crate::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
 
 pub(super) const PARAMETERS: &[&str] = &["isolation", "ticket"];
 

@@ -20,12 +20,14 @@ use super::position::Position;
 use super::reader::{self, Chunk, Located, Reader, TopicPartition};
 use super::scan::{Direction, Scan};
 use super::{Records, no_topic};
+use crate::base::limits::{
+    HTTP_CHUNK_BYTES, HTTP_LEADER_WAIT, HTTP_RECORDS, SEARCH_MATCH_BYTES, SEARCHES, WRITE_STALL,
+};
 use crate::http::Port;
 use crate::http::error::HttpError;
 use crate::http::events::{EventStream, Events};
 use crate::http::extract::Query;
 use crate::http::ticket::ReadingCaller;
-use crate::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_WAIT, HTTP_RECORDS, SEARCH_MATCH_BYTES, SEARCHES, WRITE_STALL};
 
 const DEFAULT_MAX: usize = 50;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);

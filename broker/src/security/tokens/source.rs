@@ -18,9 +18,9 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
+use crate::base::limits::KEY_FILE_TIME;
 use crate::config::{KeySource, TokenSettings};
-use crate::limits::KEY_FILE_TIME;
-use crate::server::certificate::config_for_servers;
+use crate::tls::certificate::config_for_servers;
 
 const HTTPS: u16 = 443;
 /// Firewalls in front of identity providers reject requests that name no program.

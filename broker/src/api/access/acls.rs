@@ -1,0 +1,119 @@
+//! ACLs: DescribeAcls (key 29), CreateAcls (30), DeleteAcls (31). The controller decides about changes.
+
+use highwater_core::controller::security::acls::parse_filter;
+use highwater_core::controller::security::check_level;
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::{Acl, Operation};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::create_acls_response::AclCreationResult;
+use highwater_protocol::message::delete_acls_response::DeleteAclsFilterResult;
+use highwater_protocol::message::describe_acls_response::{AclDescription, DescribeAclsResource};
+use highwater_protocol::message::{
+    CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsRequest,
+    DescribeAclsResponse,
+};
+
+use crate::api::request::rights::{Resource, missing_right};
+use crate::api::topics::create::controller_code;
+use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
+
+/// An error code with its message.
+type Failure = (ErrorCode, Option<String>);
+
+pub(crate) fn describe(context: &RequestContext, request: &DescribeAclsRequest) -> Answer {
+    context.respond(&match describe_acls(context, request) {
+        Ok(resources) => DescribeAclsResponse { error_message: None, resources, ..DescribeAclsResponse::default() },
+        Err((code, error_message)) => {
+            DescribeAclsResponse { error_code: code.number(), error_message, ..DescribeAclsResponse::default() }
+        }
+    })
+}
+
+fn describe_acls(
+    context: &RequestContext,
+    request: &DescribeAclsRequest,
+) -> Result<Vec<DescribeAclsResource>, Failure> {
+    check(context, Operation::Describe)?;
+    let numbers =
+        [request.resource_type_filter, request.pattern_type_filter, request.operation, request.permission_type];
+    let names = [&request.resource_name_filter, &request.principal_filter, &request.host_filter];
+    let filter = parse_filter(numbers, names.map(Option::as_ref)).map_err(with_message)?;
+    let mut resources: Vec<DescribeAclsResource> = Vec::new();
+    // All ACLs of a resource follow each other.
+    for acl in context.shell.image().security.acls.find(&filter) {
+        let Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission } = acl;
+        let (resource_type, pattern_type) = (resource_type.number(), pattern_type.number());
+        let is_same = |last: &&mut DescribeAclsResource| {
+            (last.resource_type, last.pattern_type) == (resource_type, pattern_type)
+                && last.resource_name == resource_name
+        };
+        let (operation, permission_type) = (operation.number(), permission.number());
+        let description = AclDescription { principal, host, operation, permission_type };
+        match resources.last_mut().filter(is_same) {
+            Some(last) => last.acls.push(description),
+            None => {
+                resources.push(DescribeAclsResource {
+                    resource_type,
+                    resource_name,
+                    pattern_type,
+                    acls: vec![description],
+                });
+            }
+        }
+    }
+    Ok(resources)
+}
+
+pub(crate) fn create(context: &RequestContext, request: CreateAclsRequest, actions: &mut Actions) -> Answer {
+    let count = request.creations.len();
+    let failed = move |(code, error_message): Failure| CreateAclsResponse {
+        results: vec![AclCreationResult { error_code: code.number(), error_message }; count],
+        ..CreateAclsResponse::default()
+    };
+    if let Err(failure) = check(context, Operation::Alter) {
+        return context.respond(&failed(failure));
+    }
+    let reply = context.shell.ask_controller(Request::CreateAcls(request), CONTROLLER_WAIT, actions);
+    context.respond_later(async move {
+        match reply.await {
+            Ok(Reply::CreateAcls(response)) => response,
+            other => failed((controller_code(other), None)),
+        }
+    })
+}
+
+pub(crate) fn delete(context: &RequestContext, request: DeleteAclsRequest, actions: &mut Actions) -> Answer {
+    let count = request.filters.len();
+    let failed = move |(code, error_message): Failure| {
+        let result = DeleteAclsFilterResult { error_code: code.number(), error_message, matching_acls: Vec::new() };
+        DeleteAclsResponse { filter_results: vec![result; count], ..DeleteAclsResponse::default() }
+    };
+    if let Err(failure) = check(context, Operation::Alter) {
+        return context.respond(&failed(failure));
+    }
+    let reply = context.shell.ask_controller(Request::DeleteAcls(request), CONTROLLER_WAIT, actions);
+    context.respond_later(async move {
+        match reply.await {
+            Ok(Reply::DeleteAcls(response)) => response,
+            other => failed((controller_code(other), None)),
+        }
+    })
+}
+
+/// Checks that ACLs are in use, and that the client may do this with them.
+fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> {
+    context.require(operation, Resource::Cluster).map_err(|code| (code, Some(missing_right(operation))))?;
+    if !context.shell.authorizer.has_acls() {
+        return Err((
+            ErrorCode::SecurityDisabled,
+            Some("No Authorizer is configured: set tls.dir or authorizer.class.name on each node.".to_owned()),
+        ));
+    }
+    check_level(&context.shell.image()).map_err(with_message)
+}
+
+fn with_message((code, message): (ErrorCode, String)) -> Failure {
+    (code, Some(message))
+}

@@ -1,0 +1,6 @@
+//! Requests about users, ACLs and quotas.
+
+pub(crate) mod acls;
+pub(crate) mod quotas;
+pub(crate) mod sasl;
+pub(crate) mod users;

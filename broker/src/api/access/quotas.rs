@@ -1,0 +1,150 @@
+//! Quotas: DescribeClientQuotas (key 48), AlterClientQuotas (49). The controller decides about changes.
+
+use std::collections::BTreeMap;
+
+use highwater_core::controller::security::check_level;
+use highwater_core::controller::security::quotas::{Entity, Name, QuotaKey, Rate, address_name};
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::acl_host::parse_address;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_client_quotas_request::EntryData as Change;
+use highwater_protocol::message::describe_client_quotas_request::ComponentData;
+use highwater_protocol::message::describe_client_quotas_response::{EntityData, EntryData, ValueData};
+use highwater_protocol::message::{
+    AlterClientQuotasRequest, AlterClientQuotasResponse, DescribeClientQuotasRequest, DescribeClientQuotasResponse,
+    alter_client_quotas_response as altered,
+};
+
+use crate::api::request::rights::{Resource, missing_right};
+use crate::api::topics::create::controller_code;
+use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
+
+/// An error code with its message.
+type Failure = (ErrorCode, Option<String>);
+
+/// Which names of a type a filter finds.
+enum Wanted {
+    Exactly(Name),
+    /// Every name, and the default.
+    All,
+}
+
+pub(crate) fn describe(context: &RequestContext, request: &DescribeClientQuotasRequest) -> Answer {
+    let described = check(context, Operation::DescribeConfigs).and_then(|()| {
+        let filter = parse_filter(&request.components)?;
+        let image = context.shell.image();
+        let found = image.security.quotas.iter().filter(|(entity, _)| fits(&filter, request.strict, entity));
+        Ok(found.map(|(entity, values)| entry(entity, values)).collect())
+    });
+    context.respond(&match described {
+        Ok(entries) => DescribeClientQuotasResponse {
+            error_message: Some(String::new()),
+            entries: Some(entries),
+            ..DescribeClientQuotasResponse::default()
+        },
+        Err((code, error_message)) => DescribeClientQuotasResponse {
+            error_code: code.number(),
+            error_message,
+            entries: None,
+            ..DescribeClientQuotasResponse::default()
+        },
+    })
+}
+
+fn entry(entity: &Entity, values: &BTreeMap<QuotaKey, Rate>) -> EntryData {
+    let part = |(kind, name): (&str, &Name)| EntityData { entity_type: kind.to_owned(), entity_name: name.as_option() };
+    let value = |(key, rate): (&QuotaKey, &Rate)| ValueData { key: key.name().to_owned(), value: rate.0 };
+    EntryData { entity: entity.parts().map(part).collect(), values: values.iter().map(value).collect() }
+}
+
+/// Whether an entity has all parts that a filter names, and, if the filter is strict, no others.
+fn fits(filter: &BTreeMap<&str, Wanted>, is_strict: bool, entity: &Entity) -> bool {
+    let parts: BTreeMap<&str, &Name> = entity.parts().collect();
+    let has = |(kind, wanted): (&&str, &Wanted)| match (parts.get(kind), wanted) {
+        (Some(name), Wanted::Exactly(wanted)) => *name == wanted,
+        (found, Wanted::All) => found.is_some(),
+        (None, Wanted::Exactly(_)) => false,
+    };
+    filter.iter().all(has) && (!is_strict || parts.len() == filter.len())
+}
+
+fn parse_filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Wanted>, Failure> {
+    const EXACT: i8 = 0;
+    const DEFAULT: i8 = 1;
+    const SPECIFIED: i8 = 2;
+    let invalid = |message: String| Err((ErrorCode::InvalidRequest, Some(message)));
+    let mut filter = BTreeMap::new();
+    for ComponentData { entity_type, match_type, r#match: name } in components {
+        if entity_type.is_empty() {
+            return invalid("Invalid empty entity type.".to_owned());
+        }
+        if !["user", "client-id", "ip"].contains(&entity_type.as_str()) {
+            return Err((ErrorCode::UnsupportedVersion, Some(format!("Unsupported entity type {entity_type}"))));
+        }
+        let wanted = match (*match_type, name) {
+            (EXACT, Some(name)) => {
+                let address = parse_address(name).filter(|_| entity_type == "ip").map(address_name);
+                Wanted::Exactly(Name::Only(address.unwrap_or_else(|| name.clone())))
+            }
+            (DEFAULT, None) => Wanted::Exactly(Name::Default),
+            (SPECIFIED, None) => Wanted::All,
+            (EXACT, None) => {
+                return invalid("Request specified MATCH_TYPE_EXACT, but set match string to null.".to_owned());
+            }
+            (DEFAULT | SPECIFIED, Some(_)) => {
+                let kind = if *match_type == DEFAULT { "DEFAULT" } else { "SPECIFIED" };
+                return invalid(format!("Request specified MATCH_TYPE_{kind}, but also specified a match string."));
+            }
+            (other, _) => return invalid(format!("Unknown match type {other}")),
+        };
+        if filter.insert(entity_type.as_str(), wanted).is_some() {
+            return invalid(format!("Entity type {entity_type} cannot appear more than once in the filter."));
+        }
+    }
+    if filter.contains_key("ip") && filter.len() > 1 {
+        return invalid(
+            "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component."
+                .to_owned(),
+        );
+    }
+    Ok(filter)
+}
+
+pub(crate) fn alter(context: &RequestContext, request: AlterClientQuotasRequest, actions: &mut Actions) -> Answer {
+    let entities: Vec<_> = request.entries.iter().map(named_entity).collect();
+    let failed = move |(code, error_message): Failure| {
+        let entry =
+            |entity| altered::EntryData { error_code: code.number(), error_message: error_message.clone(), entity };
+        AlterClientQuotasResponse {
+            entries: entities.into_iter().map(entry).collect(),
+            ..AlterClientQuotasResponse::default()
+        }
+    };
+    if let Err((code, message)) = check(context, Operation::AlterConfigs) {
+        return context.respond(&failed((code, message.or_else(|| Some(missing_right(Operation::AlterConfigs))))));
+    }
+    let reply = context.shell.ask_controller(Request::AlterQuotas(request), CONTROLLER_WAIT, actions);
+    context.respond_later(async move {
+        match reply.await {
+            Ok(Reply::AlterQuotas(response)) => response,
+            other => failed((controller_code(other), None)),
+        }
+    })
+}
+
+fn named_entity(change: &Change) -> Vec<altered::EntityData> {
+    let parts = change.entity.iter();
+    let part = parts.map(|part| altered::EntityData {
+        entity_type: part.entity_type.clone(),
+        entity_name: part.entity_name.clone(),
+    });
+    part.collect()
+}
+
+fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> {
+    context.require(operation, Resource::Cluster).map_err(|code| (code, None))?;
+    check_level(&context.shell.image()).map_err(|(code, message)| (code, Some(message)))
+}

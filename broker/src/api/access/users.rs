@@ -1,0 +1,123 @@
+//! The users' passwords: DescribeUserScramCredentials (key 50), AlterUserScramCredentials (51).
+
+use std::collections::BTreeMap;
+
+use highwater_core::controller::image::Image;
+use highwater_core::controller::security::check_level;
+use highwater_core::controller::security::credentials::{Credential, CredentialEdit, ScramMechanism};
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_user_scram_credentials_request::ScramCredentialUpsertion;
+use highwater_protocol::message::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
+use highwater_protocol::message::describe_user_scram_credentials_response::{
+    CredentialInfo, DescribeUserScramCredentialsResult,
+};
+use highwater_protocol::message::{
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, DescribeUserScramCredentialsRequest,
+    DescribeUserScramCredentialsResponse,
+};
+
+use crate::api::request::rights::{Resource, missing_right};
+use crate::api::topics::create::controller_code;
+use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
+use crate::security::password::credential_of_salted;
+
+/// An error code with its message.
+type Failure = (ErrorCode, Option<String>);
+
+/// Describes all users, or those that are named. Nobody can learn more than the mechanisms and numbers of iterations.
+pub(crate) fn describe(context: &RequestContext, request: DescribeUserScramCredentialsRequest) -> Answer {
+    if let Err((code, error_message)) = check(context, Operation::Describe) {
+        return context.respond(&DescribeUserScramCredentialsResponse {
+            error_code: code.number(),
+            error_message,
+            ..DescribeUserScramCredentialsResponse::default()
+        });
+    }
+    let image = context.shell.image();
+    let named = request.users.filter(|users| !users.is_empty());
+    let mut times_named: BTreeMap<String, usize> = BTreeMap::new();
+    match named {
+        Some(users) => users.into_iter().for_each(|user| *times_named.entry(user.name).or_default() += 1),
+        None => times_named.extend(image.security.credentials.users().map(|(user, _)| (user.to_owned(), 1))),
+    }
+    let results = times_named.into_iter().map(|(user, times)| describe_user(&image, user, times > 1)).collect();
+    context.respond(&DescribeUserScramCredentialsResponse {
+        error_message: None,
+        results,
+        ..DescribeUserScramCredentialsResponse::default()
+    })
+}
+
+fn describe_user(image: &Image, user: String, is_repeated: bool) -> DescribeUserScramCredentialsResult {
+    let (code, error_message, credential_infos) = match image.security.credentials.of_user(&user) {
+        _ if is_repeated => {
+            let message = "Cannot describe SCRAM credentials for the same user twice in a single request";
+            (ErrorCode::DuplicateResource, Some(format!("{message}: {user}")), Vec::new())
+        }
+        None => {
+            let message = format!("Attempt to describe a user credential that does not exist: {user}");
+            (ErrorCode::ResourceNotFound, Some(message), Vec::new())
+        }
+        Some(credentials) => {
+            let info = |(mechanism, credential): (&ScramMechanism, &Credential)| CredentialInfo {
+                mechanism: mechanism.number(),
+                iterations: credential.iterations,
+            };
+            (ErrorCode::None, None, credentials.iter().map(info).collect())
+        }
+    };
+    DescribeUserScramCredentialsResult { user, error_code: code.number(), error_message, credential_infos }
+}
+
+/// Changes credentials. A salted password is enough to log in, so it does not leave this function.
+pub(crate) fn alter(
+    context: &RequestContext,
+    request: AlterUserScramCredentialsRequest,
+    actions: &mut Actions,
+) -> Answer {
+    let removed = request.deletions.into_iter().map(|one| CredentialEdit {
+        user: one.name,
+        mechanism: one.mechanism,
+        credential: None,
+        only_if_new: false,
+    });
+    let edits: Vec<CredentialEdit> = removed.chain(request.upsertions.into_iter().map(upsertion)).collect();
+    let mut users: Vec<String> = edits.iter().map(|edit| edit.user.clone()).collect();
+    users.sort_unstable();
+    users.dedup();
+    let failed = move |(code, error_message): Failure| {
+        let result = |user| AlterUserScramCredentialsResult {
+            user,
+            error_code: code.number(),
+            error_message: error_message.clone(),
+        };
+        let results = users.into_iter().map(result).collect();
+        AlterUserScramCredentialsResponse { results, ..AlterUserScramCredentialsResponse::default() }
+    };
+    if let Err(failure) = check(context, Operation::Alter) {
+        return context.respond(&failed(failure));
+    }
+    let reply = context.shell.ask_controller(Request::AlterCredentials(edits), CONTROLLER_WAIT, actions);
+    context.respond_later(async move {
+        match reply.await {
+            Ok(Reply::AlterCredentials(response)) => response,
+            other => failed((controller_code(other), None)),
+        }
+    })
+}
+
+fn upsertion(one: ScramCredentialUpsertion) -> CredentialEdit {
+    // The controller rejects an unknown mechanism, whatever the keys are.
+    let mechanism = ScramMechanism::from_number(one.mechanism).unwrap_or(ScramMechanism::Sha256);
+    let credential = credential_of_salted(mechanism, &one.salted_password, one.salt.to_vec(), one.iterations);
+    CredentialEdit { user: one.name, mechanism: one.mechanism, credential: Some(credential), only_if_new: false }
+}
+
+fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> {
+    context.require(operation, Resource::Cluster).map_err(|code| (code, Some(missing_right(operation))))?;
+    check_level(&context.shell.image()).map_err(|(code, message)| (code, Some(message)))
+}

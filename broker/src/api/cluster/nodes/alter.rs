@@ -1,0 +1,102 @@
+//! AlterNodes (key 32001): adds, drains or removes a node, balances the cluster, or recovers partitions. The response has the
+//! planned moves, and comes before they are made.
+
+use std::sync::Arc;
+
+use highwater_core::controller::image::{Broker, Image};
+use highwater_core::controller::operations::{Move, NodeAddress, Operation, Rejection};
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation::Alter;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_nodes_response::PlannedMove;
+use highwater_protocol::message::{AlterNodesRequest, AlterNodesResponse};
+use highwater_protocol::node_operation::NodeOperation;
+use tokio::time::Instant;
+
+use super::recover::recover;
+use super::signed;
+use crate::api::cluster::operations::plan;
+use crate::api::request::rights::{Resource, missing_right};
+use crate::api::topics::create::controller_code;
+use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
+use crate::config::PeerAddress;
+use crate::shell::Shell;
+
+pub(crate) fn alter(context: &RequestContext, request: AlterNodesRequest) -> Answer {
+    let failed = |(code, message): Rejection| AlterNodesResponse {
+        error_code: code.number(),
+        error_message: Some(message),
+        ..AlterNodesResponse::default()
+    };
+    if let Err(code) = context.require(Alter, Resource::Cluster) {
+        return context.respond(&failed((code, missing_right(Alter))));
+    }
+    let shell = Arc::clone(&context.shell);
+    context.respond_later(async move {
+        let moves = operate(&shell, &request).await;
+        moves.map_or_else(failed, |moves| AlterNodesResponse { moves, error_message: None, ..Default::default() })
+    })
+}
+
+async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<PlannedMove>, Rejection> {
+    let node_id = request.node_id;
+    let invalid = |message| (ErrorCode::InvalidRequest, message);
+    let operation = match NodeOperation::from_number(request.operation) {
+        Some(NodeOperation::Add) => {
+            let node = PeerAddress::parse(node_id, &request.peer_address).map_err(invalid)?;
+            wait_for_addresses(shell).await;
+            Operation::Add(NodeAddress { node_id, address: node.address() })
+        }
+        Some(NodeOperation::Drain) => shell.node.plan_drain(node_id)?,
+        Some(NodeOperation::Undrain) => Operation::Undrain(node_id),
+        Some(NodeOperation::Remove) => plan(shell, Some(node_id)).await?,
+        Some(NodeOperation::Balance) => plan(shell, None).await?,
+        Some(NodeOperation::Cancel) => Operation::Cancel(()),
+        Some(how @ (NodeOperation::Recover | NodeOperation::RecoverEmpty | NodeOperation::ReplaceConflicting)) => {
+            return recover(shell, how, request).await.map(|()| Vec::new());
+        }
+        None => return Err(invalid(format!("unknown operation {}: upgrade the nodes", request.operation))),
+    };
+    let image = shell.image();
+    let planned = |one: &Move| {
+        Some(PlannedMove {
+            topic: image.topic_by_id(one.partition_id().0)?.name.clone(),
+            partition: one.partition,
+            source_nodes: one.from.clone(),
+            target_nodes: one.to.clone(),
+            bytes: signed(one.replica_bytes.saturating_mul(one.receivers().count() as u64)),
+        })
+    };
+    let moves = match &operation {
+        Operation::Cancel(()) => image.operations.moves.values().filter_map(planned).collect(),
+        operation => operation.moves().iter().filter_map(planned).collect(),
+    };
+    // A controller of an older release could not decode the request.
+    if request.validate_only || !image.has_operations() {
+        return operation.check(&image).map(|_| moves);
+    }
+    let mut actions = Actions::default();
+    let reply = shell.ask_controller(Request::Operate(operation), CONTROLLER_WAIT, &mut actions);
+    actions.run(&shell.notifiers);
+    match reply.await {
+        Ok(Reply::Accepted) => Ok(moves),
+        Ok(Reply::Rejected { code, message }) => Err((code, message)),
+        other => {
+            Err((controller_code(other), "the controller does not answer: see `highwater cluster health`".to_owned()))
+        }
+    }
+}
+
+/// Waits for the addresses that the nodes of a cluster report just after its upgrade.
+async fn wait_for_addresses(shell: &Shell) {
+    let deadline = Instant::now() + USAGE_WAIT;
+    let lacks_one = |image: &Image| {
+        let is_missing = |broker: &Broker| !broker.is_fenced && !image.operations.nodes.contains_key(&broker.node_id);
+        image.has_operations() && image.brokers.len() > 1 && image.brokers.values().any(is_missing)
+    };
+    while lacks_one(&shell.image()) && Instant::now() < deadline {
+        tokio::time::sleep(IMAGE_CHECK).await;
+    }
+}

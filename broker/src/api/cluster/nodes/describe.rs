@@ -1,0 +1,174 @@
+//! DescribeNodes (key 32000): all nodes with their state and load, and the partitions that are moving, with the bytes left.
+//! With `only_warnings`, it returns the warnings of the node that answers instead.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use highwater_core::controller::image::{Image, Partition, ReplicaId, Topic};
+use highwater_core::controller::operations::{Mode, Move, PartitionId};
+use highwater_node::{Node, NodeUsage};
+use highwater_protocol::acl::Operation::Describe;
+use highwater_protocol::message::describe_nodes_response::{DescribedMove, DescribedNode, DescribedReplica};
+use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
+
+use super::recover::stopped_replicas;
+use super::signed;
+use crate::api::cluster::operations::usage;
+use crate::api::request::rights::{Resource, missing_right};
+use crate::api::{Answer, RequestContext};
+
+pub(crate) fn describe(context: &RequestContext, request: &DescribeNodesRequest) -> Answer {
+    if let Err(code) = context.require(Describe, Resource::Cluster) {
+        let error_message = Some(missing_right(Describe));
+        return context.respond(&DescribeNodesResponse {
+            error_code: code.number(),
+            error_message,
+            ..Default::default()
+        });
+    }
+    if request.only_warnings {
+        let warnings = crate::api::cluster::warnings::current(&context.shell);
+        return context.respond(&DescribeNodesResponse { error_message: None, warnings, ..Default::default() });
+    }
+    let (shell, include_moves) = (Arc::clone(&context.shell), request.include_moves);
+    context.respond_later(async move {
+        let usage = usage(&shell, false).await;
+        let image = shell.image();
+        DescribeNodesResponse {
+            error_message: None,
+            controller_id: shell.node.controller_node().unwrap_or(-1),
+            nodes: nodes(&shell.node, &image, &usage),
+            moves: if include_moves { moves(&shell.node, &image, &usage) } else { Vec::new() },
+            unusable_replicas: unusable_replicas(&image, &usage),
+            ..DescribeNodesResponse::default()
+        }
+    })
+}
+
+fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<DescribedNode> {
+    let (addresses, voters, operations) = (node.node_addresses(), image.controller_voters(), &image.operations);
+    let members = image.controllers.iter().flat_map(Partition::nodes);
+    let ids: BTreeSet<i32> = image.brokers.keys().chain(operations.nodes.keys()).copied().chain(members).collect();
+    let described = |node_id: i32| {
+        let (broker, usage) = (image.brokers.get(&node_id), usage.get(&node_id));
+        let mode = match operations.mode(node_id) {
+            Mode::Removed => return None,
+            Mode::Leaving | Mode::Stopping => "leaving",
+            Mode::Drained => "drained",
+            Mode::Active if broker.is_none() => "joining",
+            Mode::Active => "active",
+        };
+        let bytes = |of: fn(&NodeUsage) -> u64| usage.map_or(-1, |usage| signed(of(usage)));
+        let described = DescribedNode {
+            node_id,
+            peer_address: addresses.get(&node_id).cloned().unwrap_or_default(),
+            rack: broker.and_then(|broker| broker.rack.clone()),
+            release: usage.map(|usage| usage.release.clone()).unwrap_or_default(),
+            state: if node.is_alive(node_id) { "alive" } else { "silent" }.to_owned(),
+            mode: mode.to_owned(),
+            is_voter: voters.contains(&node_id),
+            log_bytes: bytes(|usage| usage.log_bytes),
+            disk_bytes: bytes(|usage| usage.disk_bytes),
+            free_bytes: bytes(|usage| usage.free_bytes),
+            refusal: node.refusal_of(node_id).map(|refusal| refusal.name().to_owned()).unwrap_or_default(),
+            ..DescribedNode::default()
+        };
+        Some((node_id, described))
+    };
+    let mut nodes: BTreeMap<i32, DescribedNode> = ids.into_iter().filter_map(described).collect();
+    let could_lead = |node_id: i32| node.is_alive(node_id) && operations.mode(node_id) == Mode::Active;
+    for (topic, partition) in partitions(image) {
+        for replica in partition.replicas.iter().chain(&partition.leaving) {
+            if let Some(one) = nodes.get_mut(&replica.node_id).filter(|_| !partition.lost.contains(&replica.raft_id)) {
+                one.replicas += 1;
+            }
+        }
+        if let Some(leader) = leader(node, topic, partition).and_then(|leader| nodes.get_mut(&leader)) {
+            leader.leaders += 1;
+            leader.sole_leaders +=
+                i32::from(!partition.nodes().any(|other| other != leader.node_id && could_lead(other)));
+        }
+    }
+    nodes.into_values().collect()
+}
+
+/// Returns the replicas that wait for an operator: those that have stopped, and the new ones of partitions that have lost most disks.
+fn unusable_replicas(image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<DescribedReplica> {
+    let stopped = stopped_replicas(usage);
+    let mut unusable = Vec::new();
+    for (topic, partition) in partitions(image) {
+        let is_lost = !partition.lost.is_empty() && !partition.has_majority(|_| true);
+        for &ReplicaId { node_id, raft_id } in &partition.replicas {
+            let state = match stopped.get(&((topic.id, partition.index), node_id)) {
+                Some(true) => "conflict",
+                Some(false) => "offline",
+                None if is_lost && partition.joining.contains(&raft_id) => "replaced",
+                None => continue,
+            };
+            let (topic, partition, state) = (topic.name.clone(), partition.index, state.to_owned());
+            unusable.push(DescribedReplica { topic, partition, node_id, state });
+        }
+    }
+    unusable
+}
+
+fn partitions(image: &Image) -> impl Iterator<Item = (&Topic, &Partition)> {
+    image.topics().flat_map(|topic| topic.partitions.iter().map(move |partition| (&**topic, partition)))
+}
+
+fn leader(node: &Node, topic: &Topic, partition: &Partition) -> Option<i32> {
+    node.leader(topic.id, partition.index).map(|leader| leader.node_id).filter(|leader| node.is_alive(*leader))
+}
+
+/// Returns the planned moves, and all other partitions whose replicas are changing.
+fn moves(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<DescribedMove> {
+    let mut sizes: BTreeMap<PartitionId, BTreeMap<i32, u64>> = BTreeMap::new();
+    for (node_id, usage) in usage {
+        for (id, bytes) in usage.sizes() {
+            sizes.entry(id).or_default().insert(*node_id, bytes);
+        }
+    }
+    let described = |(topic, partition): (&Topic, &Partition)| {
+        let id = (topic.id, partition.index);
+        let waiting = image.operations.moves.get(&id).filter(|one| one.is_waiting(image));
+        let (one, receivers): (Move, Vec<i32>) = match waiting {
+            Some(one) => (one.clone(), one.receivers().collect()),
+            None if partition.joining.is_empty() && partition.leaving.is_empty() => return None,
+            None => {
+                (running(partition), partition.joining.iter().map(|id| ReplicaId::from_raft_id(*id).node_id).collect())
+            }
+        };
+        let sizes = sizes.remove(&id).unwrap_or_default();
+        let size = sizes.values().copied().max().unwrap_or(one.replica_bytes);
+        let left = receivers.iter().map(|node_id| size - sizes.get(node_id).copied().unwrap_or(0));
+        let is_alive = |node_id| node.is_alive(node_id);
+        let obstacle = match one.missing_node(image, is_alive) {
+            Some(missing) if !is_alive(missing) => Some(format!("node {missing} is silent")),
+            Some(missing) if waiting.is_some() && image.operations.mode(missing) == Mode::Drained => {
+                Some(format!("node {missing} is drained"))
+            }
+            _ => leader(node, topic, partition).is_none().then(|| "the partition has no leader".to_owned()),
+        };
+        Some(DescribedMove {
+            topic: topic.name.clone(),
+            partition: partition.index,
+            bytes: signed(size.saturating_mul(receivers.len() as u64)),
+            bytes_left: signed(left.sum()),
+            is_running: waiting.is_none(),
+            obstacle,
+            source_nodes: one.from,
+            target_nodes: one.to,
+        })
+    };
+    partitions(image).filter_map(described).collect()
+}
+
+/// Returns the change that a partition is going through as a move.
+fn running(partition: &Partition) -> Move {
+    let mut from = partition.reassigned_from.clone();
+    if from.is_empty() {
+        let before = partition.replicas.iter().filter(|one| !partition.joining.contains(&one.raft_id));
+        from = before.chain(&partition.leaving).map(|one| one.node_id).collect();
+    }
+    Move { from, to: partition.nodes().collect(), ..Move::default() }
+}

@@ -1,0 +1,141 @@
+//! The operations of AlterNodes that give up records: partitions continue with one replica or with none, or lose a replica that
+//! differs from their leader.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use highwater_core::controller::image::{Image, Partition};
+use highwater_core::controller::operations::{PartitionId, Rejection};
+use highwater_core::controller::{Reply, Request};
+use highwater_node::{Node, NodeUsage};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::AlterNodesRequest;
+use highwater_protocol::message::alter_nodes_request::NamedPartition;
+use highwater_protocol::node_operation::NodeOperation;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use crate::api::cluster::operations::usage;
+use crate::api::topics::create::controller_code;
+use crate::api::topics::metadata::PartitionLeader;
+use crate::base::actions::Actions;
+use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
+use crate::shell::Shell;
+
+/// The replicas that are offline because of their logs, by partition and node. `true` for one that differs from its leader.
+pub(super) type StoppedReplicas = BTreeMap<(PartitionId, i32), bool>;
+
+/// Collects them from the answers of the nodes.
+pub(super) fn stopped_replicas(usage: &BTreeMap<i32, NodeUsage>) -> StoppedReplicas {
+    let mut stopped = StoppedReplicas::new();
+    for (node_id, usage) in usage {
+        for replica in &usage.stopped {
+            let topic_id = Uuid::from_slice(&replica.topic_id).unwrap_or_default();
+            stopped.insert(((topic_id, replica.partition), *node_id), replica.has_conflict);
+        }
+    }
+    stopped
+}
+
+/// Checks all partitions of the request, changes them, and waits until they have leaders.
+pub(super) async fn recover(
+    shell: &Arc<Shell>,
+    operation: NodeOperation,
+    request: &AlterNodesRequest,
+) -> Result<(), Rejection> {
+    let stopped = stopped_replicas(&usage(shell, false).await);
+    let image = shell.image();
+    let mut chosen = BTreeMap::new();
+    for named in &request.partitions {
+        let (id, raft_id) = check(shell, &image, &stopped, operation, request.node_id, named)
+            .map_err(|(code, reason)| (code, format!("{}-{}: {reason}", named.topic, named.partition)))?;
+        chosen.insert(id, raft_id);
+    }
+    if request.validate_only {
+        return Ok(());
+    }
+
+    let mut actions = Actions::default();
+    let ask = |(&(topic_id, partition), &raft_id): (&PartitionId, &u64)| {
+        let request = match operation {
+            NodeOperation::RecoverEmpty => Request::RecoverEmpty { topic_id, partition, raft_id },
+            NodeOperation::ReplaceConflicting => Request::ReplaceReplica { topic_id, partition, raft_id },
+            _ => Request::RecoverPartition { topic_id, partition, raft_id },
+        };
+        shell.ask_controller(request, CONTROLLER_WAIT, &mut actions)
+    };
+    let replies: Vec<_> = chosen.iter().map(ask).collect();
+    actions.run(&shell.notifiers);
+    for reply in join_all(replies).await {
+        match reply {
+            Ok(Reply::Accepted) => {}
+            Ok(Reply::Rejected { code, message }) => return Err((code, message)),
+            other => {
+                let message = "the controller does not answer: see `highwater cluster health`";
+                return Err((controller_code(other), message.to_owned()));
+            }
+        }
+    }
+
+    let node_id = request.node_id;
+    let deadline = Instant::now() + CONTROLLER_WAIT;
+    loop {
+        chosen.retain(|id, raft_id| !is_done(&shell.node, *id, node_id, *raft_id));
+        if chosen.is_empty() {
+            return Ok(());
+        }
+        if Instant::now() >= deadline {
+            let message = format!("broker {node_id} has not finished yet; if this persists, see its log");
+            return Err((ErrorCode::EligibleLeadersNotAvailable, message));
+        }
+        tokio::time::sleep(CONTROLLER_CHECK).await;
+    }
+}
+
+/// Returns the partition and its replica on the node, if the operation is the way out of the state that they are in.
+fn check(
+    shell: &Shell,
+    image: &Image,
+    stopped: &StoppedReplicas,
+    operation: NodeOperation,
+    node_id: i32,
+    named: &NamedPartition,
+) -> Result<(PartitionId, u64), Rejection> {
+    let unknown = || (ErrorCode::UnknownTopicOrPartition, "the partition does not exist".to_owned());
+    let topic = image.topic(&named.topic).ok_or_else(unknown)?;
+    let id = (topic.id, named.partition);
+    let partition = image.partition(id.0, id.1).ok_or_else(unknown)?;
+    let refused = |reason: String| (ErrorCode::EligibleLeadersNotAvailable, reason);
+    let raft_id = partition.raft_id_on(node_id).filter(|_| shell.node.is_alive(node_id));
+    let raft_id = raft_id.ok_or_else(|| refused(format!("broker {node_id} is silent, or has no replica of it")))?;
+
+    let has_conflict = stopped.get(&(id, node_id)).copied();
+    let has_leader = PartitionLeader::of(shell, topic, named.partition).error.is_none();
+    let can_vote = |node_id| shell.node.is_alive(node_id) && !stopped.contains_key(&(id, node_id));
+    let reason = match (operation, has_conflict) {
+        (NodeOperation::ReplaceConflicting, Some(true)) if has_leader => return Ok((id, raft_id)),
+        (NodeOperation::ReplaceConflicting, _) => format!("no replica on broker {node_id} differs from a leader"),
+        (NodeOperation::Recover, Some(true)) => return Ok((id, raft_id)),
+        (NodeOperation::Recover, Some(false)) => format!("the log on broker {node_id} cannot be used"),
+        _ if has_leader => "it has a leader".to_owned(),
+        _ if partition.has_majority(can_vote) && !has_unknown_voters(partition) => {
+            "a majority of the replicas is available, and will elect a leader without losing records".to_owned()
+        }
+        _ => return Ok((id, raft_id)),
+    };
+    Err(refused(reason))
+}
+
+/// Whether a partition has lost a disk in the middle of a move. Only its leader knew whether the old or the new replicas vote.
+fn has_unknown_voters(partition: &Partition) -> bool {
+    !partition.reassigned_from.is_empty() && !partition.lost.is_empty()
+}
+
+/// Whether a new replica has taken the place of the chosen one, and the partition has a leader of its new history.
+fn is_done(node: &Node, (topic_id, index): PartitionId, node_id: i32, raft_id: u64) -> bool {
+    let image = node.image();
+    let Some(partition) = image.partition(topic_id, index) else { return true };
+    let term = node.leader(topic_id, index).and_then(|leader| u64::try_from(leader.epoch.0).ok());
+    partition.raft_id_on(node_id) != Some(raft_id) && term.is_some_and(|term| term >= partition.recovered_in_term)
+}

@@ -1,0 +1,70 @@
+//! Plans operations from what the nodes have on their disks, on request or, with `cluster.balance=auto`, after a node has joined.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use highwater_core::controller::Request;
+use highwater_core::controller::operations::{Operation, Plan, Rejection, Removal, plan_balance, plan_removal};
+use highwater_node::NodeUsage;
+use highwater_protocol::error_code::ErrorCode;
+use tokio::time::Instant;
+
+use crate::base::actions::Actions;
+use crate::base::limits::{AUTO_BALANCE_CHECK, CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
+use crate::shell::Shell;
+
+/// Returns the answers of the nodes that answer in time. They list all replicas, or those of moving partitions. Afterwards, this
+/// node's image is as new as theirs, unless it is far behind: so a client that asks node after node does not go back in time.
+pub(crate) async fn usage(shell: &Shell, of_all_replicas: bool) -> BTreeMap<i32, NodeUsage> {
+    let mut actions = Actions::default();
+    let replies = shell.node.request_usage(of_all_replicas, &mut actions);
+    actions.run(&shell.notifiers);
+    let answer = async |(node_id, reply)| {
+        let answer: Result<NodeUsage, _> = tokio::time::timeout(USAGE_WAIT, reply).await.ok()?;
+        Some((node_id, answer.ok()?))
+    };
+    let answers: BTreeMap<i32, NodeUsage> =
+        join_all(replies.into_iter().map(answer)).await.into_iter().flatten().collect();
+    let deadline = Instant::now() + USAGE_WAIT;
+    while answers.values().any(|answer| answer.image_index > shell.node.image_index()) && Instant::now() < deadline {
+        tokio::time::sleep(IMAGE_CHECK).await;
+    }
+    answers
+}
+
+/// Plans the removal of a node or, without one, a balance.
+pub(crate) async fn plan(shell: &Shell, leaving: Option<i32>) -> Result<Operation, Rejection> {
+    Operation::Cancel(()).check(&shell.image())?;
+    let usage = NodeUsage::joined(&usage(shell, true).await);
+    let image = shell.image();
+    let planned = tokio::task::spawn_blocking(move || match leaving {
+        Some(node_id) => {
+            plan_removal(&image, &usage, node_id).map(|moves| Operation::Remove(Removal { node_id, moves }))
+        }
+        None => Ok(Operation::Balance(Plan { moves: plan_balance(&image, &usage) })),
+    });
+    planned.await.unwrap_or_else(|_| Err((ErrorCode::UnknownServerError, "planning failed: see the log".to_owned())))
+}
+
+/// Balances the cluster whenever that is due and this node leads the controller.
+pub(crate) async fn balance_automatically(shell: Arc<Shell>) {
+    loop {
+        tokio::time::sleep(AUTO_BALANCE_CHECK).await;
+        let image = shell.image();
+        let is_due = image.operations.wants_balance
+            && image.operations.moves.is_empty()
+            && shell.node.controller().serving().is_some()
+            && shell.setting("cluster.balance") == "auto"
+            // Nodes that are added together are balanced together.
+            && image.brokers.values().all(|broker| broker.is_fenced || shell.node.is_stable(broker.node_id));
+        if is_due && let Ok(operation) = plan(&shell, None).await {
+            tracing::info!(moves = operation.moves().len(), "balancing the cluster, because a node has joined");
+            let mut actions = Actions::default();
+            let reply = shell.ask_controller(Request::Operate(operation), CONTROLLER_WAIT, &mut actions);
+            actions.run(&shell.notifiers);
+            // If this fails, the balance is still due.
+            drop(reply.await);
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! DescribeQuorum (key 55), versions 0 to 2: describes the controller's Raft group, as its leader sees it. Offsets are
+//! Raft indices.
+
+use highwater_core::controller::image::Image;
+use highwater_node::{CONTROLLER, Quorum, QuorumMember};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::describe_quorum_response::{Listener, Node, PartitionData, ReplicaState, TopicData};
+use highwater_protocol::message::{DescribeQuorumRequest, DescribeQuorumResponse};
+
+use crate::api::request::rights::{Resource, missing_right};
+use crate::api::{Answer, RequestContext, controller_error_code};
+use crate::base::actions::Actions;
+
+pub(crate) fn describe(context: &RequestContext, request: &DescribeQuorumRequest, actions: &mut Actions) -> Answer {
+    let failed = |code: ErrorCode| DescribeQuorumResponse { error_code: code.number(), ..Default::default() };
+    if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
+        let error_message = Some(missing_right(Operation::Describe));
+        return context.respond(&DescribeQuorumResponse { error_message, ..failed(code) });
+    }
+    let is_controllers = match request.topics.as_slice() {
+        [topic] => {
+            topic.topic_name == CONTROLLER && matches!(topic.partitions.as_slice(), [one] if one.partition_index == 0)
+        }
+        _ => false,
+    };
+    if !is_controllers {
+        return context.respond(&unknown(request));
+    }
+    let quorum = context.shell.node.quorum(context.shell.clock(), actions);
+    let owned_context = context.clone();
+    context.respond_later(async move {
+        match quorum.await {
+            Ok(quorum) => described(&owned_context, &quorum),
+            Err(refusal) => failed(controller_error_code(&refusal)),
+        }
+    })
+}
+
+fn described(context: &RequestContext, quorum: &Quorum) -> DescribeQuorumResponse {
+    let image = context.shell.image();
+    let offset = |index: u64| i64::try_from(index).unwrap_or(i64::MAX);
+    let state = |member: &QuorumMember| ReplicaState {
+        replica_id: member.node_id,
+        replica_directory_id: image.brokers.get(&member.node_id).map(|broker| broker.directory_id).unwrap_or_default(),
+        log_end_offset: offset(member.last),
+        last_fetch_timestamp: member.heard_at,
+        last_caught_up_timestamp: if member.last >= quorum.committed { member.heard_at } else { -1 },
+    };
+    let members = |votes: bool| quorum.members.iter().filter(move |member| member.votes == votes).map(state).collect();
+    let partition = PartitionData {
+        leader_id: quorum.leader,
+        leader_epoch: quorum.epoch,
+        high_watermark: offset(quorum.committed),
+        current_voters: members(true),
+        observers: members(false),
+        ..PartitionData::default()
+    };
+    DescribeQuorumResponse {
+        topics: vec![TopicData { topic_name: CONTROLLER.to_owned(), partitions: vec![partition] }],
+        nodes: quorum.members.iter().filter_map(|member| node(context, &image, member.node_id)).collect(),
+        ..DescribeQuorumResponse::default()
+    }
+}
+
+/// Returns the address of a member for this client. Controllers have no address of their own, so it is the broker's.
+fn node(context: &RequestContext, image: &Image, node_id: i32) -> Option<Node> {
+    let listener = context.listener(image.brokers.get(&node_id)?)?;
+    let listener = Listener { name: listener.name.clone(), host: listener.host.clone(), port: listener.port };
+    Some(Node { node_id, listeners: vec![listener] })
+}
+
+/// Responds that the partitions are unknown. Only the controller's is described here.
+fn unknown(request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
+    let topics = request.topics.iter().map(|topic| TopicData {
+        topic_name: topic.topic_name.clone(),
+        partitions: topic
+            .partitions
+            .iter()
+            .map(|partition| PartitionData {
+                partition_index: partition.partition_index,
+                error_code: ErrorCode::UnknownTopicOrPartition.number(),
+                ..PartitionData::default()
+            })
+            .collect(),
+    });
+    DescribeQuorumResponse { topics: topics.collect(), ..DescribeQuorumResponse::default() }
+}

@@ -1,0 +1,80 @@
+//! Moving partitions to other brokers: AlterPartitionReassignments (key 45) starts or cancels a move,
+//! ListPartitionReassignments (46) lists moves in progress.
+
+use highwater_core::controller::{Reply, Request, reassignment};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use highwater_protocol::message::alter_partition_reassignments_response::{
+    ReassignablePartitionResponse, ReassignableTopicResponse,
+};
+use highwater_protocol::message::{
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsResponse,
+};
+
+use crate::api::request::rights::{Resource, missing_right};
+use crate::api::topics::create::{controller_code, has_time, request_timeout};
+use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
+
+pub(crate) fn alter(
+    context: &RequestContext,
+    request: AlterPartitionReassignmentsRequest,
+    actions: &mut Actions,
+) -> Answer {
+    if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
+        return context.respond(&rejected(&request, code, Some(missing_right(Operation::Alter))));
+    }
+    if !has_time(request.timeout_ms) {
+        return context.respond(&rejected(&request, ErrorCode::RequestTimedOut, None));
+    }
+    let within = request_timeout(request.timeout_ms);
+    let reply = context.shell.ask_controller(Request::AlterPartitionReassignments(request), within, actions);
+    let shell = context.shell.clone();
+    context.respond_later(async move {
+        match reply.await {
+            Ok(Reply::AlterPartitionReassignments(response)) => {
+                shell.notifiers.reconciler.notify();
+                response
+            }
+            other => failed(controller_code(other)),
+        }
+    })
+}
+
+pub(crate) fn list(context: &RequestContext, request: &ListPartitionReassignmentsRequest) -> Answer {
+    if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
+        let (error_code, error_message) = (code.number(), Some(missing_right(Operation::Describe)));
+        return context.respond(&ListPartitionReassignmentsResponse {
+            error_code,
+            error_message,
+            ..Default::default()
+        });
+    }
+    context.respond(&reassignment::list(&context.shell.image(), request))
+}
+
+/// Returns the response to a request that is rejected as a whole. Each partition has the error, too.
+fn rejected(
+    request: &AlterPartitionReassignmentsRequest,
+    code: ErrorCode,
+    error_message: Option<String>,
+) -> AlterPartitionReassignmentsResponse {
+    let error_code = code.number();
+    let partition = |one: &ReassignablePartition| ReassignablePartitionResponse {
+        partition_index: one.partition_index,
+        error_code,
+        error_message: error_message.clone(),
+    };
+    let topic = |one: &ReassignableTopic| ReassignableTopicResponse {
+        name: one.name.clone(),
+        partitions: one.partitions.iter().map(partition).collect(),
+    };
+    let responses = request.topics.iter().map(topic).collect();
+    AlterPartitionReassignmentsResponse { responses, error_message: error_message.clone(), ..failed(code) }
+}
+
+fn failed(code: ErrorCode) -> AlterPartitionReassignmentsResponse {
+    AlterPartitionReassignmentsResponse { error_code: code.number(), ..AlterPartitionReassignmentsResponse::default() }
+}

@@ -1,0 +1,34 @@
+//! Explains why a partition has no leader, and what to do.
+
+use highwater_core::controller::image::{Image, Partition, ReplicaId, Topic};
+use uuid::Uuid;
+
+use crate::api::topics::metadata::PartitionLeader;
+use crate::shell::Shell;
+
+/// Whether enough replicas of a partition are available to elect a leader.
+pub(crate) fn has_majority(shell: &Shell, image: &Image, topic: Uuid, partition: i32) -> bool {
+    image.partition(topic, partition).is_some_and(|one| one.has_majority(|node_id| shell.node.is_alive(node_id)))
+}
+
+/// Returns the first live replica with a complete log. It can continue alone if an operator allows that.
+pub(crate) fn recoverable_replica(shell: &Shell, partition: &Partition) -> Option<ReplicaId> {
+    let is_complete = |one: &&ReplicaId| !partition.joining.contains(&one.raft_id);
+    partition.replicas.iter().filter(is_complete).find(|one| shell.node.is_alive(one.node_id)).copied()
+}
+
+/// Returns why a partition has no leader, and what to do. `None` if it has one.
+pub(crate) fn leaderless_reason(shell: &Shell, topic: &Topic, partition: i32) -> Option<String> {
+    if PartitionLeader::of(shell, topic, partition).error.is_none() {
+        return None;
+    }
+    let assigned = topic.partitions.get(usize::try_from(partition).ok()?)?;
+    let (all, able) = assigned.voters(|node_id| shell.node.is_alive(node_id));
+    if able * 2 > all {
+        return Some("no leader yet: an election is under way".to_owned());
+    }
+    let name = &topic.name;
+    Some(format!(
+        "no leader: {able} of {all} voting replicas are available, and a majority is needed. Start the missing brokers; if their data is permanently lost, see `highwater partition recover {name} {partition} --dry-run`"
+    ))
+}

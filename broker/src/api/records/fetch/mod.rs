@@ -1,0 +1,444 @@
+//! Fetch (key 1), versions 4 to 18: returns committed batches, and waits for more if there are too few bytes.
+//!
+//! Version 7 added fetch sessions (KIP-227), version 11 reading from followers (KIP-392), version 13 topic ids. The
+//! first batch is always returned whole, however large, so that a consumer never gets stuck.
+
+mod follower;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use highwater_core::controller::security::quotas::QuotaKey;
+use highwater_core::view::View;
+use highwater_node::{FetchWaiter, Leader, Partition};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::{LeaderEpoch, Offset};
+use highwater_protocol::message::fetch_response::{
+    AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
+};
+use highwater_protocol::message::{FetchRequest, FetchResponse};
+use highwater_protocol::wire::Payload;
+use highwater_storage::error::StorageError;
+use highwater_storage::reader::Slice;
+
+use self::follower::{ReadableView, preferred_replica, readable_view};
+use crate::api::leaders::changing::{endpoints, new_leader};
+use crate::api::request::response::Response;
+use crate::api::request::rights::{Resource, Rights};
+use crate::api::{Answer, RequestContext, confirm_leadership};
+use crate::base::limits::{NEW_LEADER_WAIT, SENDFILE_BYTES};
+use crate::base::traffic::{Direction, Volume};
+use crate::read::acknowledged::wait_until_readable;
+use crate::read::ahead;
+use crate::read::sessions::{self, PartitionRequest, SessionRequest, is_urgent};
+use crate::shell::Shell;
+
+/// First version with topic ids instead of names.
+const BY_ID: i16 = 13;
+/// First version whose response names the current leader of a partition that is led elsewhere (KIP-951).
+const NAMES_LEADERS: i16 = 16;
+/// First version in which a consumer names its rack, and may be sent to a follower.
+const KNOWS_RACKS: i16 = 11;
+
+pub(crate) fn handle(context: &RequestContext, request: FetchRequest) -> Answer {
+    let context = context.clone();
+    Answer::Pending(Box::pin(async move {
+        let started = std::time::Instant::now();
+        let response = run(&context, request).await;
+        context.shell.metrics.record_response(highwater_protocol::api::ApiKey::Fetch, started.elapsed());
+        response
+    }))
+}
+
+async fn run(context: &RequestContext, request: FetchRequest) -> Response {
+    let shell = &context.shell;
+    let image = shell.image();
+    let rights = context.rights(&image);
+    let allowance = context.fetch_allowance();
+    // No session starts with an empty response.
+    let has_session = context.version >= 7 && (allowance.is_ok() || sessions::continues(&request));
+    let session_request = if has_session {
+        shell.sessions.lock().begin(&request, context.limited_client(), std::time::Instant::now())
+    } else {
+        SessionRequest::without_session(&request)
+    };
+    let session_request = match session_request {
+        Ok(session_request) => session_request,
+        Err(code) => {
+            let body = FetchResponse { error_code: code.number(), ..FetchResponse::default() };
+            return context.encode(&body, Vec::new());
+        }
+    };
+    let max_bytes = match allowance {
+        Ok(bytes) => bytes,
+        // The client has used more than its quota. It asks again for the same records.
+        Err(throttle_time_ms) => {
+            let session_id = session_request.session_id;
+            let body = FetchResponse { session_id, throttle_time_ms, ..FetchResponse::default() };
+            return context.encode(&body, Vec::new());
+        }
+    };
+    let mut limits = FetchOptions::of(shell, &request, context.version);
+    limits.max_bytes = limits.max_bytes.min(max_bytes);
+    limits.min_bytes = limits.min_bytes.min(limits.max_bytes);
+    let deadline = tokio::time::Instant::now() + limits.max_wait;
+    let mut found = FetchResult::read(&rights, &session_request.partitions, &limits);
+    if !found.unflushed.is_empty() {
+        wait_until_readable(&found.unflushed).await;
+        found = FetchResult::read(&context.rights(&shell.image()), &session_request.partitions, &limits);
+    }
+    while !found.is_sufficient(&limits) && tokio::time::Instant::now() < deadline {
+        let here = found.bytes;
+        let waiter = FetchWaiter::new(limits.min_bytes - here, limits.read_committed);
+        for wanted in &session_request.partitions {
+            if let Ok(partition) = find_partition(&rights, wanted, &limits) {
+                partition.waiters().register(&waiter);
+            }
+        }
+        // Read again, for records that arrived before the waiter was registered.
+        found = FetchResult::read(&rights, &session_request.partitions, &limits);
+        if found.bytes == here && !found.is_sufficient(&limits) {
+            // Whether woken or timed out, return what there is now, and what the client may still read.
+            drop(tokio::time::timeout_at(deadline, waiter.arrived()).await);
+            found = FetchResult::read(&context.rights(&shell.image()), &session_request.partitions, &limits);
+            break;
+        }
+    }
+    if found.confirm_out_of_range(&rights, &limits).await {
+        found = FetchResult::read(&context.rights(&shell.image()), &session_request.partitions, &limits);
+    }
+    let names_leaders = context.version >= NAMES_LEADERS && found.add_current_leaders(shell).await;
+    let node_endpoints = if names_leaders {
+        endpoints(context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack })
+    } else {
+        Vec::new()
+    };
+    let throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, found.bytes as f64);
+    found.count_traffic(shell);
+    let (partitions, slices) = found.into_payloads(&context.shell).await;
+    let responses = shell.sessions.lock().finish(&session_request, partitions);
+    let session_id = session_request.session_id;
+    let body = FetchResponse { throttle_time_ms, session_id, responses, node_endpoints, ..FetchResponse::default() };
+    context.encode(&body, slices)
+}
+
+struct FetchOptions {
+    min_bytes: usize,
+    max_bytes: usize,
+    max_wait: std::time::Duration,
+    read_committed: bool,
+    /// Whether topics are named by id.
+    by_id: bool,
+    /// Whether the request claims to come from a follower, as in Kafka. Highwater's replicas do not use Fetch.
+    is_follower: bool,
+    /// The consumer's rack, if it may read from followers. Empty if it names none.
+    rack: Option<String>,
+}
+
+impl FetchOptions {
+    fn of(shell: &Shell, request: &FetchRequest, version: i16) -> Self {
+        let size = |bytes: i32| usize::try_from(bytes).unwrap_or(0);
+        let max_bytes = size(request.max_bytes).min(shell.config.fetch_max_bytes);
+        Self {
+            min_bytes: size(request.min_bytes).min(max_bytes),
+            max_bytes,
+            max_wait: std::time::Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
+            read_committed: request.isolation_level == 1,
+            by_id: version >= BY_ID,
+            is_follower: request.replica_id >= 0 || request.replica_state.replica_id >= 0,
+            rack: (version >= KNOWS_RACKS && shell.config.selects_by_rack).then(|| request.rack_id.clone()),
+        }
+    }
+}
+
+/// The bytes to send for a partition.
+struct PartitionSlice {
+    partition: Arc<dyn Partition>,
+    slice: Slice,
+    /// The offset up to which the consumer may read.
+    below: Offset,
+}
+
+impl PartitionSlice {
+    /// Whether there are more records that did not fit.
+    fn has_more(&self) -> bool {
+        self.slice.next < self.below
+    }
+}
+
+/// Result of reading all requested partitions once.
+struct FetchResult {
+    partitions: Vec<(PartitionRequest, PartitionData, Option<PartitionSlice>)>,
+    bytes: usize,
+    /// Whether to respond without waiting: there is an error or other news, or the response is full.
+    is_urgent: bool,
+    /// Partitions that were read to their end, but have acknowledged later records.
+    unflushed: Vec<Arc<dyn Partition>>,
+}
+
+impl FetchResult {
+    fn read(rights: &Rights<'_>, wanted: &[PartitionRequest], limits: &FetchOptions) -> Self {
+        let mut found = Self { partitions: Vec::new(), bytes: 0, is_urgent: false, unflushed: Vec::new() };
+        for wanted in wanted {
+            let left = limits.max_bytes.saturating_sub(found.bytes);
+            let (data, range) = read_partition(rights, wanted, limits, left, found.bytes == 0, &mut found.unflushed);
+            found.bytes += range.as_ref().map_or(0, |range| range.slice.length);
+            found.is_urgent |= is_urgent(&data) || range.as_ref().is_some_and(PartitionSlice::has_more);
+            found.partitions.push((wanted.clone(), data, range));
+        }
+        found
+    }
+
+    fn count_traffic(&self, shell: &Shell) {
+        for PartitionSlice { partition, slice, .. } in self.partitions.iter().filter_map(|(_, _, range)| range.as_ref())
+        {
+            let (bytes, records) = (slice.length as u64, slice.next.0.abs_diff(slice.first.0));
+            let volume = Volume { topic_id: partition.key().topic_id, bytes, records };
+            shell.metrics.traffic.count(&shell.node, Direction::Out, volume);
+        }
+    }
+
+    /// Whether the response can be sent without waiting for more records.
+    fn is_sufficient(&self, limits: &FetchOptions) -> bool {
+        self.is_urgent || self.partitions.is_empty() || self.bytes >= limits.min_bytes
+    }
+
+    /// Confirms the leadership of partitions whose offset is out of range, because this error resets a consumer.
+    /// Returns whether there are any, which must then be read again.
+    async fn confirm_out_of_range(&self, rights: &Rights<'_>, limits: &FetchOptions) -> bool {
+        let code = ErrorCode::OffsetOutOfRange.number();
+        let said = self.partitions.iter().filter(|(_, data, _)| data.error_code == code).map(|(wanted, ..)| wanted);
+        let doubted: Vec<_> = said.filter_map(|one| find_partition(rights, one, limits).ok()).collect();
+        confirm_leadership(&rights.context.shell, &doubted).await;
+        !doubted.is_empty()
+    }
+
+    /// Adds the current leader of partitions that are led elsewhere, or here in a newer epoch than the consumer knows.
+    /// Returns whether there are any.
+    async fn add_current_leaders(&mut self, shell: &Shell) -> bool {
+        let until = tokio::time::Instant::now() + NEW_LEADER_WAIT;
+        let mut names_any = false;
+        for (wanted, data, _) in &mut self.partitions {
+            let leader = match ErrorCode::from_number(data.error_code) {
+                ErrorCode::NotLeaderOrFollower => {
+                    new_leader(shell, &wanted.topic, wanted.topic_id, wanted.partition, until).await
+                }
+                ErrorCode::FencedLeaderEpoch => shell.node.leader(wanted.topic_id, wanted.partition),
+                _ => continue,
+            };
+            names_any = true;
+            if let Some(Leader { node_id: leader_id, epoch }) = leader {
+                data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch: epoch.0 };
+            }
+        }
+        names_any
+    }
+
+    async fn into_payloads(self, shell: &Arc<Shell>) -> (Vec<(PartitionRequest, PartitionData)>, Vec<Slice>) {
+        let mut partitions = Vec::new();
+        let mut slices = Vec::new();
+        for (wanted, mut data, range) in self.partitions {
+            if let Some(PartitionSlice { partition, slice, below }) = range {
+                if slice.length >= SENDFILE_BYTES && slice.next < below {
+                    ahead::start(shell, partition.as_ref(), &slice, below, self.bytes);
+                }
+                match payload(shell, &partition, slice, &mut slices).await {
+                    Ok(records) => data.records = Some(records),
+                    Err(code) => data.error_code = code.number(),
+                }
+            }
+            partitions.push((wanted, data));
+        }
+        (partitions, slices)
+    }
+}
+
+/// Returns the payload for a slice. A large one is sent by sendfile, if it is verified and in the page cache.
+async fn payload(
+    shell: &Arc<Shell>,
+    partition: &Arc<dyn Partition>,
+    slice: Slice,
+    slices: &mut Vec<Slice>,
+) -> Result<Payload, ErrorCode> {
+    let failed = |error| shell.handle_read_error(partition, error);
+    if slice.length < SENDFILE_BYTES
+        && let Some(read) = slice.read_resident()
+    {
+        return read.map(Payload::Bytes).map_err(failed);
+    }
+    let is_ready = can_be_sent(&slice) || {
+        shell.read_aheads.wait_for(partition.log_id(), &slice).await;
+        can_be_sent(&slice)
+    };
+    let (slice, bytes) = if is_ready {
+        (slice, None)
+    } else {
+        read_cold(shell, slice).await.ok_or(ErrorCode::KafkaStorageError)?.map_err(failed)?
+    };
+    match bytes {
+        Some(bytes) => Ok(Payload::Bytes(bytes)),
+        None => {
+            let hole = Payload::Hole { id: u32::try_from(slices.len()).unwrap_or(u32::MAX), length: slice.length };
+            slices.push(slice);
+            Ok(hole)
+        }
+    }
+}
+
+/// Whether a slice can be sent by sendfile, without reading it first.
+fn can_be_sent(slice: &Slice) -> bool {
+    slice.length >= SENDFILE_BYTES && slice.is_trusted_and_resident()
+}
+
+/// Reads and verifies a slice from the disk, outside the async threads, within the memory limit. Returns the bytes only
+/// if they are still not in the page cache afterwards, because a slow client would keep them in memory. Returns `None`
+/// if the read panicked.
+async fn read_cold(shell: &Arc<Shell>, slice: Slice) -> Option<Result<(Slice, Option<Bytes>), StorageError>> {
+    shell.metrics.cold_reads.fetch_add(1, Ordering::Relaxed);
+    let memory = shell.cold_memory.take(slice.length).await;
+    let read = tokio::task::spawn_blocking(move || {
+        let _memory = memory;
+        // Another fetch at the same offset may have read it in the meantime.
+        if can_be_sent(&slice) {
+            return Ok((slice, None));
+        }
+        let bytes = slice.read_verified()?;
+        let is_at_hand = can_be_sent(&slice);
+        Ok((slice, (!is_at_hand).then_some(bytes)))
+    });
+    read.await.ok()
+}
+
+fn read_partition(
+    rights: &Rights<'_>,
+    wanted: &PartitionRequest,
+    limits: &FetchOptions,
+    left: usize,
+    is_first: bool,
+    unflushed: &mut Vec<Arc<dyn Partition>>,
+) -> (PartitionData, Option<PartitionSlice>) {
+    let empty = PartitionData {
+        partition_index: wanted.partition,
+        high_watermark: -1,
+        records: Some(Payload::default()),
+        aborted_transactions: None,
+        ..PartitionData::default()
+    };
+    let (shell, image) = (&rights.context.shell, rights.image);
+    let partition = match find_partition(rights, wanted, limits) {
+        Ok(partition) => partition,
+        Err(code) => {
+            return (
+                PartitionData { error_code: code.number(), aborted_transactions: Some(Vec::new()), ..empty },
+                None,
+            );
+        }
+    };
+    let mut data = PartitionData { aborted_transactions: limits.read_committed.then(Vec::new), ..empty.clone() };
+    let read = (|| {
+        let ReadableView { view, epoch, is_led } = readable_view(shell, &partition, limits)?;
+        if wanted.current_leader_epoch >= 0 {
+            match wanted.current_leader_epoch.cmp(&epoch.0) {
+                std::cmp::Ordering::Less => return Err(ErrorCode::FencedLeaderEpoch),
+                std::cmp::Ordering::Greater => return Err(ErrorCode::UnknownLeaderEpoch),
+                std::cmp::Ordering::Equal => {}
+            }
+        }
+        data.high_watermark = view.high_watermark.0;
+        data.last_stable_offset = view.last_stable_offset.0;
+        data.log_start_offset = view.log_start.0;
+        let from = Offset(wanted.offset);
+        if from > view.high_watermark {
+            // The record may exist on the leader, or not be committed yet: with acks=1, producers report offsets before
+            // that. A consumer that sends no epoch may take a follower for the leader, and would reset for no reason.
+            if from <= partition.reader().next_offset() || (!is_led && wanted.current_leader_epoch < 0) {
+                return Ok(None);
+            }
+            // This sends the consumer to the leader, which decides (KIP-392). The end of this follower's log proves
+            // nothing.
+            if !is_led {
+                return Err(ErrorCode::OffsetOutOfRange);
+            }
+        }
+        if let Some(diverging) = diverging_epoch(partition.as_ref(), epoch, &view, wanted)? {
+            data.diverging_epoch = diverging;
+            return Ok(None);
+        }
+        if from < view.log_start || from > view.high_watermark {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
+        if is_led && let Some(node_id) = preferred_replica(shell, image, &partition, limits) {
+            data.preferred_read_replica = node_id;
+            return Ok(None);
+        }
+        let below = if limits.read_committed { view.last_stable_offset } else { view.high_watermark };
+        let most = left.min(wanted.max_bytes);
+        if most == 0 && !is_first {
+            return Ok(None);
+        }
+        let read = if limits.read_committed {
+            partition.reader().read_committed(from, below, most, is_first).map(|read| {
+                let (slice, aborted) = read?;
+                data.aborted_transactions = Some(aborted.into_iter().map(aborted_transaction).collect());
+                Some(slice)
+            })
+        } else {
+            partition.reader().read(from, below, most, is_first)
+        };
+        let read = read.map_err(|error| shell.handle_read_error(&partition, error))?;
+        Ok(read.map(|slice| (below, slice)))
+    })();
+    let is_at_end = read.as_ref().is_ok_and(|read| read.as_ref().is_none_or(|(below, slice)| slice.next >= *below));
+    if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
+        unflushed.push(Arc::clone(&partition));
+    }
+    match read {
+        Ok(read) => (data, read.map(|(below, slice)| PartitionSlice { partition, slice, below })),
+        // An error response contains no offsets, so that no consumer uses them.
+        Err(code) => (PartitionData { error_code: code.number(), ..empty }, None),
+    }
+}
+
+pub(crate) fn aborted_transaction(
+    aborted: highwater_storage::index::aborted::AbortedTransaction,
+) -> AbortedTransaction {
+    AbortedTransaction { producer_id: aborted.producer_id, first_offset: aborted.first_offset.0 }
+}
+
+/// Finds a requested partition on this node.
+fn find_partition(
+    rights: &Rights<'_>,
+    wanted: &PartitionRequest,
+    limits: &FetchOptions,
+) -> Result<Arc<dyn Partition>, ErrorCode> {
+    if limits.by_id && wanted.topic_id.is_nil() {
+        return Err(ErrorCode::UnknownTopicId);
+    }
+    if limits.is_follower {
+        let denied = |_| ErrorCode::TopicAuthorizationFailed;
+        rights.require(Operation::ClusterAction, Resource::Cluster).map_err(denied)?;
+    }
+    rights.partition(Operation::Read, &wanted.topic, wanted.topic_id, wanted.partition)
+}
+
+/// Returns where the log diverges from what a consumer has read (KIP-320), if the last epoch that it read ended before
+/// the offset that it requests. An unknown epoch counts as ended at the log start.
+fn diverging_epoch(
+    partition: &dyn Partition,
+    epoch: LeaderEpoch,
+    view: &View,
+    wanted: &PartitionRequest,
+) -> Result<Option<EpochEndOffset>, ErrorCode> {
+    if wanted.last_fetched_epoch < 0 {
+        return Ok(None);
+    }
+    if wanted.last_fetched_epoch > epoch.0 {
+        return Err(ErrorCode::OffsetOutOfRange);
+    }
+    let end = partition.reader().epoch_end(LeaderEpoch(wanted.last_fetched_epoch), view.high_watermark);
+    let (epoch, end) = end.map_or((wanted.last_fetched_epoch, view.log_start), |(epoch, end)| (epoch.0, end));
+    let has_parted = epoch < wanted.last_fetched_epoch || end.0 < wanted.offset;
+    Ok(has_parted.then_some(EpochEndOffset { epoch, end_offset: end.0 }))
+}

@@ -1,0 +1,54 @@
+//! DescribeLags (key 32003, only Highwater has it), version 0: the lag of offsets in partitions that the node leads, as metrics and
+//! the console show it. The response has one lag for each offset, in the same order.
+
+use std::sync::Arc;
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::describe_lags_request::LagOffset;
+use highwater_protocol::message::describe_lags_response::DescribedLag;
+use highwater_protocol::message::{DescribeLagsRequest, DescribeLagsResponse};
+use uuid::Uuid;
+
+use crate::api::request::rights::Resource;
+use crate::api::{Answer, RequestContext};
+use crate::base::limits::LAG_OFFSETS;
+
+pub(crate) fn describe(context: &RequestContext, request: &DescribeLagsRequest) -> Answer {
+    let image = context.shell.image();
+    let rights = context.rights(&image);
+    let count = request.offsets.len();
+    if count > LAG_OFFSETS {
+        return context.respond(&DescribeLagsResponse {
+            error_code: ErrorCode::InvalidRequest.number(),
+            error_message: Some(format!(
+                "the request has {count} offsets, and the limit is {LAG_OFFSETS}: send several"
+            )),
+            ..DescribeLagsResponse::default()
+        });
+    }
+
+    let find = |wanted: &LagOffset| {
+        rights.require(Operation::Describe, Resource::Topic(&wanted.topic))?;
+        let partition = rights.partition(Operation::Describe, &wanted.topic, Uuid::nil(), wanted.partition)?;
+        partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
+        Ok((partition.key().topic_id, wanted.partition, wanted.offset))
+    };
+    let found: Vec<Result<(Uuid, i32, i64), ErrorCode>> = request.offsets.iter().map(find).collect();
+    let node = Arc::clone(&context.shell.node);
+    let measure = move |found: Result<(Uuid, i32, i64), ErrorCode>| {
+        let lag = found.and_then(|(topic, partition, offset)| {
+            node.lag(topic, partition, offset).ok_or(ErrorCode::NotLeaderOrFollower)
+        });
+        match lag {
+            Ok(lag) => DescribedLag { error_code: 0, records: lag.records },
+            Err(code) => DescribedLag { error_code: code.number(), records: -1 },
+        }
+    };
+    context.respond_later(async move {
+        // Batch headers may have to be read from the disk.
+        let lags = tokio::task::spawn_blocking(move || found.into_iter().map(measure).collect()).await;
+        let lags = lags.expect("measuring lag must not panic");
+        DescribeLagsResponse { lags, error_message: None, ..DescribeLagsResponse::default() }
+    })
+}

@@ -1,0 +1,472 @@
+//! Produce (key 0), versions 3 to 13: appends one batch to each partition. Version 10 added the current leader to the
+//! response, version 13 replaced topic names by ids. Versions 0 to 2 are advertised, because librdkafka requires that,
+//! but rejected.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::BytesMut;
+use highwater_core::controller::image::Image;
+use highwater_core::controller::security::quotas::QuotaKey;
+use highwater_core::data::{Acks, BatchTransaction, DataMachine, Reply, Request};
+use highwater_node::{Clock, Leader, Rejection, Replica, Reply as Pending};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Timestamp;
+use highwater_protocol::message::produce_response::{
+    BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
+};
+use highwater_protocol::message::{ProduceRequest, ProduceResponse};
+use highwater_protocol::records::batch::{BatchHeader, RecordsError, validate};
+use highwater_protocol::records::compression::Compression;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::batch::{PreparedBatch, WorkLimit, memory_needed, prepare};
+use super::commit_deadline::CommitDeadline;
+use crate::api::leaders::changing::{endpoints, new_leader};
+use crate::api::request::rights::{Resource, Rights};
+use crate::api::transactions::NO_TRANSACTIONS;
+use crate::api::{Answer, RequestContext, replica_error_code};
+use crate::base::actions::Actions;
+use crate::base::by_topic::{ByTopic, by_topic};
+use crate::base::limits::{NEW_LEADER_WAIT, OWN_WORK_MS};
+use crate::base::traffic::{Direction, Volume};
+use crate::shell::Shell;
+
+/// First version with topic ids instead of names.
+const BY_ID: i16 = 13;
+/// First version whose response names the current leader of a partition that is led elsewhere (KIP-951).
+const NAMES_LEADERS: i16 = 10;
+/// First version in which the leader adds the partition to the producer's transaction.
+const ADDS_PARTITIONS: i16 = 12;
+/// First version whose clients know TRANSACTION_ABORTABLE.
+const KNOWS_ABORTABLE: i16 = 11;
+/// First version in which zstd is allowed.
+const WITH_ZSTD: i16 = 7;
+
+/// An error for one partition.
+pub(super) struct ProduceError {
+    pub(super) code: ErrorCode,
+    pub(super) message: String,
+    /// Positions of the rejected records. Empty if the whole batch is rejected.
+    pub(super) records: Vec<i32>,
+    /// The log start, which Kafka reports for errors that it finds inside a batch. Else -1.
+    pub(super) log_start: i64,
+}
+
+/// One partition's records, and the replica that will append them.
+struct PartitionAppend {
+    replica: Arc<Replica<DataMachine>>,
+    transaction: Option<BatchTransaction>,
+    log_start: i64,
+    records: Records,
+}
+
+enum Records {
+    /// The disk is full. Contains the error message.
+    DiskFull(String),
+    Batch(PreparedBatch),
+}
+
+type PendingAppend = Result<(Pending<Reply>, Volume), ProduceError>;
+
+pub(crate) fn handle(context: &RequestContext, request: ProduceRequest, actions: &mut Actions) -> Answer {
+    let shell = &context.shell;
+    let image = shell.image();
+    let rights = context.rights(&image);
+    let options = ProduceOptions::of(&rights, &request);
+    let records = request.topic_data.iter().flat_map(|topic| &topic.partition_data).flat_map(|one| &one.records);
+    let bytes: usize = records.map(BytesMut::len).sum();
+    let throttle_time_ms = context.charge(QuotaKey::ProducerByteRate, bytes as f64);
+    let named = request.topic_data.into_iter().flat_map(|topic| {
+        let (name, id) = (topic.name, topic.topic_id);
+        topic.partition_data.into_iter().map(move |partition| (name.clone(), id, partition.index, partition.records))
+    });
+    let parts = map_partitions(by_topic(named), |name, id, partition, records| {
+        prepare_partition(&rights, &PartitionName { name, id, partition }, records, &options)
+    });
+    let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
+    let submission = Submission { options, timeout, throttle_time_ms, is_unanswered: request.acks == 0 };
+    let heavy = parts.iter().flat_map(|(_, _, partitions)| partitions).filter_map(|(_, part)| part.as_ref().ok());
+    match heavy.filter_map(PartitionAppend::heavy_memory).max() {
+        None => submit(context, parts, &submission, actions),
+        Some(bytes) => Answer::Preparing(Box::pin(submit_heavy(context.clone(), parts, submission, bytes))),
+    }
+}
+
+/// Finishes slow preparations on another thread, then submits all parts.
+async fn submit_heavy(
+    context: RequestContext,
+    parts: ByTopic<Result<PartitionAppend, ProduceError>>,
+    mut submission: Submission,
+    bytes: usize,
+) -> Answer {
+    let wall = context.shell.clock().wall;
+    let done =
+        context.shell.heavy.run(bytes, move || map_partitions(parts, |_, _, _, part| part?.finish_heavy(wall))).await;
+    submission.options.clock = context.shell.clock();
+    let mut actions = Actions::default();
+    // A panic there closes the connection, as it does on this thread.
+    let answer = submit(&context, done.expect("preparing the records must not panic"), &submission, &mut actions);
+    actions.run(&context.shell.notifiers);
+    answer
+}
+
+/// Submits each partition's records to its replica.
+fn submit(
+    context: &RequestContext,
+    parts: ByTopic<Result<PartitionAppend, ProduceError>>,
+    submission: &Submission,
+    actions: &mut Actions,
+) -> Answer {
+    let topics = map_partitions(parts, |_, _, _, part| {
+        let PartitionAppend { replica, records, transaction, .. } = part?;
+        let request = match records {
+            Records::DiskFull(message) => Request::ProduceOnFullDisk(message),
+            Records::Batch(PreparedBatch::Ready { batch, header, bad_times }) => Request::Produce {
+                batch,
+                header,
+                acks: submission.options.acks.clone().map_err(ProduceError::from)?,
+                bad_timestamps: bad_times,
+                transaction,
+            },
+            Records::Batch(PreparedBatch::Heavy(..)) => unreachable!("slow work is finished before submitting"),
+        };
+        let mut volume = Volume { topic_id: replica.key().topic_id, ..Volume::default() };
+        if let Request::Produce { header, batch, .. } = &request {
+            (volume.bytes, volume.records) = (batch.len() as u64, header.count.unsigned_abs().into());
+            context.shell.metrics.records_in.fetch_add(volume.records, Ordering::Relaxed);
+        }
+        Ok((replica.submit(request, submission.options.clock, actions), volume))
+    });
+    if submission.is_unanswered {
+        return Answer::ErrorOnly(Box::pin(first_error(Arc::clone(&context.shell), topics)));
+    }
+    context.respond_later(answer(context.clone(), topics, submission.timeout, submission.throttle_time_ms))
+}
+
+/// Maps the value of each partition.
+fn map_partitions<T, U>(topics: ByTopic<T>, mut make: impl FnMut(&str, Uuid, i32, T) -> U) -> ByTopic<U> {
+    let topics = topics.into_iter().map(|(name, id, partitions)| {
+        let made =
+            partitions.into_iter().map(|(partition, one)| (partition, make(&name, id, partition, one))).collect();
+        (name, id, made)
+    });
+    topics.collect()
+}
+
+/// Options of a request that apply to all its partitions.
+struct ProduceOptions {
+    acks: Result<Acks, (ErrorCode, String)>,
+    version: i16,
+    /// The transactional id, if the client may use it.
+    transactional_id: Option<Arc<str>>,
+    /// Whether any of its batches is transactional.
+    has_transactional: bool,
+    /// Whether transactional batches of several producers are in the request.
+    has_many_producers: bool,
+    timeout_ms: u64,
+    clock: Clock,
+}
+
+impl ProduceOptions {
+    fn of(rights: &Rights<'_>, request: &ProduceRequest) -> Self {
+        let acks = match request.acks {
+            0 | 1 => Ok(Acks::Leader),
+            -1 => Ok(Acks::All),
+            other => Err((ErrorCode::InvalidRequiredAcks, format!("acks must be -1, 0 or 1, not {other}"))),
+        };
+        let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
+        let headers = partitions.filter_map(|one| BatchHeader::decode(one.records.as_ref()?).ok());
+        let mut producers = headers.filter(BatchHeader::is_transactional).map(|header| header.producer_id);
+        let first = producers.next();
+        let may_use = |id: &&str| rights.may(Operation::Write, Resource::TransactionalId(id));
+        let transactional_id = request.transactional_id.as_deref().filter(|_| first.is_some()).filter(may_use);
+        Self {
+            acks,
+            version: rights.context.version,
+            transactional_id: transactional_id.map(Arc::from),
+            has_transactional: first.is_some(),
+            has_many_producers: producers.any(|other| Some(other) != first),
+            timeout_ms: u64::try_from(request.timeout_ms).ok().filter(|ms| *ms > 0).unwrap_or(OWN_WORK_MS),
+            clock: rights.context.shell.clock(),
+        }
+    }
+}
+
+/// What is still needed of a request after its records were taken.
+struct Submission {
+    options: ProduceOptions,
+    timeout: Duration,
+    throttle_time_ms: i32,
+    /// `acks=0`
+    is_unanswered: bool,
+}
+
+struct PartitionName<'a> {
+    name: &'a str,
+    id: Uuid,
+    partition: i32,
+}
+
+/// Pending appends by topic.
+type PendingTopics = ByTopic<PendingAppend>;
+
+async fn answer(
+    context: RequestContext,
+    topics: PendingTopics,
+    timeout: Duration,
+    throttle_time_ms: i32,
+) -> ProduceResponse {
+    let deadline = CommitDeadline::after(timeout);
+    let mut responses = Vec::new();
+    let mut moved = None;
+    for (name, topic_id, partitions) in topics {
+        let mut partition_responses = Vec::new();
+        for (index, waiting) in partitions {
+            let mut response = match waiting {
+                Err(rejected) => error_response(index, rejected),
+                Ok((reply, volume)) => match deadline.wait(&context, (&name, topic_id, index), reply).await {
+                    None => error_response(
+                        index,
+                        ProduceError::plain(
+                            ErrorCode::RequestTimedOut,
+                            "the records are written, but not yet durable on enough replicas".to_owned(),
+                        ),
+                    ),
+                    Some(reply) => {
+                        let response = partition_response(index, reply, || log_start(&context, &name, topic_id, index));
+                        count_if_written(&context.shell, response, volume)
+                    }
+                },
+            };
+            if response.error_code == ErrorCode::TransactionAbortable.number() && context.version < KNOWS_ABORTABLE {
+                response.error_code = ErrorCode::InvalidTxnState.number();
+            }
+            if response.error_code == ErrorCode::NotLeaderOrFollower.number() {
+                let until = *moved.get_or_insert_with(|| Instant::now() + NEW_LEADER_WAIT);
+                // Boxed, because this is rare and would make each response larger.
+                let successor = Box::pin(new_leader(&context.shell, &name, topic_id, index, until)).await;
+                if let Some(Leader { node_id: leader_id, epoch }) =
+                    successor.filter(|_| context.version >= NAMES_LEADERS)
+                {
+                    response.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch: epoch.0 };
+                }
+            }
+            partition_responses.push(response);
+        }
+        responses.push(TopicProduceResponse { name, topic_id, partition_responses });
+    }
+    let node_endpoints = if moved.is_some() && context.version >= NAMES_LEADERS {
+        endpoints(&context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack })
+    } else {
+        Vec::new()
+    };
+    ProduceResponse { responses, throttle_time_ms, node_endpoints }
+}
+
+/// Returns the first error of a request without a response.
+async fn first_error(shell: Arc<Shell>, topics: PendingTopics) -> Option<ErrorCode> {
+    for (index, waiting) in topics.into_iter().flat_map(|(_, _, partitions)| partitions) {
+        let code = match waiting {
+            Err(rejected) => rejected.code.number(),
+            Ok((reply, volume)) => {
+                count_if_written(&shell, partition_response(index, reply.await, || -1), volume).error_code
+            }
+        };
+        if code != 0 {
+            return Some(ErrorCode::from_number(code));
+        }
+    }
+    None
+}
+
+/// Counts records as traffic of their topic, unless the response rejects them.
+fn count_if_written(shell: &Shell, response: PartitionProduceResponse, volume: Volume) -> PartitionProduceResponse {
+    if response.error_code == 0 {
+        shell.metrics.traffic.count(&shell.node, Direction::In, volume);
+    }
+    response
+}
+
+/// Checks a partition's records, and prepares them as far as that takes no time.
+fn prepare_partition(
+    rights: &Rights<'_>,
+    target: &PartitionName<'_>,
+    records: Option<BytesMut>,
+    options: &ProduceOptions,
+) -> Result<PartitionAppend, ProduceError> {
+    let shell = &rights.context.shell;
+    if options.has_transactional && options.transactional_id.is_none() {
+        let message = "a transactional batch requires a transactional id that the client may use".to_owned();
+        return Err(ProduceError::plain(ErrorCode::TransactionalIdAuthorizationFailed, message));
+    }
+    if options.version >= BY_ID && target.id.is_nil() {
+        return Err(ProduceError::plain(ErrorCode::UnknownTopicId, "no topic has an id of zeros".to_owned()));
+    }
+    let replica = rights
+        .replica(Operation::Write, target.name, target.id, target.partition)
+        .map_err(|code| ProduceError::plain(code, unavailable_message(target, code)))?;
+    options.acks.clone().map_err(ProduceError::from)?;
+    let log_start = replica.serving().map_or(-1, |serving| serving.view.log_start.0);
+    if let Some(reason) = shell.node.why_no_room(replica.key()) {
+        let records = Records::DiskFull(reason);
+        return Ok(PartitionAppend { replica, transaction: None, log_start, records });
+    }
+    let mut batch = records.unwrap_or_default();
+    let transaction = batch_transaction(rights.image, &batch, options)?;
+    let header = validate(&batch).map_err(|error| ProduceError::from_records_error(&error, log_start))?;
+    batch.truncate(header.total_bytes());
+    check_against_request(&header, options, log_start)?;
+    let config = replica.config();
+    // Kafka checks the size before and after recompression.
+    if let Some(message) = config.too_large(header.total_bytes()) {
+        return Err(ProduceError::plain(ErrorCode::MessageTooLarge, message));
+    }
+    let prepared = prepare(batch, header, &config, options.clock.wall, WorkLimit::Small);
+    let batch = prepared.map_err(|problem| problem.into_produce_error(log_start))?;
+    Ok(PartitionAppend { replica, transaction, log_start, records: Records::Batch(batch) })
+}
+
+impl PartitionAppend {
+    /// Returns how much memory is needed to finish a slow preparation, if there is one.
+    fn heavy_memory(&self) -> Option<usize> {
+        matches!(self.records, Records::Batch(PreparedBatch::Heavy(..))).then(|| memory_needed(&self.replica.config()))
+    }
+
+    /// Finishes a slow preparation. May take seconds.
+    fn finish_heavy(self, wall: Timestamp) -> Result<Self, ProduceError> {
+        let Self { replica, transaction, log_start, records } = self;
+        let records = match records {
+            Records::Batch(PreparedBatch::Heavy(batch, header)) => {
+                let prepared = prepare(batch, header, &replica.config(), wall, WorkLimit::Unlimited);
+                Records::Batch(prepared.map_err(|problem| problem.into_produce_error(log_start))?)
+            }
+            done => done,
+        };
+        Ok(Self { replica, transaction, log_start, records })
+    }
+}
+
+/// Returns the error message for a partition without a usable replica here.
+fn unavailable_message(target: &PartitionName<'_>, code: ErrorCode) -> String {
+    match code {
+        ErrorCode::InvalidTopicException => format!("topic {} is internal to the broker", target.name),
+        ErrorCode::TopicAuthorizationFailed => "the client may not write to this topic".to_owned(),
+        _ => "unknown topic or partition on this broker".to_owned(),
+    }
+}
+
+/// Returns the transaction of a batch, if it is part of one.
+fn batch_transaction(
+    image: &Image,
+    batch: &[u8],
+    options: &ProduceOptions,
+) -> Result<Option<BatchTransaction>, ProduceError> {
+    let Some(transactional_id) = options.transactional_id.clone() else { return Ok(None) };
+    if options.has_many_producers {
+        let message = "all transactional batches of a request must have the same producer id".to_owned();
+        return Err(ProduceError::plain(ErrorCode::InvalidProducerIdMapping, message));
+    }
+    if !BatchHeader::decode(batch).is_ok_and(|header| header.is_transactional()) {
+        return Ok(None);
+    }
+    if !image.has_transactions() {
+        return Err(ProduceError::plain(ErrorCode::TransactionalIdNotFound, NO_TRANSACTIONS.to_owned()));
+    }
+    let adds = options.version >= ADDS_PARTITIONS;
+    Ok(Some(BatchTransaction { transactional_id, adds, timeout_ms: options.timeout_ms }))
+}
+
+/// Checks a batch against the version of its request.
+fn check_against_request(header: &BatchHeader, options: &ProduceOptions, log_start: i64) -> Result<(), ProduceError> {
+    if header.base_offset != 0 {
+        let message = format!("base offset must be 0, not {}", header.base_offset);
+        return Err(ProduceError { log_start, ..ProduceError::plain(ErrorCode::InvalidRecord, message) });
+    }
+    if options.version < WITH_ZSTD && header.compression() == Ok(Compression::Zstd) {
+        let message = format!("Produce version {} does not support zstd", options.version);
+        return Err(ProduceError::plain(ErrorCode::UnsupportedCompressionType, message));
+    }
+    Ok(())
+}
+
+/// Returns the log start of a partition, or -1.
+fn log_start(context: &RequestContext, name: &str, id: Uuid, partition: i32) -> i64 {
+    let image = context.shell.image();
+    let replica = context.rights(&image).replica(Operation::Write, name, id, partition).ok();
+    replica.and_then(|replica| replica.serving()).map_or(-1, |serving| serving.view.log_start.0)
+}
+
+impl From<(ErrorCode, String)> for ProduceError {
+    fn from((code, message): (ErrorCode, String)) -> Self {
+        Self::plain(code, message)
+    }
+}
+
+impl ProduceError {
+    fn plain(code: ErrorCode, message: String) -> Self {
+        Self { code, message, records: Vec::new(), log_start: -1 }
+    }
+
+    pub(super) fn from_records_error(error: &RecordsError, log_start: i64) -> Self {
+        let (code, tells_log_start) = match error {
+            RecordsError::BadCrc { .. }
+            | RecordsError::BadLength(_)
+            | RecordsError::BadMagic(_)
+            | RecordsError::Decompression(_)
+            | RecordsError::BadRecord { .. } => (ErrorCode::CorruptMessage, false),
+            RecordsError::OldMagic(_) | RecordsError::NotOneBatch(_) | RecordsError::Truncated { .. } => {
+                (ErrorCode::InvalidRecord, false)
+            }
+            RecordsError::TooLarge(_) | RecordsError::TooLong(_) => (ErrorCode::MessageTooLarge, false),
+            RecordsError::UnknownCodec(_) => (ErrorCode::UnsupportedCompressionType, true),
+            RecordsError::BadProducer { base_sequence: 0.., .. } => (ErrorCode::InvalidProducerEpoch, true),
+            RecordsError::BadCount { .. } | RecordsError::BadProducer { .. } => (ErrorCode::InvalidRecord, true),
+        };
+        let log_start = if tells_log_start { log_start } else { -1 };
+        Self { code, message: error.to_string(), records: Vec::new(), log_start }
+    }
+}
+
+fn partition_response(
+    index: i32,
+    reply: Result<Reply, Rejection>,
+    log_start: impl Fn() -> i64,
+) -> PartitionProduceResponse {
+    match reply {
+        Ok(Reply::Appended { base_offset, log_append_time, log_start }) => PartitionProduceResponse {
+            index,
+            base_offset: base_offset.0,
+            log_append_time_ms: log_append_time.0,
+            log_start_offset: log_start.0,
+            ..PartitionProduceResponse::default()
+        },
+        Ok(Reply::Rejected { code, message, records }) => {
+            let is_early = matches!(code, ErrorCode::MessageTooLarge | ErrorCode::NotEnoughReplicas);
+            let log_start = if is_early { -1 } else { log_start() };
+            error_response(index, ProduceError { code, message, records, log_start })
+        }
+        Ok(other) => unreachable!("unexpected reply to a produce: {other:?}"),
+        Err(refusal) => error_response(index, ProduceError::plain(replica_error_code(&refusal), refusal.to_string())),
+    }
+}
+
+fn error_response(index: i32, rejected: ProduceError) -> PartitionProduceResponse {
+    // Keep these short: a response may contain one for each record.
+    let what = if rejected.code == ErrorCode::InvalidTimestamp { "time out of bounds" } else { "no key" };
+    let record_error =
+        |batch_index| BatchIndexAndErrorMessage { batch_index, batch_index_error_message: Some(what.to_owned()) };
+    PartitionProduceResponse {
+        index,
+        error_code: rejected.code.number(),
+        base_offset: -1,
+        log_append_time_ms: -1,
+        log_start_offset: rejected.log_start,
+        record_errors: rejected.records.iter().copied().map(record_error).collect(),
+        error_message: Some(rejected.message.clone()),
+        ..PartitionProduceResponse::default()
+    }
+}

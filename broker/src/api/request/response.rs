@@ -1,0 +1,142 @@
+//! Responses made of bytes and of file ranges, which are sent without being copied into the process.
+
+use std::io;
+use std::ops::Range;
+use std::os::fd::{AsFd, BorrowedFd};
+
+use bytes::Bytes;
+use highwater_protocol::wire::Chunk;
+use highwater_storage::reader::Slice;
+use rustix::net::sockopt::set_tcp_cork;
+use tokio::io::Interest;
+use tokio::net::TcpStream;
+
+use crate::base::limits::{COPY_BYTES, SENDFILE_BYTES, WRITE_STALL, WRITE_YIELD_BYTES};
+
+/// Maximum number of buffers in one system call.
+const SLICES: usize = 64;
+
+/// The response to one request.
+#[derive(Default)]
+pub(crate) struct Response {
+    pub(crate) chunks: Vec<Chunk>,
+    /// The file ranges for the holes in `chunks`, indexed by the hole's id.
+    pub(crate) slices: Vec<Slice>,
+}
+
+impl Response {
+    pub(crate) fn len(&self) -> usize {
+        self.chunks.iter().map(Chunk::len).sum()
+    }
+}
+
+/// Writes responses with as few system calls as possible. Fails if the client reads nothing for too long.
+pub(crate) async fn write_all(stream: &TcpStream, responses: Vec<Response>) -> io::Result<usize> {
+    // Otherwise the few bytes before and after each range would be packets of their own, and wake the client.
+    let has_ranges = responses.iter().any(|response| !response.slices.is_empty());
+    if has_ranges {
+        set_tcp_cork(stream, true)?;
+    }
+    let mut written = 0;
+    let mut run: Vec<Bytes> = Vec::new();
+    for response in responses {
+        let Response { chunks, slices } = response;
+        for chunk in chunks {
+            written += chunk.len();
+            match chunk {
+                Chunk::Bytes(bytes) => run.push(bytes),
+                Chunk::Hole { id, .. } => {
+                    write_bytes(stream, std::mem::take(&mut run)).await?;
+                    let slice = usize::try_from(id).ok().and_then(|id| slices.get(id));
+                    let slice = slice.ok_or_else(|| io::Error::other("a response refers to a missing file range"))?;
+                    send_slice(stream, slice).await?;
+                }
+            }
+        }
+    }
+    write_bytes(stream, run).await?;
+    if has_ranges {
+        set_tcp_cork(stream, false)?;
+    }
+    Ok(written)
+}
+
+async fn write_bytes(stream: &TcpStream, run: Vec<Bytes>) -> io::Result<()> {
+    let mut slices: Vec<io::IoSlice<'_>> = run.iter().map(|bytes| io::IoSlice::new(bytes)).collect();
+    let mut left = &mut slices[..];
+    io::IoSlice::advance_slices(&mut left, 0);
+    let mut since_yield = 0;
+    while !left.is_empty() {
+        let written = match &*left {
+            [one] => stream.try_write(one),
+            several => stream.try_write_vectored(several.get(..several.len().min(SLICES)).unwrap_or_default()),
+        };
+        match written {
+            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+            Ok(count) => {
+                io::IoSlice::advance_slices(&mut left, count);
+                since_yield += count;
+            }
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => writable(stream).await?,
+            Err(error) => return Err(error),
+        }
+        if since_yield >= WRITE_YIELD_BYTES {
+            since_yield = 0;
+            tokio::task::yield_now().await;
+        }
+    }
+    Ok(())
+}
+
+async fn send_slice(stream: &TcpStream, slice: &Slice) -> io::Result<()> {
+    // Compaction may have left a gap after every small batch. A system call for each would cost more than a copy.
+    if slice.ranges().count() > slice.length / SENDFILE_BYTES {
+        return copy_slice(stream, slice).await;
+    }
+    let file = slice.file().descriptor().ok_or_else(|| io::Error::other("segment file has no descriptor"))?;
+    for range in slice.ranges() {
+        send_range(stream, file, range).await?;
+    }
+    Ok(())
+}
+
+/// Only slices in the page cache come here, so reading them does not wait for the disk.
+async fn copy_slice(stream: &TcpStream, slice: &Slice) -> io::Result<()> {
+    let mut at = slice.position;
+    while at < slice.end {
+        let mut piece = Vec::new();
+        at = slice.copy(at, COPY_BYTES, &mut piece)?;
+        write_bytes(stream, vec![piece.into()]).await?;
+        tokio::task::consume_budget().await;
+    }
+    Ok(())
+}
+
+async fn send_range(stream: &TcpStream, file: BorrowedFd<'_>, range: Range<u64>) -> io::Result<()> {
+    let Range { start: mut at, end } = range;
+    while at < end {
+        let left = usize::try_from(end - at).unwrap_or(usize::MAX);
+        let sent =
+            stream.try_io(Interest::WRITABLE, || Ok(rustix::fs::sendfile(stream.as_fd(), file, Some(&mut at), left)?));
+        match sent {
+            Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
+            Ok(_) => {}
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => writable(stream).await?,
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+async fn writable(stream: &TcpStream) -> io::Result<()> {
+    match tokio::time::timeout(WRITE_STALL, stream.writable()).await {
+        Ok(ready) => ready,
+        Err(_) => Err(write_stall()),
+    }
+}
+
+/// The end of a connection whose client reads nothing.
+pub(crate) fn write_stall() -> io::Error {
+    let reason = format!("the client read none of its response for {} s", WRITE_STALL.as_secs());
+    io::Error::new(io::ErrorKind::TimedOut, reason)
+}

@@ -1,0 +1,122 @@
+//! Charges clients for what they use, and slows them down if that is more than their quota.
+
+use std::pin::Pin;
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
+
+use highwater_core::controller::security::quotas::QuotaKey;
+
+use super::response::Response;
+use crate::api::{Answer, RequestContext};
+use crate::base::meters::BURST;
+
+/// The longest time for which one response stops a connection. Clients would give up if it were longer. What is left of the
+/// debt counts for the next request.
+const LONGEST_MUTE: Duration = BURST;
+/// The same for the processor time of requests, as in Kafka.
+const LONGEST_MUTE_FOR_TIME: Duration = Duration::from_secs(1);
+
+impl RequestContext {
+    /// Charges the client for what it has used. Returns the time for which its connection is not read, in ms.
+    pub(crate) fn charge(&self, key: QuotaKey, used: f64) -> i32 {
+        self.measure(key, used).map_or(0, |(wait, _)| self.slow_down(key, wait))
+    }
+
+    /// Charges the client for the processor time of its request, which has taken some until now, and may take more until its
+    /// response is ready.
+    pub(crate) fn charge_time(&self, answer: Answer, taken: Duration) -> Answer {
+        let Some((wait, _)) = self.measure(QuotaKey::RequestPercentage, percent(taken)) else { return answer };
+        self.slow_down(QuotaKey::RequestPercentage, wait);
+        let timed = |response| Box::pin(Timed { context: self.clone(), response, taken: Duration::ZERO });
+        match answer {
+            Answer::Pending(response) => Answer::Pending(timed(response)),
+            Answer::Exclusive(response) => Answer::Exclusive(timed(response)),
+            other => other,
+        }
+    }
+
+    /// Returns the number of bytes that the client may fetch. If it has used more than its quota, returns the time for which its
+    /// connection is not read instead, in ms.
+    pub(crate) fn fetch_allowance(&self) -> Result<usize, i32> {
+        match self.measure(QuotaKey::ConsumerByteRate, 0.0) {
+            None => Ok(usize::MAX),
+            // The conversion keeps to the limits of the type.
+            Some((wait, rate)) if wait.is_zero() => Ok((rate * BURST.as_secs_f64()) as usize),
+            Some((wait, _)) => Err(self.slow_down(QuotaKey::ConsumerByteRate, wait)),
+        }
+    }
+
+    /// Charges the client for partitions that it wants to create or delete. If it had used more than its quota before, returns
+    /// the time after which it may try again, in ms. Clients that do not know the error are slowed down instead.
+    pub(crate) fn reject_mutations(&self, partitions: usize, first_with_error: i16) -> Option<i32> {
+        if partitions == 0 {
+            return None;
+        }
+        let key = QuotaKey::ControllerMutationRate;
+        if self.version < first_with_error {
+            self.charge(key, partitions as f64);
+            return None;
+        }
+        let (wait, _) = self.measure(key, 0.0)?;
+        if wait.is_zero() {
+            self.measure(key, partitions as f64);
+            return None;
+        }
+        Some(milliseconds(wait))
+    }
+
+    /// Stops reading from the client for some time. Returns it, in ms.
+    fn slow_down(&self, key: QuotaKey, wait: Duration) -> i32 {
+        if wait.is_zero() {
+            return 0;
+        }
+        let longest = if key == QuotaKey::RequestPercentage { LONGEST_MUTE_FOR_TIME } else { LONGEST_MUTE };
+        let wait = wait.min(longest);
+        self.mute.extend(wait);
+        self.shell.metrics.count_throttled(key, wait);
+        milliseconds(wait)
+    }
+
+    /// Returns for how long the client has to wait, and its rate.
+    fn measure(&self, key: QuotaKey, used: f64) -> Option<(Duration, f64)> {
+        if !self.has_quotas {
+            return None;
+        }
+        let image = self.shell.image();
+        let quotas = &image.security.quotas;
+        let user = self.session.user();
+        let (sharing, rate) = quotas.of_client(user, self.client_id.as_deref().unwrap_or_default(), key)?;
+        Some((self.shell.meters.charge((sharing, key), rate, used, self.shell.clocks.uptime()), rate))
+    }
+}
+
+/// 100 stands for one core.
+fn percent(taken: Duration) -> f64 {
+    taken.as_secs_f64() * 100.0
+}
+
+/// Never 0 for a client that has to wait: it would take an empty response for a wrong one.
+fn milliseconds(wait: Duration) -> i32 {
+    i32::try_from(wait.as_micros().div_ceil(1000)).unwrap_or(i32::MAX)
+}
+
+/// Measures the processor time that a response takes until it is ready.
+struct Timed {
+    context: RequestContext,
+    response: Pin<Box<dyn Future<Output = Response> + Send>>,
+    taken: Duration,
+}
+
+impl Future for Timed {
+    type Output = Response;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Response> {
+        let started = Instant::now();
+        let polled = self.response.as_mut().poll(context);
+        self.taken += started.elapsed();
+        if polled.is_ready() {
+            self.context.charge(QuotaKey::RequestPercentage, percent(self.taken));
+        }
+        polled
+    }
+}

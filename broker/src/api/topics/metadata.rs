@@ -1,0 +1,311 @@
+//! Metadata (key 3), versions 0 to 13: lists brokers, topics and leaders. Version 10 added topic ids, version 12
+//! requests by id.
+//!
+//! Missing topics are created if `auto.create.topics.enable` and the request allow it. The exception is a deleted topic
+//! to which a consumer is still subscribed.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_core::controller::image::{Broker, Image, Partition, ReplicaId, Topic};
+use highwater_core::controller::topics::{check_topic_name, is_internal};
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::create_topics_request::CreatableTopic;
+use highwater_protocol::message::metadata_request::MetadataRequestTopic;
+use highwater_protocol::message::metadata_response::{
+    MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
+};
+use highwater_protocol::message::{CreateTopicsRequest, MetadataRequest, MetadataResponse};
+use uuid::Uuid;
+
+use crate::api::leaders::changing::leadership_transfers;
+use crate::api::request::changes;
+use crate::api::request::rights::{Resource, Rights};
+use crate::api::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::broad_requests;
+use crate::shell::Shell;
+
+/// First version that can request topics by id.
+const BY_ID: i16 = 12;
+/// How long a metadata request waits until a topic that it created has leaders.
+const CREATE_WAIT: Duration = Duration::from_secs(5);
+
+pub(crate) fn handle(context: &RequestContext, request: MetadataRequest, actions: &mut Actions) -> Answer {
+    let shell = &context.shell;
+    let image = shell.image();
+    let rights = context.rights(&image);
+    if let Some(rejected) = reject_ids(context, &request) {
+        return context.respond(&rejected);
+    }
+    let mut wanted = missing_topics(&image, &request);
+    wanted.retain(|name| rights.may(Operation::Describe, Resource::Topic(name)) && may_create(&rights, name));
+    if context.client.has_fetched {
+        // Otherwise a consumer that is still subscribed would recreate a deleted topic.
+        wanted.retain(|name| !shell.node.was_deleted(name));
+    }
+    if wanted.is_empty() || !creates_topics(context, &request) {
+        let Some(handed_over) = leadership_transfers(shell, requested_partitions(&image, &request, context.version))
+        else {
+            return answer_now(context, &image, request);
+        };
+        let owned_context = context.clone();
+        return context.respond_later(async move {
+            handed_over.await;
+            answer(&owned_context, &owned_context.shell.image(), &request)
+        });
+    }
+    let ids = wanted.iter().map(|_| shell.node.random_id()).collect();
+    let topic =
+        |name: String| CreatableTopic { name, num_partitions: -1, replication_factor: -1, ..Default::default() };
+    let create = CreateTopicsRequest { topics: wanted.into_iter().map(topic).collect(), ..Default::default() };
+    let fixed = Arc::clone(shell.node.static_config());
+    let created = shell.ask_controller(Request::CreateTopics { request: create, ids, fixed }, CREATE_WAIT, actions);
+    let owned_context = context.clone();
+    context.respond_later(async move {
+        let shell = &owned_context.shell;
+        if let Ok(Reply::CreateTopics(created)) = created.await {
+            shell.notifiers.reconciler.notify();
+            for topic in created.topics.iter().filter(|topic| topic.error_code == 0) {
+                changes::report_created(&owned_context, topic);
+                let serving = shell.node.when_serving(topic.topic_id, topic.num_partitions);
+                // Partitions without a leader by then get an error in the response.
+                drop(tokio::time::timeout(CREATE_WAIT, serving).await);
+            }
+        }
+        answer(&owned_context, &shell.image(), &request)
+    })
+}
+
+/// Responds from the current image. Requests for many partitions count as broad, because clients that reconnect
+/// together all ask for everything.
+fn answer_now(context: &RequestContext, image: &Image, request: MetadataRequest) -> Answer {
+    if requested_partitions(image, &request, context.version).nth(broad_requests::BROAD).is_none() {
+        return context.respond(&answer(context, image, &request));
+    }
+    let operations = [request.include_topic_authorized_operations, request.include_cluster_authorized_operations];
+    let question = (context.version, context.client.listener, operations, context.viewer());
+    let is_for_all = is_for_all(&request, context.version);
+    let body = move |context: &RequestContext| answer(context, &context.shell.image(), &request);
+    if is_for_all { context.respond_shared(question, body) } else { context.respond_broad(body) }
+}
+
+/// Whether a request creates the topics that it names and that do not exist.
+fn creates_topics(context: &RequestContext, request: &MetadataRequest) -> bool {
+    (request.allow_auto_topic_creation || context.version < 4)
+        && context.shell.setting("auto.create.topics.enable") == "true"
+}
+
+fn may_create(rights: &Rights<'_>, name: &str) -> bool {
+    rights.may(Operation::Create, Resource::Cluster) || rights.may(Operation::Create, Resource::Topic(name))
+}
+
+/// Rejects requests by id in versions 10 and 11. They have a field for the id, but Kafka rejects the whole request.
+fn reject_ids(context: &RequestContext, request: &MetadataRequest) -> Option<MetadataResponse> {
+    let topics = request.topics.as_ref()?;
+    if context.version >= BY_ID || topics.iter().all(|topic| topic.name.is_some() && topic.topic_id.is_nil()) {
+        return None;
+    }
+    let rejected = |topic: &MetadataRequestTopic| MetadataResponseTopic {
+        error_code: ErrorCode::InvalidRequest.number(),
+        name: Some(topic.name.clone().unwrap_or_default()),
+        topic_id: topic.topic_id,
+        ..MetadataResponseTopic::default()
+    };
+    Some(MetadataResponse { topics: topics.iter().map(rejected).collect(), ..MetadataResponse::default() })
+}
+
+/// Returns the requested names of topics that do not exist. If a request has an id, its name is ignored.
+fn missing_topics(image: &Image, request: &MetadataRequest) -> Vec<String> {
+    let named = request.topics.iter().flatten().filter(|topic| topic.topic_id.is_nil());
+    let names: BTreeSet<&String> = named.filter_map(|topic| topic.name.as_ref()).collect();
+    names.into_iter().filter(|name| image.topic(name).is_none()).cloned().collect()
+}
+
+/// Whether a request asks for all topics. In version 0, which has no null, an empty list means all.
+fn is_for_all(request: &MetadataRequest, version: i16) -> bool {
+    request.topics.as_ref().is_none_or(|topics| topics.is_empty() && version == 0)
+}
+
+/// Returns the partitions of the requested topics.
+fn requested_partitions<'a>(
+    image: &'a Image,
+    request: &'a MetadataRequest,
+    version: i16,
+) -> impl Iterator<Item = (Uuid, i32)> + 'a {
+    let all = is_for_all(request, version).then(|| image.topics()).into_iter().flatten();
+    let named = request.topics.iter().flatten().filter_map(|topic| match &topic.name {
+        Some(name) if topic.topic_id.is_nil() => image.topic(name),
+        _ => image.topic_by_id(topic.topic_id),
+    });
+    all.chain(named).flat_map(|topic| topic.partitions.iter().map(|partition| (topic.id, partition.index)))
+}
+
+fn answer(context: &RequestContext, image: &Image, request: &MetadataRequest) -> MetadataResponse {
+    let shell = &context.shell;
+    let rights = context.rights(image);
+    let mut topics: Vec<MetadataResponseTopic> = if is_for_all(request, context.version) {
+        let visible = image.topics().filter(|topic| rights.may(Operation::Describe, Resource::Topic(&topic.name)));
+        visible.map(|topic| describe_topic(shell, topic)).collect()
+    } else {
+        let mut seen = BTreeSet::new();
+        let wanted = request.topics.iter().flatten().map(|wanted| look_up_topic(&rights, request, wanted));
+        // List each topic once, even if it is requested by name and by id.
+        wanted.filter(|topic| seen.insert((topic.name.clone(), topic.topic_id))).collect()
+    };
+    if request.include_topic_authorized_operations {
+        for topic in topics.iter_mut().filter(|topic| topic.error_code == 0) {
+            let name = topic.name.as_deref().unwrap_or_default();
+            topic.topic_authorized_operations = rights.operations(Resource::Topic(name));
+        }
+    }
+    MetadataResponse {
+        brokers: brokers(context, image),
+        cluster_id: Some(image.cluster_id.to_string()),
+        controller_id: controller(shell),
+        topics,
+        cluster_authorized_operations: if request.include_cluster_authorized_operations {
+            rights.operations(Resource::Cluster)
+        } else {
+            MetadataResponse::default().cluster_authorized_operations
+        },
+        ..MetadataResponse::default()
+    }
+}
+
+fn brokers(context: &RequestContext, image: &Image) -> Vec<MetadataResponseBroker> {
+    let broker = |broker: &Broker| {
+        let listener = context.listener(broker)?;
+        Some(MetadataResponseBroker {
+            node_id: broker.node_id,
+            host: listener.host.clone(),
+            port: i32::from(listener.port),
+            rack: broker.rack.clone(),
+        })
+    };
+    // A fenced broker may still lead partitions, if only the controller's leader does not hear from it.
+    let is_shown = |broker: &&Broker| !broker.is_fenced || context.shell.node.is_alive(broker.node_id);
+    image.brokers.values().filter(is_shown).filter_map(broker).collect()
+}
+
+/// Describes a topic, or says why not. Only a client that may see a topic learns whether a name exists, or which name an id
+/// has.
+fn look_up_topic(
+    rights: &Rights<'_>,
+    request: &MetadataRequest,
+    wanted: &MetadataRequestTopic,
+) -> MetadataResponseTopic {
+    let (name, found) = match &wanted.name {
+        Some(name) if wanted.topic_id.is_nil() => (Some(name), find_topic(rights, request, name)),
+        _ => {
+            let found = rights.image.topic_by_id(wanted.topic_id).ok_or(ErrorCode::UnknownTopicId);
+            let seen = found.and_then(|topic| {
+                rights.require(Operation::Describe, Resource::Topic(&topic.name))?;
+                Ok(topic)
+            });
+            (None, seen)
+        }
+    };
+    match found {
+        Ok(topic) => describe_topic(&rights.context.shell, topic),
+        Err(code) => MetadataResponseTopic {
+            error_code: code.number(),
+            topic_id: wanted.topic_id,
+            name: name.cloned(),
+            ..MetadataResponseTopic::default()
+        },
+    }
+}
+
+fn find_topic<'a>(rights: &Rights<'a>, request: &MetadataRequest, name: &str) -> Result<&'a Arc<Topic>, ErrorCode> {
+    rights.require(Operation::Describe, Resource::Topic(name))?;
+    rights.image.topic(name).ok_or_else(|| {
+        if !may_create(rights, name) && creates_topics(rights.context, request) {
+            return ErrorCode::TopicAuthorizationFailed;
+        }
+        check_topic_name(name).err().map_or(ErrorCode::UnknownTopicOrPartition, |(code, _)| code)
+    })
+}
+
+fn describe_topic(shell: &Shell, topic: &Topic) -> MetadataResponseTopic {
+    MetadataResponseTopic {
+        error_code: 0,
+        name: Some(topic.name.clone()),
+        topic_id: topic.id,
+        is_internal: is_internal(&topic.name),
+        partitions: topic.partitions.iter().map(|partition| describe_partition(shell, topic, partition)).collect(),
+        ..MetadataResponseTopic::default()
+    }
+}
+
+fn describe_partition(shell: &Shell, topic: &Topic, partition: &Partition) -> MetadataResponsePartition {
+    let leader = PartitionLeader::of(shell, topic, partition.index);
+    let ReplicaNodes { replicas, in_sync, offline } = ReplicaNodes::of(shell, partition, &leader);
+    MetadataResponsePartition {
+        error_code: leader.error.number(),
+        partition_index: partition.index,
+        leader_id: leader.node_id,
+        leader_epoch: leader.epoch,
+        isr_nodes: in_sync,
+        offline_replicas: offline,
+        replica_nodes: replicas,
+    }
+}
+
+/// Returns the node that leads the controller, or -1.
+pub(super) fn controller(shell: &Shell) -> i32 {
+    shell.node.controller_node().unwrap_or(-1)
+}
+
+/// The nodes that have replicas of a partition.
+pub(crate) struct ReplicaNodes {
+    pub(crate) replicas: Vec<i32>,
+    /// Nodes that are alive, and whose replicas vote and have caught up with the leader.
+    pub(crate) in_sync: Vec<i32>,
+    pub(super) offline: Vec<i32>,
+}
+
+impl ReplicaNodes {
+    pub(crate) fn of(shell: &Shell, partition: &Partition, leader: &PartitionLeader) -> Self {
+        let replicas = partition.assignment().replicas;
+        let (mut in_sync, mut offline): (Vec<i32>, Vec<i32>) =
+            replicas.iter().partition(|node_id| shell.node.is_alive(**node_id));
+        let joining =
+            partition.joining.iter().map(|raft_id| ReplicaId::from_raft_id(*raft_id).node_id).collect::<Vec<i32>>();
+        in_sync.retain(|node_id| !joining.contains(node_id) && !leader.behind.contains(node_id));
+        if !leader.error.is_none() {
+            // Without a leader, no replica is in sync.
+            (in_sync, offline) = (Vec::new(), replicas.clone());
+        }
+        Self { replicas, in_sync, offline }
+    }
+}
+
+/// A partition's leader, as far as this node knows.
+pub(crate) struct PartitionLeader {
+    pub(crate) error: ErrorCode,
+    pub(crate) node_id: i32,
+    pub(super) epoch: i32,
+    /// Nodes whose replicas are not in sync.
+    behind: Vec<i32>,
+}
+
+impl PartitionLeader {
+    pub(crate) fn of(shell: &Shell, topic: &Topic, partition: i32) -> Self {
+        let own = shell.node.identity().node_id;
+        let here = || shell.node.partition(topic.id, partition).is_some_and(|partition| partition.serving().is_some());
+        let serves = |node_id| if node_id == own { here() } else { shell.node.is_alive(node_id) };
+        match shell.node.leader(topic.id, partition).filter(|leader| serves(leader.node_id)) {
+            Some(leader) => Self {
+                error: ErrorCode::None,
+                node_id: leader.node_id,
+                epoch: leader.epoch.0,
+                behind: shell.node.out_of_sync_nodes(topic.id, partition),
+            },
+            None => Self { error: ErrorCode::LeaderNotAvailable, node_id: -1, epoch: -1, behind: Vec::new() },
+        }
+    }
+}

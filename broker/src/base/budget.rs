@@ -1,0 +1,285 @@
+//! What all listeners share: file descriptors, memory for requests, and the time that a connection may be idle.
+//!
+//! Each accepted connection has a [`Socket`]. One that works for a client also has a [`Claim`], and the others may be closed to make
+//! room. There are more sockets than claims, so a probe always finds one, and the port for peers has sockets of its own.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::pin::pin;
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
+
+use highwater_core::config::address_limits;
+use highwater_node::Node;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
+
+use super::descriptors::Descriptors;
+use super::limits::{HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, ROOM_CHECK};
+use super::memory::MemoryBudget;
+use crate::config::Config;
+use crate::server::listener::counted_as;
+use crate::shell::Shell;
+
+/// The budget of one node.
+pub(crate) struct Budget {
+    /// `queued.max.request.bytes`
+    pub(crate) memory: Arc<MemoryBudget>,
+    /// `connections.max.idle.ms`
+    pub(crate) max_idle: Duration,
+    descriptors: Descriptors,
+    /// Its segments get the descriptors that clients leave.
+    node: OnceLock<Weak<Node>>,
+    usage: Mutex<Usage>,
+    socket_closed: Notify,
+}
+
+/// The kind of port that a connection belongs to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PortKind {
+    Kafka,
+    Http,
+    /// Only until the other end has shown that it is a node.
+    Peers,
+}
+
+/// The limit that a new claim would exceed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ConnectionLimit {
+    #[error("{0} are open, the limit set by max.connections")]
+    Total(usize),
+    #[error("{0} are open from this address, the limit set by max.connections.per.ip")]
+    PerAddress(usize),
+    #[error(
+        "{open} are open, and the rest of the {limit} open files (ulimit -n) is reserved for logs; raise that limit"
+    )]
+    OpenFiles { open: usize, limit: usize },
+    #[error("{open} work for HTTP callers, which is their limit on a node with {limit} open files (ulimit -n)")]
+    Http { open: usize, limit: usize },
+    #[error("the address opens more than the {0} a second of its quota, connection_creation_rate")]
+    Rate(f64),
+}
+
+#[derive(Default)]
+struct Usage {
+    of_clients: Sockets,
+    of_peers: Sockets,
+    last_socket: u64,
+    claims: usize,
+    http_claims: usize,
+    /// The claims that count towards `max.connections`, in total and by address.
+    connections: usize,
+    per_address: BTreeMap<IpAddr, usize>,
+}
+
+#[derive(Default)]
+struct Sockets {
+    open: usize,
+    /// Those that may be closed to make room, by the time from which they may, and their number.
+    closable: BTreeMap<(Instant, u64), Arc<Notify>>,
+    /// When a new connection last found no room.
+    crowded: Option<Instant>,
+}
+
+impl Usage {
+    fn sockets(&mut self, port: PortKind) -> &mut Sockets {
+        if port == PortKind::Peers { &mut self.of_peers } else { &mut self.of_clients }
+    }
+}
+
+impl Budget {
+    pub(crate) fn new(config: &Config) -> Arc<Self> {
+        Arc::new(Self {
+            memory: MemoryBudget::new(config.request_memory_bytes),
+            max_idle: config.max_idle,
+            descriptors: Descriptors::of_process(),
+            node: OnceLock::new(),
+            usage: Mutex::default(),
+            socket_closed: Notify::new(),
+        })
+    }
+
+    /// From now on, the node closes segment files when clients need their descriptors.
+    pub(crate) fn share_with(&self, node: &Arc<Node>) {
+        self.node.get_or_init(|| Arc::downgrade(node));
+    }
+
+    /// Counts a connection, as soon as there is room for it. Closes others that do no work, if it has to.
+    pub(crate) async fn socket(self: &Arc<Self>, port: PortKind) -> Socket {
+        loop {
+            let mut closed = pin!(self.socket_closed.notified());
+            closed.as_mut().enable();
+            if let Some(socket) = self.try_socket(port) {
+                return socket;
+            }
+            // No socket may be closable yet.
+            drop(timeout(ROOM_CHECK, closed).await);
+        }
+    }
+
+    fn try_socket(self: &Arc<Self>, port: PortKind) -> Option<Socket> {
+        let (connections, spare) = (self.descriptors.connections(), self.descriptors.spare());
+        let capacity = match (port, self.node.get()) {
+            (PortKind::Peers, _) => spare,
+            // A node that recovers its logs uses half of all descriptors.
+            (_, None) => connections / 4 + spare,
+            (_, Some(_)) => connections + spare,
+        };
+        let mut usage = self.usage.lock();
+        let sockets = usage.sockets(port);
+        if sockets.open >= capacity || port == PortKind::Http && sockets.closable.len() >= IDLE_HTTP_CONNECTIONS {
+            sockets.crowded = Some(Instant::now());
+            if let Some(((from, _), wanted)) = sockets.closable.first_key_value()
+                && *from <= Instant::now()
+            {
+                wanted.notify_one();
+            }
+            return None;
+        }
+
+        sockets.open += 1;
+        usage.last_socket += 1;
+        if let Some(node) = self.node.get().and_then(Weak::upgrade) {
+            node.store().limit_open_files(self.descriptors.segment_files(usage.of_clients.open.min(connections)));
+        }
+        let (budget, number) = (Arc::clone(self), usage.last_socket);
+        Some(Socket { budget, port, number, closable_from: Mutex::new(None), wanted: Arc::default() })
+    }
+
+    /// Whether a new connection of a client waits for room. Connections that are never idle then have to close after an answer.
+    pub(crate) fn is_crowded(&self) -> bool {
+        self.usage.lock().of_clients.crowded.is_some_and(|at| at.elapsed() < 2 * ROOM_CHECK)
+    }
+
+    /// Counts a connection of a Kafka client, or a request of an HTTP caller.
+    pub(crate) fn claim(
+        self: &Arc<Self>,
+        port: PortKind,
+        shell: &Shell,
+        address: IpAddr,
+    ) -> Result<Claim, ConnectionLimit> {
+        let own_limit = address_limits::limit_of(&shell.setting(address_limits::ADDRESS_LIMITS), address);
+        let address = counted_as(address);
+        let limit = |name| shell.setting(name).trim().parse().unwrap_or(usize::MAX);
+        let (total_limit, address_limit) =
+            (limit("max.connections"), own_limit.unwrap_or_else(|| limit("max.connections.per.ip")));
+
+        let mut usage = self.usage.lock();
+        let from_address = usage.per_address.get(&address).copied().unwrap_or(0);
+        if usage.connections >= total_limit {
+            return Err(ConnectionLimit::Total(usage.connections));
+        }
+        if from_address >= address_limit {
+            return Err(ConnectionLimit::PerAddress(from_address));
+        }
+        self.count_claim(&mut usage, port)?;
+        usage.connections += 1;
+        usage.per_address.insert(address, from_address + 1);
+        Ok(Claim { budget: Arc::clone(self), port, address: Some(address) })
+    }
+
+    /// Counts one end of a connection between two nodes that acts for an HTTP caller.
+    pub(crate) async fn tunnel(self: &Arc<Self>) -> Result<(Claim, Socket), ConnectionLimit> {
+        self.count_claim(&mut self.usage.lock(), PortKind::Http)?;
+        let claim = Claim { budget: Arc::clone(self), port: PortKind::Http, address: None };
+        Ok((claim, self.socket(PortKind::Http).await))
+    }
+
+    /// Whether HTTP callers use less than half of their claims.
+    pub(crate) fn has_plenty_for_http(&self) -> bool {
+        self.usage.lock().http_claims < self.http_limit() / 2
+    }
+
+    /// HTTP callers get at most half of the claims, so that they cannot keep Kafka clients out.
+    fn http_limit(&self) -> usize {
+        (self.descriptors.connections() / 2).min(HTTP_REQUESTS)
+    }
+
+    fn count_claim(&self, usage: &mut Usage, port: PortKind) -> Result<(), ConnectionLimit> {
+        let (connections, limit) = (self.descriptors.connections(), self.descriptors.limit());
+        if usage.claims >= connections {
+            return Err(ConnectionLimit::OpenFiles { open: usage.claims, limit });
+        }
+        if port == PortKind::Http && usage.http_claims >= self.http_limit() {
+            return Err(ConnectionLimit::Http { open: usage.http_claims, limit });
+        }
+        usage.claims += 1;
+        usage.http_claims += usize::from(port == PortKind::Http);
+        Ok(())
+    }
+}
+
+/// Counts one open connection, until it is dropped.
+pub(crate) struct Socket {
+    budget: Arc<Budget>,
+    port: PortKind,
+    number: u64,
+    closable_from: Mutex<Option<Instant>>,
+    wanted: Arc<Notify>,
+}
+
+impl Socket {
+    /// Lets a new connection take the place of this one after some time. Its task then has to wait for [`Self::displaced`].
+    pub(crate) fn yield_after(&self, time: Duration) {
+        self.set_closable_from(Some(Instant::now() + time));
+    }
+
+    /// Keeps this connection open. It needs a [`Claim`] for that.
+    pub(crate) fn keep(&self) {
+        self.set_closable_from(None);
+    }
+
+    /// Completes when this connection has to close, because a new one needs its place.
+    pub(crate) async fn displaced(&self) {
+        loop {
+            self.wanted.notified().await;
+            // It may have got a request in the meantime.
+            if self.closable_from.lock().is_some_and(|from| from <= Instant::now()) {
+                return;
+            }
+        }
+    }
+
+    fn set_closable_from(&self, new: Option<Instant>) {
+        let mut closable_from = self.closable_from.lock();
+        let mut usage = self.budget.usage.lock();
+        let closable = &mut usage.sockets(self.port).closable;
+        if let Some(old) = std::mem::replace(&mut *closable_from, new) {
+            closable.remove(&(old, self.number));
+        }
+        if let Some(new) = new {
+            closable.insert((new, self.number), Arc::clone(&self.wanted));
+        }
+    }
+}
+
+impl Drop for Socket {
+    fn drop(&mut self) {
+        self.set_closable_from(None);
+        self.budget.usage.lock().sockets(self.port).open -= 1;
+        self.budget.socket_closed.notify_waiters();
+    }
+}
+
+/// Counts a connection that works for a client, until it is dropped.
+pub(crate) struct Claim {
+    budget: Arc<Budget>,
+    port: PortKind,
+    address: Option<IpAddr>,
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        let mut usage = self.budget.usage.lock();
+        usage.claims -= 1;
+        usage.http_claims -= usize::from(self.port == PortKind::Http);
+        let Some(address) = self.address else { return };
+        usage.connections -= 1;
+        let count = usage.per_address.get_mut(&address).expect("the claim was counted");
+        *count -= 1;
+        if *count == 0 {
+            usage.per_address.remove(&address);
+        }
+    }
+}

@@ -1,0 +1,16 @@
+//! What every other folder builds on: limits, clocks, notifiers, budgets and counters. Nothing here knows the
+//! configuration or a request.
+
+pub(crate) mod actions;
+pub(crate) mod broad_requests;
+pub(crate) mod budget;
+pub(crate) mod by_topic;
+pub(crate) mod descriptors;
+pub(crate) mod fetch_wakeups;
+pub(crate) mod flush_pacer;
+pub(crate) mod heavy_tasks;
+pub(crate) mod limits;
+pub(crate) mod links;
+pub(crate) mod memory;
+pub(crate) mod meters;
+pub(crate) mod traffic;

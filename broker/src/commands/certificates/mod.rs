@@ -1,0 +1,321 @@
+//! `highwater certificates`: a CA, and a directory with a certificate for each node and client. Existing ones are kept.
+
+mod renewal;
+
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use highwater_keystore::Trust;
+use rcgen::{
+    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
+    PKCS_ECDSA_P256_SHA256,
+};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+
+use self::renewal::Renewal;
+use crate::tls::certificate::crypto_provider;
+use crate::tls::verifier::{CertificateVerifier, explain};
+
+/// An expired certificate stops a cluster, and a short life gains little for a key that never leaves its node.
+const LIFETIME: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);
+/// Clocks of other hosts may be behind.
+const CLOCK_SKEW: Duration = Duration::from_secs(24 * 60 * 60);
+const CA_NAME: &str = "Highwater CA";
+/// Every node is reached by these from its own host.
+const LOCAL: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
+const PUBLIC: u32 = 0o644;
+/// A container may run as another user of the same group.
+const SECRET: u32 = 0o640;
+
+/// Arguments of `highwater certificates`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct CertificatesArguments {
+    /// Directory for the CA, with a directory for each node and client in it.
+    dir: PathBuf,
+    /// Host names of the nodes, separated by commas. Each gets a directory of its name.
+    #[arg(long, value_name = "HOSTS", value_delimiter = ',', value_parser = trimmed, required_unless_present_any = ["client", "Renewal"])]
+    nodes: Vec<String>,
+    /// Add a host name or address that clients use, to the certificates of all new nodes.
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = trimmed)]
+    host: Vec<String>,
+    #[command(flatten)]
+    renewal: Renewal,
+    /// Create a client certificate for this name. May be used several times.
+    #[arg(long, value_name = "NAME")]
+    client: Vec<String>,
+}
+
+/// Parses an item of a list, which may have a space before it.
+fn trimmed(text: &str) -> Result<String, std::convert::Infallible> {
+    Ok(text.trim().to_owned())
+}
+
+/// Why there are no certificates.
+#[derive(Debug, thiserror::Error)]
+pub enum CertificatesError {
+    /// A name cannot be used.
+    #[error("{0}")]
+    Name(String),
+    /// A file cannot be read or written.
+    #[error("{}: {source}", path.display())]
+    File {
+        /// Which.
+        path: PathBuf,
+        /// Why.
+        source: io::Error,
+    },
+    /// The directory has a CA that cannot sign.
+    #[error("{0}")]
+    Ca(String),
+    /// A certificate cannot be made.
+    #[error("cannot create a certificate: {0}")]
+    Create(#[from] rcgen::Error),
+}
+
+/// Whom a certificate is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Node,
+    Client,
+}
+
+/// What is signed with, and the CAs that are trusted: two while a new one replaces another.
+struct Authority {
+    certificate: String,
+    issuer: Issuer<'static, KeyPair>,
+}
+
+/// Creates what is missing, and prints what it did.
+pub fn run(arguments: &CertificatesArguments) -> Result<(), CertificatesError> {
+    check_names(arguments)?;
+    if !arguments.host.is_empty() && arguments.nodes.is_empty() && !arguments.renewal.renew {
+        eprintln!("highwater: --host has no effect without --nodes or --renew: only certificates of nodes have hosts");
+    }
+
+    let dir = &arguments.dir;
+    arguments.renewal.run(dir, &arguments.host)?;
+    std::fs::create_dir_all(dir).map_err(|source| CertificatesError::File { path: dir.clone(), source })?;
+    if arguments.nodes.is_empty() && arguments.client.is_empty() {
+        return Ok(());
+    }
+    let ca = dir.join("ca.crt");
+    if ca.exists() {
+        println!("kept {}", ca.display());
+    }
+    let authority = Authority::open(dir)?;
+    for node in &arguments.nodes {
+        let hosts = std::iter::once(node.as_str()).chain(LOCAL).chain(arguments.host.iter().map(String::as_str));
+        let mut names: Vec<String> = Vec::new();
+        hosts.for_each(|host| {
+            if !names.iter().any(|name| name == host) {
+                names.push(host.to_owned());
+            }
+        });
+        authority.create(&dir.join(node), node, names, Purpose::Node)?;
+    }
+    for client in &arguments.client {
+        let own = dir.join(client);
+        if renewal::is_of_node(&own) {
+            return Err(CertificatesError::Name(format!(
+                "{} belongs to a node: give the client another name",
+                own.display()
+            )));
+        }
+        authority.create(&own, client, Vec::new(), Purpose::Client)?;
+    }
+    Ok(())
+}
+
+fn check_names(arguments: &CertificatesArguments) -> Result<(), CertificatesError> {
+    for host in arguments.nodes.iter().chain(&arguments.host) {
+        if ServerName::try_from(host.as_str()).is_err() {
+            return Err(CertificatesError::Name(format!("{host:?} is not a host name or an IP address")));
+        }
+    }
+    for client in &arguments.client {
+        let is_file_name = !client.is_empty() && !client.starts_with('.') && !client.contains(['/', '\0']);
+        if !is_file_name || client.chars().any(char::is_control) {
+            return Err(CertificatesError::Name(format!(
+                "{client:?} cannot be the name of a client and its directory"
+            )));
+        }
+        if client.to_uppercase().starts_with("CN=") {
+            return Err(CertificatesError::Name(format!("leave out CN= in {client}: the certificate has it")));
+        }
+        if arguments.nodes.contains(client) {
+            return Err(CertificatesError::Name(format!("{client} is a node already: give the client another name")));
+        }
+    }
+    Ok(())
+}
+
+impl Authority {
+    /// Reads the CA of a directory, or creates one.
+    fn open(dir: &Path) -> Result<Self, CertificatesError> {
+        let (certificate, key) = (dir.join("ca.crt"), dir.join("ca.key"));
+        match (certificate.exists(), key.exists()) {
+            (false, false) => {}
+            (true, true) => return Self::read(&certificate, &key),
+            (has_certificate, _) => {
+                let missing = if has_certificate { key } else { certificate };
+                return Err(CertificatesError::Ca(format!(
+                    "{} is missing: put it back, or use an empty directory for a new CA",
+                    missing.display()
+                )));
+            }
+        }
+        let (made, secret, issuer) = create_ca()?;
+        write(&key, &secret, SECRET)?;
+        write(&certificate, &made, PUBLIC)?;
+        println!("created {} and {}; keep {} off the nodes", certificate.display(), key.display(), key.display());
+        Ok(Self { certificate: made, issuer })
+    }
+
+    fn read(certificate: &Path, key: &Path) -> Result<Self, CertificatesError> {
+        let text = read(certificate)?;
+        let unusable = |why: String| CertificatesError::Ca(format!("cannot use {}: {why}", key.display()));
+        let secret =
+            PrivateKeyDer::from_pem_slice(read(key)?.as_bytes()).map_err(|error| unusable(error.to_string()))?;
+        let pair = KeyPair::try_from(&secret).map_err(|error| unusable(error.to_string()))?;
+        let issuer = Issuer::new(ca_params(&pair)?, pair);
+        let authority = Self { certificate: text, issuer };
+        authority.check().map_err(|why| {
+            CertificatesError::Ca(format!(
+                "{} cannot be extended, because this command did not create it or its key is another: {why}",
+                certificate.display()
+            ))
+        })?;
+        Ok(authority)
+    }
+
+    /// Keeps only the CA that signs, and no longer the one before it.
+    fn alone(self) -> Result<Self, CertificatesError> {
+        let mut issuer = self.issuer;
+        for certificate in certificates_in(&self.certificate)? {
+            let alone = Self { certificate: pem("CERTIFICATE", &certificate), issuer };
+            if alone.check().is_ok() {
+                return Ok(alone);
+            }
+            issuer = alone.issuer;
+        }
+        Err(CertificatesError::Ca("ca.crt has no certificate for the key in ca.key".to_owned()))
+    }
+
+    /// Signs a certificate and verifies it as a client would.
+    fn check(&self) -> Result<(), String> {
+        let params = leaf_params("localhost", vec!["localhost".to_owned()], Purpose::Node);
+        let pair = generate_key().map_err(|error| error.to_string())?;
+        let signed =
+            params.and_then(|params| params.signed_by(&pair, &self.issuer)).map_err(|error| error.to_string())?;
+        self.verify(signed.der())
+    }
+
+    /// Checks whether a certificate is from one of the trusted CAs, and may be presented now.
+    fn verify(&self, certificate: &CertificateDer<'_>) -> Result<(), String> {
+        let authorities = certificates_in(&self.certificate).map_err(|error| error.to_string())?;
+        let verifier = CertificateVerifier::new(Trust::new(authorities, &crypto_provider())?, true);
+        verifier.verify(certificate, &[], UnixTime::now()).map_err(|error| explain(&error))
+    }
+
+    /// Creates a directory with `ca.crt`, `tls.crt` and `tls.key`.
+    fn create(&self, dir: &Path, name: &str, hosts: Vec<String>, purpose: Purpose) -> Result<(), CertificatesError> {
+        let (ca, certificate, key) = (dir.join("ca.crt"), dir.join("tls.crt"), dir.join("tls.key"));
+        if ca.exists() && read(&ca)? != self.certificate {
+            return Err(CertificatesError::Ca(format!(
+                "{} is from another CA: delete the directory, and run this again",
+                dir.display()
+            )));
+        }
+        if ca.exists() && certificate.exists() && key.exists() {
+            println!("kept {}; for a new certificate, delete the directory and run this again", dir.display());
+            return Ok(());
+        }
+        std::fs::create_dir_all(dir).map_err(|source| CertificatesError::File { path: dir.to_owned(), source })?;
+        self.sign(dir, name, hosts, purpose)?;
+        println!("created {}", dir.display());
+        Ok(())
+    }
+
+    /// Writes the files of a node or a client, with a new key.
+    fn sign(&self, dir: &Path, name: &str, hosts: Vec<String>, purpose: Purpose) -> Result<(), CertificatesError> {
+        let pair = generate_key()?;
+        let signed = leaf_params(name, hosts, purpose)?.signed_by(&pair, &self.issuer)?;
+        write(&dir.join("tls.key"), &pem("PRIVATE KEY", pair.serialized_der()), SECRET)?;
+        write(&dir.join("tls.crt"), &pem("CERTIFICATE", signed.der()), PUBLIC)?;
+        write(&dir.join("ca.crt"), &self.certificate, PUBLIC)
+    }
+}
+
+/// Returns a new CA: its certificate, its key, and what signs with it.
+fn create_ca() -> Result<(String, String, Issuer<'static, KeyPair>), CertificatesError> {
+    let pair = generate_key()?;
+    let params = ca_params(&pair)?;
+    let certificate = pem("CERTIFICATE", params.self_signed(&pair)?.der());
+    Ok((certificate, pem("PRIVATE KEY", pair.serialized_der()), Issuer::new(params, pair)))
+}
+
+fn certificates_in(text: &str) -> Result<Vec<CertificateDer<'static>>, CertificatesError> {
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
+    found.map_err(|error| CertificatesError::Ca(format!("a certificate is damaged: {error}")))
+}
+
+/// The name comes from the key: it is the same when the CA signs again, and no two CAs have the same.
+fn ca_params(pair: &KeyPair) -> Result<CertificateParams, rcgen::Error> {
+    let id: String =
+        CertificateParams::default().key_identifier(pair).iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+    let mut params = params(&format!("{CA_NAME} {id}"), Vec::new())?;
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    Ok(params)
+}
+
+fn leaf_params(name: &str, hosts: Vec<String>, purpose: Purpose) -> Result<CertificateParams, rcgen::Error> {
+    let mut params = params(name, hosts)?;
+    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+    params.extended_key_usages = match purpose {
+        Purpose::Node => vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth],
+        Purpose::Client => vec![ExtendedKeyUsagePurpose::ClientAuth],
+    };
+    params.use_authority_key_identifier_extension = true;
+    Ok(params)
+}
+
+fn params(name: &str, hosts: Vec<String>) -> Result<CertificateParams, rcgen::Error> {
+    let mut params = CertificateParams::new(hosts)?;
+    params.distinguished_name = rcgen::DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, name);
+    let now = SystemTime::now();
+    params.not_before = (now - CLOCK_SKEW).into();
+    params.not_after = (now + LIFETIME).into();
+    Ok(params)
+}
+
+/// ECDSA P-256: every client supports it, and it costs the node the least.
+fn generate_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
+}
+
+fn pem(label: &str, der: &[u8]) -> String {
+    let text = STANDARD.encode(der);
+    let mut pem = format!("-----BEGIN {label}-----\n");
+    for line in text.as_bytes().chunks(64) {
+        pem.push_str(&String::from_utf8_lossy(line));
+        pem.push('\n');
+    }
+    pem + &format!("-----END {label}-----\n")
+}
+
+fn read(path: &Path) -> Result<String, CertificatesError> {
+    highwater_text::file::read(path).map_err(|source| CertificatesError::File { path: path.to_owned(), source })
+}
+
+fn write(path: &Path, text: &str, mode: u32) -> Result<(), CertificatesError> {
+    let open = std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(path);
+    let written = open.and_then(|mut file| file.write_all(text.as_bytes()));
+    written.map_err(|source| CertificatesError::File { path: path.to_owned(), source })
+}

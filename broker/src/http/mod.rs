@@ -1,0 +1,188 @@
+//! The HTTP server. `/metrics`, `/healthz`, `/livez` and `/readyz` need no login, and answer before the node is ready, because a node
+//! may wait long for the rest of its cluster. Every other route that shows or changes something takes a [`caller::Caller`].
+//!
+//! A route needs no limits for its connection, its body or its answer: `connection.rs` and `admission.rs` apply them to all.
+
+mod activity;
+mod admission;
+mod body;
+mod browser;
+mod caller;
+mod connection;
+#[cfg(feature = "console")]
+mod console;
+mod error;
+mod events;
+mod extract;
+pub mod fuzzing;
+mod listener;
+mod login;
+mod memory;
+mod records;
+mod session;
+mod ticket;
+mod unknown;
+
+use std::sync::{Arc, OnceLock};
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
+use axum::routing::{get, post};
+use axum::{Router, middleware};
+use highwater_node::Partition;
+use highwater_protocol::error_code::ErrorCode;
+use parking_lot::Mutex;
+use tokio::net::TcpListener;
+use tokio::sync::{Semaphore, watch};
+use tokio::time::Instant;
+
+use self::error::HttpError;
+use self::memory::HttpMemory;
+use self::records::Records;
+use self::session::BrowserSessions;
+use crate::api::leaders::leaderless::leaderless_reason;
+use crate::base::budget::Budget;
+use crate::base::limits::{METRICS_PAGES, PROBE_BYTES};
+use crate::base::memory::MemoryBudget;
+use crate::config::{Config, HttpSettings};
+use crate::metrics::lag::GroupLags;
+use crate::metrics::transactions;
+use crate::peer::PeerPort;
+use crate::server::handshake::Entrance;
+use crate::shell::Shell;
+use crate::tls::certificate::Certificate;
+
+/// Holds the node once it is ready.
+pub(crate) type StartedShell = Arc<OnceLock<Arc<Shell>>>;
+
+const STARTING: &str =
+    "the node is starting: it is recovering its log, or waiting for the other nodes of its cluster\n";
+
+/// What the routes share.
+#[derive(Clone)]
+pub(crate) struct Port {
+    started: StartedShell,
+    /// The way to other nodes, if there are any.
+    peers: Option<PeerPort>,
+    stopping: watch::Receiver<bool>,
+    access: Arc<HttpSettings>,
+    budget: Arc<Budget>,
+    /// The callers' part of the budget's memory.
+    memory: Arc<HttpMemory>,
+    probe_memory: Arc<HttpMemory>,
+    metrics_pages: Arc<Semaphore>,
+    /// When the log last said that requests are rejected.
+    rejection_reported: Arc<Mutex<Option<Instant>>>,
+    /// Limits the logins in progress.
+    entrance: Arc<Entrance>,
+    sessions: Arc<BrowserSessions>,
+    records: Arc<Records>,
+}
+
+impl Port {
+    pub(crate) fn new(
+        config: &Config,
+        budget: Arc<Budget>,
+        started: StartedShell,
+        peers: Option<PeerPort>,
+        stopping: watch::Receiver<bool>,
+    ) -> Self {
+        Self {
+            started,
+            peers,
+            stopping,
+            access: Arc::new(config.http_access.clone()),
+            memory: HttpMemory::within(Arc::clone(&budget.memory)),
+            budget,
+            probe_memory: HttpMemory::within(MemoryBudget::new(PROBE_BYTES)),
+            metrics_pages: Arc::new(Semaphore::new(METRICS_PAGES)),
+            rejection_reported: Arc::default(),
+            entrance: Arc::new(Entrance::new(None, None)),
+            sessions: Arc::default(),
+            records: Arc::new(Records::new()),
+        }
+    }
+
+    /// Returns the node, once it is ready.
+    pub(crate) fn shell(&self) -> Result<&Arc<Shell>, HttpError> {
+        self.started.get().ok_or_else(|| HttpError::new(ErrorCode::BrokerNotAvailable, STARTING.trim_end()))
+    }
+}
+
+/// Serves until the node stops.
+pub(crate) async fn serve(socket: TcpListener, certificate: Option<Arc<Certificate>>, port: Port) {
+    listener::accept(socket, certificate, router(port.clone()), port).await;
+}
+
+fn router(port: Port) -> Router {
+    let probes = Router::new()
+        .route("/metrics", get(metrics).layer(middleware::from_fn_with_state(port.clone(), admission::take_turns)))
+        .route("/healthz", get(async || "ok\n"))
+        .route("/livez", get(async || "ok\n"))
+        .route("/readyz", get(ready))
+        .route_layer(middleware::from_fn_with_state(port.clone(), admission::admit_probe))
+        .with_state(Arc::clone(&port.started));
+    #[cfg(feature = "console")]
+    let pages = console::router(&port);
+    #[cfg(not(feature = "console"))]
+    let pages = Router::new();
+    let api = Router::new()
+        .route("/v1/session", get(session::describe).post(session::create).delete(session::delete))
+        .route("/v1/tickets", post(ticket::create))
+        .merge(records::router())
+        .method_not_allowed_fallback(unknown::method);
+    pages
+        .merge(api)
+        .fallback(unknown::path)
+        .layer(middleware::from_fn_with_state(port.clone(), admission::admit_caller))
+        .layer(middleware::from_fn(events::let_tails_reconnect))
+        .layer(middleware::from_fn_with_state(port.clone(), browser::add_headers))
+        .with_state(port)
+        .merge(probes)
+}
+
+async fn metrics(State(started): State<StartedShell>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
+    let shell = Arc::clone(started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?);
+    let (groups, transactions) = tokio::join!(GroupLags::collect(&shell), transactions::collect(&shell));
+    // The age of a record may have to be read from the disk.
+    let text = tokio::task::spawn_blocking(move || shell.metrics.text(&shell, &groups, &transactions)).await;
+    text.map(|text| ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
+        .map_err(|_| (StatusCode::INTERNAL_SERVER_ERROR, "failed to collect metrics: see the log\n"))
+}
+
+/// A node is ready if it hears from a controller and its disk has room for records. Offline partitions are listed, but
+/// do not make a node unready. With `?exclude=disk`, neither does a full disk: clients need the node to make room.
+async fn ready(State(started): State<StartedShell>, uri: axum::http::Uri) -> (StatusCode, String) {
+    let Some(shell) = started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
+    if !shell.node.is_ready() {
+        return (StatusCode::SERVICE_UNAVAILABLE, "not registered with the controller yet\n".to_owned());
+    }
+    if shell.node.controller_node().is_none() {
+        return (
+            StatusCode::SERVICE_UNAVAILABLE,
+            "no controller: a majority of the nodes must be running\n".to_owned(),
+        );
+    }
+    if let Err(refusal) = shell.node.check_space() {
+        if uri.query().is_some_and(|query| query.split('&').any(|part| part == "exclude=disk")) {
+            return (StatusCode::OK, format!("ready, but {refusal}\n"));
+        }
+        return (StatusCode::SERVICE_UNAVAILABLE, format!("{refusal}\n"));
+    }
+    let image = shell.image();
+    let trouble = |partition: &Arc<dyn Partition>| {
+        let key = partition.key();
+        let offline = Arc::clone(partition).state().offline;
+        let topic = image.topic_by_id(key.topic_id);
+        let reason = offline.or_else(|| leaderless_reason(shell, topic?, key.partition))?;
+        Some(format!("{key}: {reason}"))
+    };
+    let offline: Vec<String> = shell.node.partitions().iter().filter_map(trouble).collect();
+    if offline.is_empty() {
+        (StatusCode::OK, "ready\n".to_owned())
+    } else {
+        (StatusCode::OK, format!("ready, with offline partitions:\n{}\n", offline.join("\n")))
+    }
+}

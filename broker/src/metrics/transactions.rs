@@ -1,0 +1,37 @@
+//! Metrics of the transactions that this node coordinates.
+
+use highwater_core::txn::Description;
+
+use super::Page;
+use crate::base::actions::Actions;
+use crate::shell::Shell;
+
+/// Returns the transactions that are open, or wait for markers.
+pub(crate) async fn collect(shell: &Shell) -> Vec<Description> {
+    let mut actions = Actions::default();
+    let answers = shell.node.unfinished_transactions(shell.clock(), &mut actions);
+    actions.run(&shell.notifiers);
+    answers.await.into_iter().flat_map(|(_, unfinished)| unfinished).collect()
+}
+
+pub(crate) fn write(page: &mut Page, shell: &Shell, unfinished: &[Description]) {
+    let now = shell.clock().wall.0;
+    let oldest = unfinished.iter().filter_map(|one| Some(one.started?.0)).fold(now, i64::min);
+    let (open, decided): (Vec<_>, Vec<_>) = unfinished.iter().partition(|one| one.is_ongoing());
+    page.gauge("highwater_transactions_open", "Transactions that are neither committed nor aborted yet.", open.len());
+    page.gauge(
+        "highwater_transaction_oldest_seconds",
+        "Age of the oldest transaction that is open or waits for markers. 0 if there is none.",
+        now.saturating_sub(oldest) as f64 / 1000.0,
+    );
+    page.gauge(
+        "highwater_transaction_markers_pending",
+        "Markers of committed or aborted transactions that their partitions have not confirmed yet.",
+        decided.iter().map(|one| one.partitions.len()).sum::<usize>(),
+    );
+    page.counter(
+        "highwater_hanging_transactions_aborted_total",
+        "Transactions that this node aborted in a partition because no coordinator knew them.",
+        shell.node.hanging_transactions_aborted(),
+    );
+}

@@ -1,0 +1,89 @@
+//! Reads and verifies what a consumer far behind the end of a log will fetch next, while its current response is sent. That fetch
+//! then finds the bytes in the page cache, and needs only `sendfile`.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use highwater_node::Partition;
+use highwater_protocol::ids::Offset;
+use highwater_storage::journal::record::LogId;
+use highwater_storage::reader::{LogReader, Slice};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use crate::base::limits::{READ_AHEAD_BYTES, READ_AHEAD_FETCHES, READ_AHEADS};
+use crate::shell::Shell;
+
+/// The reads ahead that run.
+#[derive(Default)]
+pub(crate) struct ReadAheads(Mutex<Vec<ReadAhead>>);
+
+struct ReadAhead {
+    log: LogId,
+    start: Offset,
+    /// Everything from the start to here is verified. Closed when the read has ended.
+    reached: watch::Receiver<Offset>,
+}
+
+impl ReadAhead {
+    /// Whether it has read this offset, or reads it now.
+    fn has_come_to(&self, log: LogId, offset: Offset) -> bool {
+        self.log == log && (self.start..=*self.reached.borrow()).contains(&offset)
+    }
+}
+
+impl ReadAheads {
+    /// Waits if a slice is just being read ahead, so that it is not read twice.
+    pub(crate) async fn wait_for(&self, log: LogId, slice: &Slice) {
+        let found = self.0.lock().iter().find(|one| one.has_come_to(log, slice.first)).map(|one| one.reached.clone());
+        if let Some(mut reached) = found {
+            // If it ends earlier, the caller reads the slice.
+            drop(reached.wait_for(|reached| *reached >= slice.next).await);
+        }
+    }
+
+    /// Registers a read, unless it is not needed or too many run.
+    fn begin(&self, log: LogId, start: Offset) -> Option<watch::Sender<Offset>> {
+        let mut running = self.0.lock();
+        running.retain(|one| one.reached.has_changed().is_ok());
+        if running.len() >= READ_AHEADS || running.iter().any(|one| one.has_come_to(log, start)) {
+            return None;
+        }
+        let (sender, reached) = watch::channel(start);
+        running.push(ReadAhead { log, start, reached });
+        Some(sender)
+    }
+}
+
+/// Starts to read what follows a slice, unless enough of that is verified. `response_bytes` counts the slices of all partitions, so that
+/// a consumer of many does not flood the page cache.
+pub(crate) fn start(shell: &Shell, partition: &dyn Partition, slice: &Slice, below: Offset, response_bytes: usize) {
+    let fetches = (READ_AHEAD_BYTES / response_bytes).clamp(1, READ_AHEAD_FETCHES);
+    if slice.is_followed_by_trusted(slice.length * fetches / 2) {
+        return;
+    }
+    // With room for batches that are larger than the last ones.
+    let bytes = slice.length + slice.length / 2;
+    let Some(memory) = shell.cold_memory.try_take(bytes) else { return };
+    let Some(reached) = shell.read_aheads.begin(partition.log_id(), slice.next) else { return };
+    let (reader, metrics) = (partition.reader().clone(), Arc::clone(&shell.metrics));
+    tokio::task::spawn_blocking(move || {
+        let _memory = memory;
+        for _ in 0..fetches {
+            let from = *reached.borrow();
+            let Some((next, was_cold)) = verify_next(&reader, from, below, bytes) else { break };
+            metrics.cold_reads.fetch_add(was_cold.into(), Ordering::Relaxed);
+            reached.send_replace(next);
+        }
+    });
+}
+
+/// Returns the offset after the next slice, and whether it had to be read. Errors are left to the fetch that gets there.
+fn verify_next(reader: &LogReader, from: Offset, below: Offset, bytes: usize) -> Option<(Offset, bool)> {
+    let slice = reader.read(from, below, bytes, false).ok()??;
+    let is_cold = !slice.is_trusted_and_resident();
+    if is_cold {
+        slice.read_verified().ok()?;
+    }
+    Some((slice.next, is_cold))
+}

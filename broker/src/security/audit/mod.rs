@@ -1,0 +1,161 @@
+//! The audit log: failed logins, denials and changes, one JSON object a line. Requests never wait for it.
+
+mod event;
+mod output;
+
+use std::collections::HashMap;
+use std::mem::take;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use parking_lot::{Condvar, Mutex};
+use tokio::time::Instant;
+
+pub(crate) use self::event::{Event, EventKind};
+use self::output::Output;
+use crate::base::limits::AUDIT_EVENTS;
+use crate::config::AuditSettings;
+use crate::events::inheriting;
+
+/// Equal events within this time share a line.
+const COUNTING: Duration = Duration::from_secs(60);
+/// How often lines with a count are looked for.
+const ROUND: Duration = Duration::from_secs(1);
+
+/// Takes events, and writes them on a thread of its own.
+pub(crate) struct Audit {
+    pub(crate) settings: AuditSettings,
+    events: Mutex<Events>,
+    changed: Condvar,
+}
+
+#[derive(Default)]
+struct Events {
+    /// Events to write, with the time and count of each.
+    queue: Vec<(Timestamp, Event, u64)>,
+    /// Events that were written less than a minute ago, and how often each has come again.
+    recent: HashMap<Event, Repeated>,
+    /// Events that found no room.
+    lost: u64,
+    is_stopping: bool,
+}
+
+struct Repeated {
+    since: Instant,
+    count: u64,
+}
+
+impl Audit {
+    pub(crate) fn new(settings: AuditSettings) -> Self {
+        Self { settings, events: Mutex::default(), changed: Condvar::new() }
+    }
+
+    /// Starts the thread that writes the events of a node.
+    pub(crate) fn start(self: &Arc<Self>, node_id: i32) -> std::io::Result<std::thread::JoinHandle<()>> {
+        let audit = Arc::clone(self);
+        let mut output = Output::new(audit.settings.to.clone(), node_id);
+        std::thread::Builder::new().name("audit".to_owned()).spawn(inheriting(move || {
+            while let Some(lines) = audit.next_lines() {
+                output.write(&lines);
+            }
+        }))
+    }
+
+    /// Writes everything that is left, and ends the thread.
+    pub(crate) fn stop(&self) {
+        self.events.lock().is_stopping = true;
+        self.changed.notify_one();
+    }
+
+    /// Takes an event. The first of equal ones is written at once, the others are counted for a minute.
+    pub(crate) fn record(&self, event: Event) {
+        let mut events = self.events.lock();
+        if let Some(repeated) = events.recent.get_mut(&event) {
+            repeated.count += 1;
+        } else if events.recent.len() >= AUDIT_EVENTS {
+            events.lost += 1;
+        } else {
+            events.recent.insert(event.clone(), Repeated { since: Instant::now(), count: 0 });
+            events.queue.push((Timestamp::now(), event, 1));
+            self.changed.notify_one();
+        }
+    }
+
+    /// Waits for lines to write. Returns `None` after the last ones.
+    fn next_lines(&self) -> Option<Vec<(Timestamp, Event, u64)>> {
+        let mut events = self.events.lock();
+        loop {
+            let is_stopping = events.is_stopping;
+            let lines = events.take_due(Instant::now());
+            if !lines.is_empty() {
+                return Some(lines);
+            }
+            if is_stopping {
+                return None;
+            }
+            self.changed.wait_for(&mut events, ROUND);
+        }
+    }
+}
+
+impl Events {
+    fn take_due(&mut self, now: Instant) -> Vec<(Timestamp, Event, u64)> {
+        let (mut lines, is_stopping) = (take(&mut self.queue), self.is_stopping);
+        if self.lost > 0 {
+            lines.insert(0, (Timestamp::now(), Event::lost(), take(&mut self.lost)));
+        }
+        self.recent.retain(|event, repeated| {
+            if !is_stopping && now.saturating_duration_since(repeated.since) < COUNTING {
+                return true;
+            }
+            let count = take(&mut repeated.count);
+            if count > 0 {
+                lines.push((Timestamp::now(), event.clone(), count));
+            }
+            repeated.since = now;
+            count > 0 && !is_stopping
+        });
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn denied(topic: &str) -> Event {
+        Event::new(EventKind::Denied).with("resource", topic)
+    }
+
+    fn counts(lines: &[(Timestamp, Event, u64)]) -> Vec<u64> {
+        lines.iter().map(|(_, _, count)| *count).collect()
+    }
+
+    #[test]
+    fn equal_events_of_a_minute_share_a_line() {
+        let audit = Audit::new(AuditSettings::default());
+        for _ in 0..5 {
+            audit.record(denied("a"));
+        }
+        audit.record(denied("b"));
+        let now = Instant::now();
+        assert_eq!(counts(&audit.events.lock().take_due(now)), [1, 1], "the first of each at once");
+        assert!(audit.events.lock().take_due(now).is_empty());
+        assert_eq!(counts(&audit.events.lock().take_due(now + COUNTING)), [4]);
+        assert!(audit.events.lock().take_due(now + COUNTING * 2).is_empty());
+        audit.record(denied("a"));
+        assert_eq!(counts(&audit.events.lock().take_due(now + COUNTING * 3)), [1]);
+    }
+
+    #[test]
+    fn events_without_room_are_counted() {
+        let audit = Audit::new(AuditSettings::default());
+        for number in 0..AUDIT_EVENTS + 3 {
+            audit.record(denied(&number.to_string()));
+        }
+        let lines = audit.events.lock().take_due(Instant::now());
+        assert_eq!((lines.len(), lines[0].2), (AUDIT_EVENTS + 1, 3));
+        assert_eq!(lines[0].1, Event::lost());
+    }
+}

@@ -1,0 +1,188 @@
+//! One login, message by message, by any SASL mechanism.
+
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD_NO_PAD;
+use highwater_core::controller::security::credentials::{Credential, ScramMechanism};
+use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES};
+use highwater_protocol::error::DecodeError;
+use subtle::ConstantTimeEq;
+
+use super::scram::{self, Challenge, ClientFirst};
+use crate::config::{LoginSettings, SaslMechanism};
+use crate::security::session::Proof;
+use crate::shell::Shell;
+
+/// Why a login fails. The client learns only that it did.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum LoginError {
+    #[error("{0}")]
+    Request(DecodeError),
+    #[error("API key {0} before the client has logged in; set security.protocol and sasl.mechanism in the client")]
+    OutOfTurn(i16),
+    #[error("the client wants a mechanism that sasl.enabled.mechanisms does not contain")]
+    Mechanism,
+    #[error("unknown user")]
+    UnknownUser,
+    #[error("wrong password")]
+    WrongPassword,
+    #[error("the client wants to act for another user")]
+    OtherUser,
+    #[error("the client logs in again by another mechanism than before")]
+    OtherMechanism,
+    #[error("the client has only just logged in")]
+    TooSoon,
+    #[error("{0}")]
+    Malformed(&'static str),
+    #[error("{0}")]
+    Token(String),
+    /// The client has only confirmed that it got the answer before.
+    #[error("the token was rejected")]
+    RejectedBefore,
+}
+
+/// What the next message of the client has to be.
+pub(crate) enum Exchange {
+    Plain,
+    ScramFirst(ScramMechanism),
+    ScramLast {
+        user: String,
+        proof: Option<Proof>,
+        challenge: Box<Challenge>,
+    },
+    Token,
+    /// The client confirms that its token was rejected.
+    RejectedToken,
+}
+
+/// What follows from a message of the client.
+pub(crate) enum Step {
+    /// The client has to answer this.
+    Challenge(Vec<u8>, Exchange),
+    /// The login fails once the client has seen this.
+    Rejected(Vec<u8>, Exchange, LoginError),
+    /// The client is this user, for some time if it has a token.
+    Done { message: Vec<u8>, user: String, proof: Proof, lifetime: Option<Duration> },
+}
+
+/// What a client gets for a bad token (RFC 7628).
+const BAD_TOKEN: &[u8] = br#"{"status":"invalid_token"}"#;
+
+impl Exchange {
+    pub(crate) fn start(mechanism: SaslMechanism) -> Self {
+        match mechanism {
+            SaslMechanism::Plain => Self::Plain,
+            SaslMechanism::ScramSha256 => Self::ScramFirst(ScramMechanism::Sha256),
+            SaslMechanism::ScramSha512 => Self::ScramFirst(ScramMechanism::Sha512),
+            SaslMechanism::OauthBearer => Self::Token,
+        }
+    }
+
+    /// Handles the client's next message. Returns the user, if it is known, with the reason for a failure.
+    pub(crate) async fn next(
+        self,
+        shell: &Shell,
+        settings: &LoginSettings,
+        message: &[u8],
+    ) -> Result<Step, (Option<String>, LoginError)> {
+        match self {
+            Self::Plain => plain(shell, settings, message).await,
+            Self::ScramFirst(mechanism) => {
+                let first = ClientFirst::parse(message).map_err(|error| (None, error))?;
+                let image = shell.image();
+                let credential = image.security.credentials.get(&first.user, mechanism).cloned();
+                let proof = credential.as_ref().map(|one| password_proof(mechanism, one));
+                // A cluster without a secret has no users that could be told from others.
+                let secret = || image.security.secret.clone().unwrap_or(ClusterSecret([0; SECRET_BYTES]));
+                let credential =
+                    credential.unwrap_or_else(|| scram::false_credential(&secret(), mechanism, &first.user));
+                let challenge = Box::new(Challenge::new(mechanism, &first, credential, &nonce()));
+                let message = challenge.message().as_bytes().to_vec();
+                Ok(Step::Challenge(message, Self::ScramLast { user: first.user, proof, challenge }))
+            }
+            Self::ScramLast { user, proof, challenge } => match (challenge.verify(message), proof) {
+                (Ok(message), Some(proof)) => Ok(done(message.into_bytes(), user, proof)),
+                (Err(error), Some(_)) => Err((Some(user), error)),
+                (_, None) => Err((Some(user), LoginError::UnknownUser)),
+            },
+            Self::Token => match token(shell, settings, message).await {
+                Ok((user, lifetime)) => {
+                    Ok(Step::Done { message: Vec::new(), user, proof: Proof::Token, lifetime: Some(lifetime) })
+                }
+                Err(reason) => Ok(Step::Rejected(BAD_TOKEN.to_vec(), Self::RejectedToken, reason)),
+            },
+            Self::RejectedToken => Err((None, LoginError::RejectedBefore)),
+        }
+    }
+}
+
+/// Checks `[name] NUL user NUL password` (RFC 4616).
+async fn plain(
+    shell: &Shell,
+    LoginSettings { users, .. }: &LoginSettings,
+    message: &[u8],
+) -> Result<Step, (Option<String>, LoginError)> {
+    let malformed = || (None, LoginError::Malformed("the PLAIN message is not [name] NUL user NUL password"));
+    let parts: Vec<&[u8]> = message.split(|byte| *byte == 0).collect();
+    let [other, user, password] = parts[..] else { return Err(malformed()) };
+    let user = std::str::from_utf8(user).map_err(|_| malformed())?.to_owned();
+    if user.is_empty() || password.is_empty() {
+        return Err(malformed());
+    }
+    if !other.is_empty() && other != user.as_bytes() {
+        return Err((Some(user), LoginError::OtherUser));
+    }
+    if let Some(known) = users.get(&user)
+        && bool::from(known.text().as_bytes().ct_eq(password))
+    {
+        return Ok(done(Vec::new(), user, Proof::Settings));
+    }
+    let image = shell.image();
+    match shell.passwords.fits(&image, &user, password).await {
+        Some((mechanism, credential)) => Ok(done(Vec::new(), user, password_proof(mechanism, &credential))),
+        None if image.security.credentials.of_user(&user).is_none() && !users.contains_key(&user) => {
+            Err((Some(user), LoginError::UnknownUser))
+        }
+        None => Err((Some(user), LoginError::WrongPassword)),
+    }
+}
+
+/// Checks a token (RFC 7628), and returns its user and how long it is good.
+async fn token(shell: &Shell, settings: &LoginSettings, message: &[u8]) -> Result<(String, Duration), LoginError> {
+    let malformed = || LoginError::Malformed("the OAUTHBEARER message is not n,[a=NAME],^Aauth=Bearer TOKEN^A^A");
+    let (other, token) = std::str::from_utf8(message).ok().and_then(parse_token).ok_or_else(malformed)?;
+    let checker = settings.tokens.as_ref().and_then(|settings| shell.tokens.get(settings));
+    let checker = checker.ok_or(LoginError::Mechanism)?;
+    let token = checker.check(token).await.map_err(LoginError::Token)?;
+    if other.is_some_and(|other| other != token.user) {
+        Err(LoginError::OtherUser)
+    } else {
+        Ok((token.user, token.lifetime))
+    }
+}
+
+/// Returns the user that the client wants to be, if it names one, and the token. Extensions have no meaning here.
+fn parse_token(message: &str) -> Option<(Option<String>, &str)> {
+    let (header, pairs) = message.strip_suffix("\x01\x01")?.split_once('\x01')?;
+    let other = match header.strip_prefix("n,")?.strip_suffix(',')? {
+        "" => None,
+        other => Some(scram::name(other.strip_prefix("a=")?)?),
+    };
+    let (scheme, token) = pairs.split('\x01').find_map(|pair| pair.strip_prefix("auth="))?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then_some((other, token.trim_start()))
+}
+
+fn done(message: Vec<u8>, user: String, proof: Proof) -> Step {
+    Step::Done { message, user, proof, lifetime: None }
+}
+
+fn password_proof(mechanism: ScramMechanism, credential: &Credential) -> Proof {
+    Proof::Password { credential: mechanism, since: credential.since }
+}
+
+fn nonce() -> String {
+    let mut random = [0; 24];
+    getrandom::fill(&mut random).expect("the operating system gives random numbers");
+    STANDARD_NO_PAD.encode(random)
+}

@@ -1,0 +1,36 @@
+//! Creates the secret that all brokers of a cluster share.
+
+use std::sync::Arc;
+
+use highwater_core::controller::Request;
+use highwater_core::controller::security::{ClusterSecret, SECRET_BYTES};
+use tokio::time::sleep;
+
+use crate::base::actions::Actions;
+use crate::base::limits;
+use crate::shell::Shell;
+
+/// Creates the secret if the cluster has none and all its brokers can store it. The controller keeps the first one that
+/// it gets.
+pub(crate) async fn create(shell: &Arc<Shell>) {
+    let image = shell.image();
+    if !image.has_security() || image.security.secret.is_some() {
+        return;
+    }
+    let mut secret = [0; SECRET_BYTES];
+    getrandom::fill(&mut secret).expect("the operating system gives random numbers");
+    let request = Request::CreateSecret(ClusterSecret(secret));
+    let mut actions = Actions::default();
+    let reply = shell.ask_controller(request, limits::CONTROLLER_WAIT, &mut actions);
+    actions.run(&shell.notifiers);
+    // Without an answer, the next attempt follows.
+    drop(reply.await);
+}
+
+/// Waits until the cluster has a secret: its brokers may still be of an older release.
+pub(crate) async fn ensure(shell: Arc<Shell>) {
+    while shell.image().security.secret.is_none() {
+        create(&shell).await;
+        sleep(limits::SECRET_CHECK).await;
+    }
+}

@@ -1,0 +1,80 @@
+//! Creates configured topics that do not exist yet. This happens before clients may connect, because a client could
+//! create them with other settings.
+
+use std::sync::Arc;
+
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::CreateTopicsRequest;
+use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use highwater_protocol::message::create_topics_response::CreatableTopicResult;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::base::actions::Actions;
+use crate::base::limits;
+use crate::config::FirstTopic;
+use crate::shell::Shell;
+
+/// Creates all configured topics, and waits a moment for them. Topics that need brokers which have not started yet are
+/// created in the background.
+pub(crate) async fn create(shell: &Arc<Shell>) {
+    if shell.config.first_topics.is_empty() {
+        return;
+    }
+    let shell = Arc::clone(shell);
+    let creation = tokio::spawn(async move {
+        for topic in &shell.config.first_topics {
+            create_topic(&shell, topic).await;
+        }
+    });
+    drop(timeout(limits::FIRST_TOPICS_WAIT, creation).await);
+}
+
+async fn create_topic(shell: &Arc<Shell>, topic: &FirstTopic) {
+    let deadline = Instant::now() + limits::FIRST_TOPICS_BROKER_WAIT;
+    loop {
+        let result = request_topic(shell, topic).await;
+        let code = result.as_ref().map_or_else(|code| *code, |result| ErrorCode::from_number(result.error_code));
+        match (code, result) {
+            (ErrorCode::None, Ok(result)) => {
+                shell.notifiers.reconciler.notify();
+                let serving = shell.node.when_serving(result.topic_id, result.num_partitions);
+                drop(timeout(limits::FIRST_TOPICS_WAIT, serving).await);
+                return;
+            }
+            (ErrorCode::TopicAlreadyExists, _) => return,
+            // Other brokers may still be starting.
+            (ErrorCode::InvalidReplicationFactor, _) if !shell.config.nodes.is_empty() && Instant::now() < deadline => {
+                sleep(limits::FIRST_TOPICS_RETRY).await;
+            }
+            (code, result) => {
+                let reason = result.ok().and_then(|result| result.error_message).unwrap_or_default();
+                tracing::error!(topic = topic.name, ?code, reason, "failed to create a configured topic");
+                return;
+            }
+        }
+    }
+}
+
+async fn request_topic(shell: &Arc<Shell>, topic: &FirstTopic) -> Result<CreatableTopicResult, ErrorCode> {
+    let policy = topic.cleanup_policy.iter();
+    let policy =
+        policy.map(|policy| CreatableTopicConfig { name: "cleanup.policy".to_owned(), value: Some(policy.clone()) });
+    let wanted = CreatableTopic {
+        name: topic.name.clone(),
+        num_partitions: topic.partitions,
+        replication_factor: topic.replicas,
+        configs: policy.collect(),
+        ..CreatableTopic::default()
+    };
+    let request = CreateTopicsRequest { topics: vec![wanted], ..CreateTopicsRequest::default() };
+    let (ids, fixed) = (vec![shell.node.random_id()], Arc::clone(shell.node.static_config()));
+    let mut actions = Actions::default();
+    let reply =
+        shell.ask_controller(Request::CreateTopics { request, ids, fixed }, limits::CONTROLLER_WAIT, &mut actions);
+    actions.run(&shell.notifiers);
+    match reply.await {
+        Ok(Reply::CreateTopics(response)) => response.topics.into_iter().next().ok_or(ErrorCode::UnknownServerError),
+        _ => Err(ErrorCode::NotController),
+    }
+}

@@ -1,0 +1,77 @@
+//! Creates configured users that do not exist yet, before clients may connect.
+
+use std::sync::Arc;
+
+use highwater_core::controller::security::credentials::{CredentialEdit, ScramMechanism};
+use highwater_core::controller::{Reply, Request};
+use tokio::task::{JoinHandle, spawn_blocking};
+use tokio::time::{sleep, timeout};
+
+use crate::base::actions::Actions;
+use crate::base::limits;
+use crate::config::Password;
+use crate::security::password::credential;
+use crate::shell::Shell;
+
+/// Creates all configured users, and waits a moment for them. The task that it returns waits for brokers of an older release, which
+/// cannot store users.
+pub(crate) async fn create(shell: &Arc<Shell>) -> JoinHandle<()> {
+    let can_store = shell.image().has_security();
+    let this = Arc::clone(shell);
+    let mut creation = tokio::spawn(async move {
+        for (user, password) in &this.config.security.first_users {
+            if exists(&this, user) {
+                tracing::info!(user, "a configured user exists already, and keeps its password");
+            }
+            while !exists(&this, user) && !create_user(&this, user, password).await {
+                sleep(limits::SECRET_CHECK).await;
+            }
+        }
+    });
+    if can_store {
+        drop(timeout(limits::FIRST_TOPICS_WAIT, &mut creation).await);
+    } else if !shell.config.security.first_users.is_empty() {
+        tracing::warn!(
+            "the configured users are created once all nodes have this release and `highwater cluster upgrade finish` was run"
+        );
+    }
+    creation
+}
+
+fn exists(shell: &Shell, user: &str) -> bool {
+    shell.image().security.credentials.of_user(user).is_some()
+}
+
+/// Creates a user, unless another broker does at the same time: all get the same password.
+async fn create_user(shell: &Arc<Shell>, user: &str, password: &Password) -> bool {
+    if !shell.image().has_security() {
+        return false;
+    }
+    let password = password.clone();
+    let derived = spawn_blocking(move || ScramMechanism::ALL.map(|one| (one, credential(one, password.text()))));
+    let Ok(derived) = derived.await else { return false };
+    let edit = |(mechanism, credential): (ScramMechanism, _)| CredentialEdit {
+        user: user.to_owned(),
+        mechanism: mechanism.number(),
+        credential: Some(credential),
+        only_if_new: true,
+    };
+    let mut actions = Actions::default();
+    let request = Request::AlterCredentials(derived.map(edit).to_vec());
+    let reply = shell.ask_controller(request, limits::CONTROLLER_WAIT, &mut actions);
+    actions.run(&shell.notifiers);
+    match reply.await {
+        Ok(Reply::AlterCredentials(response)) => match response.results.first() {
+            Some(failed) if failed.error_code != 0 => {
+                let reason = failed.error_message.as_deref().unwrap_or_default();
+                tracing::error!(user, reason, "failed to create a configured user");
+                true
+            }
+            _ => {
+                tracing::info!(user, "created a configured user");
+                true
+            }
+        },
+        _ => false,
+    }
+}

@@ -1,0 +1,349 @@
+//! The threads that do a node's periodic and background work. Only this module reads the system's clocks.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use highwater_node::{Clock, Fatal, Node, Urgency};
+use highwater_protocol::ids::{Monotonic, Timestamp};
+use highwater_storage::error::StorageError;
+use parking_lot::{Condvar, Mutex};
+use tokio::sync::{Notify, watch};
+
+use crate::base::actions::Actions;
+use crate::base::fetch_wakeups::FetchWakeups;
+use crate::base::flush_pacer::{FlushNotifier, FlushPacer};
+use crate::base::links::Links;
+use crate::events;
+use crate::metrics::Metrics;
+
+/// Exit status after a fatal error.
+const EXIT_FATAL: i32 = 70;
+/// How often a node's timers are checked.
+const TICK_INTERVAL: Duration = Duration::from_millis(50);
+/// How often to check for background work.
+const MAINTENANCE_INTERVAL: Duration = Duration::from_millis(50);
+/// How often the reader looks for work without being notified.
+const READER_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How often to look for compressed batches whose timestamps are not known yet.
+const TIMESTAMP_INTERVAL: Duration = Duration::from_secs(1);
+/// Niceness of the thread that decompresses them: work that clients wait for comes first.
+const TIMESTAMP_NICENESS: i32 = 5;
+
+/// Compaction sleeps in steps of this length, and checks after each whether the node is stopping.
+const THROTTLE_SLEEP: Duration = Duration::from_millis(10);
+
+/// How often compaction looks whether its settings have changed.
+const CLEANER_SETTINGS_INTERVAL: Duration = Duration::from_millis(500);
+
+/// A partition is synced when nothing has been written to it for this long.
+const IDLE_SYNC: Duration = Duration::from_secs(5);
+
+/// How often segments below the log start are deleted, and how often retention runs while the disk is too full for
+/// records: an operator who frees space is waiting.
+const TRIM_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Segment bytes are verified again before they are sent, if the last check was longer ago than this (at most twice as
+/// long).
+const TRUST_ROUND: Duration = Duration::from_secs(300);
+
+/// Reads the clocks.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Clocks {
+    started: Instant,
+}
+
+impl Clocks {
+    pub(crate) fn new() -> Self {
+        Self { started: Instant::now() }
+    }
+
+    /// Returns the time since the start of the process.
+    pub(crate) fn uptime(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    pub(crate) fn read(&self) -> Clock {
+        let now = Monotonic(u64::try_from(self.uptime().as_millis()).unwrap_or(u64::MAX));
+        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        Clock { now, wall: Timestamp(i64::try_from(wall.as_millis()).unwrap_or(i64::MAX)) }
+    }
+}
+
+/// Wakes one thread. Notifications that arrive while it works count as one.
+#[derive(Default)]
+pub(crate) struct Notifier {
+    is_notified: Mutex<bool>,
+    changed: Condvar,
+}
+
+impl Notifier {
+    pub(crate) fn notify(&self) {
+        let mut nudged = self.is_notified.lock();
+        if !std::mem::replace(&mut *nudged, true) {
+            self.changed.notify_one();
+        }
+    }
+
+    fn wait(&self, at_most: Duration) {
+        let mut nudged = self.is_notified.lock();
+        if !*nudged {
+            self.changed.wait_for(&mut nudged, at_most);
+        }
+        *nudged = false;
+    }
+}
+
+/// Notifiers for all threads and tasks of a node.
+#[derive(Default)]
+pub(crate) struct Notifiers {
+    pub(crate) flusher: FlushNotifier,
+    pub(crate) ticker: Notifier,
+    pub(crate) reconciler: Notifier,
+    pub(crate) maintenance: Notifier,
+    pub(crate) reader: Notifier,
+    pub(crate) cleaner: Notifier,
+    pub(crate) retention: Notifier,
+    pub(crate) timestamps: Notifier,
+    pub(crate) heartbeats: Notifier,
+    /// The controller's image has changed.
+    pub(crate) image: Notify,
+    /// Number of changes of users and ACLs.
+    pub(crate) security: watch::Sender<u64>,
+    /// Requests to other nodes are queued.
+    pub(crate) calls: Notify,
+    pub(crate) links: Links,
+    pub(crate) fetch_wakeups: FetchWakeups,
+}
+
+/// State that the threads share.
+#[derive(Clone)]
+pub(crate) struct NodeThreads {
+    pub(crate) node: Arc<Node>,
+    pub(crate) notifiers: Arc<Notifiers>,
+    pub(crate) clocks: Clocks,
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) stopping: Arc<AtomicBool>,
+    pub(crate) retention_check: Duration,
+    pub(crate) linger: Option<Duration>,
+}
+
+impl NodeThreads {
+    /// Starts the threads of the node.
+    pub(crate) fn start(&self) -> std::io::Result<Vec<std::thread::JoinHandle<()>>> {
+        let spawn = |name: &str, run: fn(&Self)| {
+            let (drivers, name) = (self.clone(), name.to_owned());
+            std::thread::Builder::new().name(name.clone()).spawn(events::inheriting(move || {
+                // Without this thread, the node would keep running for a while, and then hang.
+                if catch_unwind(AssertUnwindSafe(|| run(&drivers))).is_err() {
+                    tracing::error!(thread = name, "a thread panicked; exiting");
+                    exit();
+                }
+            }))
+        };
+        Ok(vec![
+            spawn("flusher", Self::flusher)?,
+            spawn("ticker", Self::ticker)?,
+            spawn("reconciler", Self::reconciler)?,
+            spawn("maintenance", Self::maintenance)?,
+            spawn("reader", Self::reader)?,
+            spawn("cleaner", Self::cleaner)?,
+            spawn("heartbeats", Self::heartbeats)?,
+            spawn("retention", Self::retention)?,
+            spawn("timestamps", Self::timestamps)?,
+        ])
+    }
+
+    /// Tells all threads to stop.
+    pub(crate) fn stop(&self) {
+        self.stopping.store(true, Ordering::Release);
+        self.node.store().begin_shutdown();
+        self.notifiers.flusher.notify(Urgency::Urgent);
+        self.notifiers.ticker.notify();
+        self.notifiers.reconciler.notify();
+        self.notifiers.maintenance.notify();
+        self.notifiers.reader.notify();
+        self.notifiers.cleaner.notify();
+        self.notifiers.heartbeats.notify();
+        self.notifiers.retention.notify();
+        self.notifiers.timestamps.notify();
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.stopping.load(Ordering::Acquire)
+    }
+
+    fn flusher(&self) {
+        let (mut actions, mut pacer) = (Actions::default(), FlushPacer::new(self.linger));
+        while !self.is_stopping() {
+            self.notifiers.flusher.wait(pacer.next_flush());
+            let started = Instant::now();
+            match self.node.flush(&mut actions) {
+                Ok(None) => {}
+                Ok(Some(report)) => {
+                    pacer.record_flush(started, report.writes);
+                    self.metrics.record_flush(&report, started.elapsed());
+                }
+                Err(error) => self.exit_fatal(&error),
+            }
+            actions.run(&self.notifiers);
+        }
+    }
+
+    fn ticker(&self) {
+        let mut actions = Actions::default();
+        while !self.is_stopping() {
+            self.notifiers.ticker.wait(TICK_INTERVAL);
+            self.node.tick(self.clocks.read(), &mut actions);
+            actions.run(&self.notifiers);
+        }
+    }
+
+    /// Creates and deletes replicas as assigned by the controller. Each costs one or two syncs, and thousands may be
+    /// due at once, so this must not delay the ticker.
+    fn reconciler(&self) {
+        let mut actions = Actions::default();
+        while !self.is_stopping() {
+            self.notifiers.reconciler.wait(TICK_INTERVAL);
+            if let Err(error) = self.node.reconcile(self.clocks.read(), &mut actions) {
+                tracing::error!(%error, "failed to apply the partition assignment");
+            }
+            actions.run(&self.notifiers);
+        }
+    }
+
+    /// Reads entries from the disk for followers that lag.
+    fn reader(&self) {
+        let mut actions = Actions::default();
+        while !self.is_stopping() {
+            match self.node.read_cold_entries() {
+                Some(entries) => entries.deliver(&mut actions),
+                None => self.notifiers.reader.wait(READER_INTERVAL),
+            }
+            actions.run(&self.notifiers);
+        }
+    }
+
+    /// Deletes expired records. This has a thread of its own, because their age may have to be read from the disk.
+    fn retention(&self) {
+        let mut actions = Actions::default();
+        let mut retained = Instant::now();
+        while !self.is_stopping() {
+            self.notifiers.retention.wait(self.retention_check.min(TRIM_INTERVAL));
+            if self.is_stopping() {
+                return;
+            }
+            if retained.elapsed() < self.retention_check && self.node.check_space().is_ok() {
+                self.node.trim_moved(&mut actions);
+            } else {
+                retained = Instant::now();
+                if let Err(error) = self.node.apply_retention(self.clocks.read(), &mut actions) {
+                    tracing::error!(%error, "failed to delete expired segments");
+                }
+            }
+            actions.run(&self.notifiers);
+        }
+    }
+
+    /// Finds the timestamps of compressed records after they were appended.
+    fn timestamps(&self) {
+        // This changes the priority of the current thread only. A failure does no harm.
+        let _ = rustix::process::setpriority_process(None, TIMESTAMP_NICENESS);
+        while !self.is_stopping() {
+            self.notifiers.timestamps.wait(TIMESTAMP_INTERVAL);
+            self.node.store().compute_timestamps();
+        }
+    }
+
+    /// Sends node heartbeats, which no other work may delay.
+    fn heartbeats(&self) {
+        let mut actions = Actions::default();
+        while !self.is_stopping() {
+            self.notifiers.heartbeats.wait(TICK_INTERVAL);
+            self.node.send_heartbeat(self.clocks.read(), &mut actions);
+            actions.run(&self.notifiers);
+        }
+    }
+
+    fn maintenance(&self) {
+        let mut actions = Actions::default();
+        let (mut looked_for_idle, mut trusted) = (Instant::now(), Instant::now());
+        while !self.is_stopping() {
+            self.notifiers.maintenance.wait(MAINTENANCE_INTERVAL);
+            if let Err(error) = self.node.maintain(&mut actions) {
+                self.exit_fatal(&error);
+            }
+            self.node.continue_transfers(self.clocks.read(), &mut actions);
+            if looked_for_idle.elapsed() >= IDLE_SYNC {
+                looked_for_idle = Instant::now();
+                self.node.store().mark_idle_logs();
+            }
+            if trusted.elapsed() >= TRUST_ROUND {
+                trusted = Instant::now();
+                self.node.store().begin_trust_round();
+            }
+            self.metrics.count_scrubbed(self.node.scrub(self.clocks.read().now, &mut actions));
+            actions.run(&self.notifiers);
+        }
+    }
+
+    /// Ends the process. These errors cannot be retried; a restart recovers from them.
+    fn exit_fatal(&self, error: &Fatal) -> ! {
+        self.node.log_problems();
+        tracing::error!(%error, "exiting after a fatal error");
+        if !tracing::enabled!(tracing::Level::ERROR) {
+            eprintln!("highwater: {error}");
+        }
+        exit()
+    }
+
+    /// Compacts logs, one at a time, within the configured rate.
+    fn cleaner(&self) {
+        let (mut actions, mut idle_since) = (Actions::default(), Instant::now());
+        while !self.is_stopping() {
+            let config = self.node.cleaner_config();
+            let pause = Duration::from_millis(config.backoff_ms.max(1)).saturating_sub(idle_since.elapsed());
+            if !pause.is_zero() {
+                self.notifiers.cleaner.wait(pause.min(CLEANER_SETTINGS_INTERVAL));
+                continue;
+            }
+            let mut throttle = self.cleaner_throttle();
+            while config.is_enabled && !self.is_stopping() {
+                let cleaned = self.node.compact(self.clocks.read().wall, &mut throttle, &mut actions);
+                actions.run(&self.notifiers);
+                let Some(cleaned) = cleaned else { break };
+                self.metrics.record_compaction(&cleaned);
+            }
+            idle_since = Instant::now();
+        }
+    }
+
+    /// Returns a function that sleeps as long as so many bytes may take. A new rate applies to a running compaction, too.
+    fn cleaner_throttle(&self) -> impl FnMut(u64) -> Result<(), StorageError> {
+        let step =
+            || (self.node.cleaner_config().bytes_per_second.max(0.0) * THROTTLE_SLEEP.as_secs_f64(), Instant::now());
+        let (mut owed_bytes, (mut step_bytes, mut read_at)) = (0.0, step());
+        move |bytes| {
+            owed_bytes += bytes as f64;
+            while !self.is_stopping() {
+                if read_at.elapsed() >= CLEANER_SETTINGS_INTERVAL {
+                    (step_bytes, read_at) = step();
+                }
+                if owed_bytes <= step_bytes {
+                    return Ok(());
+                }
+                std::thread::sleep(THROTTLE_SLEEP);
+                owed_bytes -= step_bytes;
+            }
+            Err(StorageError::Interrupted)
+        }
+    }
+}
+
+/// Ends the process, once the file of events says why.
+fn exit() -> ! {
+    events::current().inspect(|events| events.write_last());
+    std::process::exit(EXIT_FATAL)
+}

@@ -1,0 +1,421 @@
+//! The certificates of this node, and whom they let in. Their files are read again while the node runs, so new ones need no restart.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
+
+use highwater_keystore::{KeyStore, ServerVerifier, Trust, expiry};
+use parking_lot::Mutex;
+use rustls::SupportedProtocolVersion;
+use rustls::client::ClientConfig;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::{NoServerSessionStorage, ParsedCertificate, ServerConfig};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use tokio::sync::watch;
+use webpki::CertRevocationList;
+
+use super::identity::nodes_named_by;
+use super::verifier::{CertificateVerifier, date, explain};
+use super::{certificate_name, pem};
+use crate::base::limits::{CERTIFICATE_CHECK, EXPIRY_NOTICE, EXPIRY_WARNING};
+use crate::config::{ClientAuth, Config, PeerAddress, PemSource, StorePasswords, TlsSettings};
+use crate::metrics::Page;
+
+/// What the settings point to, as it was read last.
+#[derive(Clone, PartialEq, Eq)]
+struct CertificateFiles {
+    certificate: KeyStore,
+    key: KeyStore,
+    authorities: Option<KeyStore>,
+    revoked: Option<KeyStore>,
+}
+
+/// What new connections use.
+struct Credentials {
+    chain: Vec<CertificateDer<'static>>,
+    server: Arc<ServerConfig>,
+    /// For connections to other nodes.
+    client: Option<Arc<ClientConfig>>,
+    authorities: Vec<CertificateDer<'static>>,
+}
+
+/// The files as they were read last. Bad ones are reported at the second reading, because they may be half written at the first.
+struct LastReading {
+    files: Result<CertificateFiles, String>,
+    is_settled: bool,
+    /// Why they are not used, once that has been logged.
+    problem: Option<String>,
+}
+
+/// A certificate with its key, from the settings of a listener or of the port for other nodes.
+pub(crate) struct Certificate {
+    settings: TlsSettings,
+    /// The listeners that present it, with the hosts that they advertise.
+    listeners: Vec<(String, String)>,
+    /// The nodes of the cluster, if they know each other by certificates like this one.
+    nodes: Option<NodeList>,
+    current: Mutex<Arc<Credentials>>,
+    last: Mutex<LastReading>,
+    failures: AtomicU64,
+    warned_of_expiry: Mutex<Option<Instant>>,
+    renewals: watch::Sender<()>,
+}
+
+/// The nodes of the cluster, and which of them is this one.
+struct NodeList {
+    nodes: Mutex<Vec<PeerAddress>>,
+    own: i32,
+}
+
+/// All certificates of this node. Listeners with the same settings share one.
+#[derive(Clone, Default)]
+pub(crate) struct Certificates(Vec<Arc<Certificate>>);
+
+impl Certificates {
+    /// Reads all certificates that the configuration names.
+    pub(crate) fn open(config: &Config) -> Result<Self, String> {
+        let mut all = Self::default();
+        let of_listeners = config.listeners.iter().filter_map(|listener| listener.tls.as_ref());
+        for settings in of_listeners.chain(&config.peer_tls).chain(&config.tls) {
+            if all.get(settings).is_none() {
+                all.0.push(Arc::new(Certificate::open(settings, config)?));
+            }
+        }
+        Ok(all)
+    }
+
+    pub(crate) fn get(&self, settings: &TlsSettings) -> Option<Arc<Certificate>> {
+        self.0.iter().find(|one| one.settings == *settings).cloned()
+    }
+
+    /// Returns why new files are not used, for each certificate that has such files.
+    pub(crate) fn unusable(&self) -> impl Iterator<Item = String> {
+        self.0.iter().filter_map(|one| one.last.lock().problem.clone())
+    }
+
+    pub(crate) fn write_metrics(&self, page: &mut Page) {
+        if self.0.is_empty() {
+            return;
+        }
+        let name = "highwater_tls_certificate_expiry_seconds";
+        page.family(name, "gauge", "Unix time at which the certificates in a file expire.");
+        let expiries: BTreeMap<String, UnixTime> = self.0.iter().flat_map(|one| one.expiries()).collect();
+        for (file, expiry) in expiries {
+            page.sample(name, &format!("file=\"{file}\""), expiry.as_secs());
+        }
+        let count = |one: &Arc<Certificate>| one.current.lock().authorities.len();
+        page.family(
+            "highwater_tls_authorities",
+            "gauge",
+            "CAs that this node trusts: two while a new one replaces another.",
+        );
+        page.sample("highwater_tls_authorities", "", self.0.iter().map(count).max().unwrap_or_default());
+        let failures: u64 = self.0.iter().map(|one| one.failures.load(Ordering::Relaxed)).sum();
+        let name = "highwater_tls_reload_failures_total";
+        page.family(name, "counter", "New certificates that could not be used. The log has the reasons.");
+        page.sample(name, "", failures);
+    }
+
+    /// Looks for new files until the node stops. They are compared by content: Kubernetes swaps a link.
+    pub(crate) async fn reload_when_changed(self) {
+        let mut checks = tokio::time::interval(CERTIFICATE_CHECK);
+        loop {
+            checks.tick().await;
+            let all = self.clone();
+            let check = move || {
+                for certificate in &all.0 {
+                    certificate.reload();
+                    certificate.warn_of_expiry();
+                }
+            };
+            let checked = tokio::task::spawn_blocking(check).await;
+            if checked.is_err() {
+                tracing::error!("reading the certificates failed unexpectedly");
+            }
+        }
+    }
+}
+
+impl Certificate {
+    fn open(settings: &TlsSettings, config: &Config) -> Result<Self, String> {
+        let users = config.listeners.iter().filter(|listener| listener.tls.as_ref() == Some(settings));
+        let listeners: Vec<_> = users.map(|listener| (listener.name.clone(), listener.host.clone())).collect();
+        let is_for_nodes = [&config.peer_tls, &config.tls].contains(&&Some(settings.clone()));
+        let nodes = is_for_nodes.then(|| NodeList { nodes: Mutex::new(config.nodes.clone()), own: config.node_id });
+        let user =
+            listeners.first().map_or("the port for other nodes".to_owned(), |(name, _)| format!("listener {name}"));
+        let named = |reason: String| format!("{user} has no usable certificate: {reason}");
+        let files = CertificateFiles::read(settings).map_err(named)?;
+        let credentials = Credentials::new(settings, &files, nodes.as_ref()).map_err(named)?;
+        let certificate = Self {
+            settings: settings.clone(),
+            listeners,
+            nodes,
+            current: Mutex::new(Arc::new(credentials)),
+            last: Mutex::new(LastReading { files: Ok(files), is_settled: true, problem: None }),
+            failures: AtomicU64::default(),
+            warned_of_expiry: Mutex::default(),
+            renewals: watch::Sender::default(),
+        };
+        certificate.warn_of_other_host();
+        Ok(certificate)
+    }
+
+    /// The configuration for a new connection of a client.
+    pub(crate) fn current(&self) -> Arc<ServerConfig> {
+        Arc::clone(&self.current.lock().server)
+    }
+
+    /// The configuration for a new connection to another node, if this certificate is for that.
+    pub(crate) fn for_connecting(&self) -> Option<Arc<ClientConfig>> {
+        self.current.lock().client.clone()
+    }
+
+    /// Changes with each new certificate.
+    pub(crate) fn renewals(&self) -> watch::Receiver<()> {
+        self.renewals.subscribe()
+    }
+
+    /// Returns the principal of a client that has presented a certificate, as in `User:CN=orders`.
+    pub(crate) fn principal(&self, certificate: &[u8], is_of_node: bool) -> Result<String, String> {
+        certificate_name::principal(certificate, &self.settings.name_rules, is_of_node)
+    }
+
+    /// Returns which nodes of the cluster a verified certificate belongs to.
+    pub(crate) fn nodes_named_by(&self, presented: &CertificateDer<'_>) -> Vec<i32> {
+        self.nodes.as_ref().map_or(Vec::new(), |list| nodes_named_by(presented, &list.nodes.lock()))
+    }
+
+    /// Sets the nodes of the cluster.
+    pub(crate) fn set_nodes(&self, nodes: &[PeerAddress]) {
+        self.nodes.iter().for_each(|list| *list.nodes.lock() = nodes.to_vec());
+    }
+
+    /// Whether a verified certificate is one of a node, which makes its holder an administrator: the port for nodes would let the holder
+    /// do more.
+    pub(crate) fn is_of_node(&self, presented: &CertificateDer<'_>) -> bool {
+        let is_own = || self.nodes.is_some() && self.current.lock().chain.first() == Some(presented);
+        !self.nodes_named_by(presented).is_empty() || is_own()
+    }
+
+    /// Takes new files if they are usable. Others are reported once.
+    fn reload(&self) {
+        let files = CertificateFiles::read(&self.settings);
+        let mut last = self.last.lock();
+        let is_same = last.files == files;
+        if is_same && last.is_settled {
+            return;
+        }
+        *last = LastReading { files: files.clone(), is_settled: is_same, problem: last.problem.take() };
+        let file = &self.settings.certificate;
+        match files.and_then(|files| Credentials::new(&self.settings, &files, self.nodes.as_ref())) {
+            Ok(credentials) => {
+                (last.is_settled, last.problem) = (true, None);
+                *self.current.lock() = Arc::new(credentials);
+                self.renewals.send_replace(());
+                tracing::info!(?file, "new connections get the new certificate");
+                self.warn_of_other_host();
+            }
+            Err(_) if !is_same => {}
+            Err(reason) => {
+                self.failures.fetch_add(1, Ordering::Relaxed);
+                last.problem = Some(reason.clone());
+                tracing::error!(?file, %reason, "cannot use the new certificate; the node keeps the old one");
+            }
+        }
+    }
+
+    /// Returns the files with the time at which the first certificate in each expires.
+    fn expiries(&self) -> Vec<(String, UnixTime)> {
+        let Credentials { chain, authorities, .. } = &**self.current.lock();
+        let earliest =
+            |certificates: &[CertificateDer<'_>]| certificates.iter().filter_map(expiry).min_by_key(UnixTime::as_secs);
+        let files = [(Some(&self.settings.certificate), chain), (self.settings.authorities.as_ref(), authorities)];
+        let expiry = |(source, certificates): (Option<&PemSource>, &Vec<_>)| {
+            let name = source?.path().map_or_else(|| "(inline)".to_owned(), |path| path.display().to_string());
+            Some((name, earliest(certificates)?))
+        };
+        files.into_iter().filter_map(expiry).collect()
+    }
+
+    /// Connections that are open outlast their certificate, which hides the problem until the next restart.
+    fn warn_of_expiry(&self) {
+        let mut warned = self.warned_of_expiry.lock();
+        if warned.is_some_and(|at| at.elapsed() < EXPIRY_WARNING) {
+            return;
+        }
+        let soon = UnixTime::now().as_secs() + EXPIRY_NOTICE.as_secs();
+        for (file, expiry) in self.expiries().into_iter().filter(|(_, expiry)| expiry.as_secs() < soon) {
+            *warned = Some(Instant::now());
+            tracing::warn!(
+                file,
+                expires = date(expiry),
+                "new connections fail once this certificate has expired, and so does a restart; replace it, for example with \
+                 `highwater certificates DIR --renew`, or --new-ca for a CA"
+            );
+        }
+    }
+
+    /// Clients compare the certificate with the advertised host.
+    fn warn_of_other_host(&self) {
+        let credentials = Arc::clone(&self.current.lock());
+        let names = |host: &str| {
+            let certificate = ParsedCertificate::try_from(credentials.chain.first()?).ok()?;
+            rustls::client::verify_server_name(&certificate, &ServerName::try_from(host).ok()?).ok()
+        };
+        for (listener, host) in self.listeners.iter().filter(|(_, host)| names(host).is_none()) {
+            tracing::warn!(
+                listener,
+                host,
+                "the certificate does not name the advertised host, so clients will reject it; create one that does, or change \
+                 advertised.listeners"
+            );
+        }
+    }
+}
+
+impl CertificateFiles {
+    fn read(settings: &TlsSettings) -> Result<Self, String> {
+        Ok(Self {
+            certificate: pem::read(&settings.certificate)?,
+            key: pem::read(&settings.key)?,
+            authorities: settings.authorities.as_ref().map(pem::read).transpose()?,
+            revoked: settings.authorities.as_ref().and_then(revocations).as_ref().map(pem::read).transpose()?,
+        })
+    }
+}
+
+/// Returns the list of revoked certificates, which is beside the certificate of the CA, if there is one.
+fn revocations(authorities: &PemSource) -> Option<PemSource> {
+    let file = authorities.path().filter(|path| path.ends_with("ca.crt"))?.with_file_name("ca.crl");
+    file.exists().then_some(PemSource::File(file, "ca.crl"))
+}
+
+impl Credentials {
+    fn new(settings: &TlsSettings, files: &CertificateFiles, nodes: Option<&NodeList>) -> Result<Self, String> {
+        let provider = Arc::new(allowed_ciphers(&settings.cipher_suites)?);
+        let versions = allowed_versions(&settings.protocols)?;
+        let key = certified_key(settings, files, &provider)?;
+        let chain = key.cert.clone();
+        let resolver = Arc::new(SingleCertAndKey::from(key));
+        let unfit = |error| format!("ssl.enabled.protocols and ssl.cipher.suites do not fit together: {error}");
+        let server = ServerConfig::builder_with_provider(Arc::clone(&provider))
+            .with_protocol_versions(&versions)
+            .map_err(unfit)?;
+        if settings.client_auth == ClientAuth::None {
+            let server = Arc::new(server.with_no_client_auth().with_cert_resolver(resolver));
+            return Ok(Self { chain, server, client: None, authorities: Vec::new() });
+        }
+        let authorities = files.authorities.as_ref().map(|files| files.certificates(&settings.trust_passwords.text()));
+        let authorities = authorities.transpose().map_err(in_truststore)?.unwrap_or_default();
+        let verifier = Arc::new(verifier(settings, files, &authorities, &provider)?);
+        let mut client = None;
+        if let Some(nodes) = nodes {
+            check_for_nodes(&chain, &verifier, nodes).map_err(|why| format!("{:?}: {why}", settings.certificate))?;
+            let config =
+                ClientConfig::builder_with_provider(provider).with_protocol_versions(&versions).map_err(unfit)?;
+            let config = config.dangerous().with_custom_certificate_verifier(Arc::clone(&verifier) as _);
+            client = Some(Arc::new(config.with_client_cert_resolver(Arc::clone(&resolver) as _)));
+        }
+        let mut server = server.with_client_cert_verifier(verifier).with_cert_resolver(resolver);
+        // A resumed session would not verify the client's certificate again.
+        server.session_storage = Arc::new(NoServerSessionStorage {});
+        server.send_tls13_tickets = 0;
+        Ok(Self { chain, server: Arc::new(server), client, authorities })
+    }
+}
+
+/// Checks what the other nodes will check. Without this, a wrong certificate would be noticed at the next restart only.
+fn check_for_nodes(
+    chain: &[CertificateDer<'static>],
+    verifier: &CertificateVerifier,
+    list: &NodeList,
+) -> Result<(), String> {
+    let (leaf, intermediates) = chain.split_first().ok_or("there is no certificate in it")?;
+    verifier.verify(leaf, intermediates, UnixTime::now()).map_err(|error| explain(&error))?;
+    let nodes = list.nodes.lock();
+    match nodes.iter().find(|node| node.node_id == list.own) {
+        Some(own) if !nodes_named_by(leaf, &nodes).contains(&own.node_id) => Err(format!(
+            "it does not name {}, the host of this node in cluster.nodes, so other nodes would reject it; create one with \
+             `highwater certificates DIR --nodes {}`",
+            own.host, own.host
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn verifier(
+    settings: &TlsSettings,
+    files: &CertificateFiles,
+    authorities: &[CertificateDer<'static>],
+    provider: &CryptoProvider,
+) -> Result<CertificateVerifier, String> {
+    let trust = Trust::new(authorities.to_vec(), provider).map_err(in_truststore)?;
+    let revoked = files.revoked.as_ref().map(pem::revocation_lists).transpose()?.unwrap_or_default();
+    let revoked: Vec<_> = revoked.into_iter().map(CertRevocationList::Owned).collect();
+    let trust = trust.with_revoked(revoked).ok_or("a revocation list in ca.crl is not from a CA in ca.crt")?;
+    Ok(CertificateVerifier::new(trust, settings.client_auth == ClientAuth::Required))
+}
+
+/// Returns the configuration for connections to servers of others: their certificates are from CAs that this system trusts, or from
+/// one of these.
+pub(crate) fn config_for_servers(
+    authorities: Option<&PemSource>,
+    passwords: &StorePasswords,
+) -> Result<ClientConfig, String> {
+    let provider = Arc::new(crypto_provider());
+    let given = authorities.map(|source| pem::read(source)?.certificates(&passwords.text())).transpose();
+    let trust = given.and_then(|given| Trust::new(given.unwrap_or_default(), &provider)).map_err(in_truststore)?;
+    let trust = trust.with_system(rustls_native_certs::load_native_certs().certs);
+    let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    let config = config.map_err(|error| error.to_string())?.dangerous();
+    Ok(config
+        .with_custom_certificate_verifier(Arc::new(ServerVerifier { trust, checks_host: true }))
+        .with_no_client_auth())
+}
+
+/// The cryptography of TLS.
+#[allow(deprecated, reason = "`ring` has no post-quantum key exchange; the alternative, aws-lc, is a large C build")]
+pub(crate) fn crypto_provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
+
+fn in_truststore(reason: String) -> String {
+    format!("ssl.truststore: {reason}")
+}
+
+fn certified_key(
+    settings: &TlsSettings,
+    files: &CertificateFiles,
+    provider: &CryptoProvider,
+) -> Result<CertifiedKey, String> {
+    let passwords = settings.passwords.text();
+    let (chain, key) = (files.certificate.chain(&passwords), files.key.key(&passwords));
+    let chain = chain.map_err(|why| format!("{:?}: {why}", settings.certificate))?;
+    let key = key.map_err(|why| format!("{:?}: {why}", settings.key))?;
+    highwater_keystore::certified_key(chain, key, provider).map_err(|why| format!("{:?}: {why}", settings.key))
+}
+
+fn allowed_versions(names: &[String]) -> Result<Vec<&'static SupportedProtocolVersion>, String> {
+    let known = [("TLSv1.2", &rustls::version::TLS12), ("TLSv1.3", &rustls::version::TLS13)];
+    let is_allowed = |name: &str| names.iter().any(|one| one.eq_ignore_ascii_case(name));
+    let versions: Vec<_> = known.into_iter().filter(|(name, _)| is_allowed(name)).map(|(_, version)| version).collect();
+    if versions.is_empty() {
+        return Err(format!("ssl.enabled.protocols {}: TLSv1.2 and TLSv1.3 are supported", names.join(",")));
+    }
+    Ok(versions)
+}
+
+fn allowed_ciphers(names: &[String]) -> Result<CryptoProvider, String> {
+    let mut provider = crypto_provider();
+    // Java's names differ from these in the prefix of TLS 1.3 only.
+    let java_name = |suite: rustls::CipherSuite| format!("{suite:?}").replace("TLS13_", "TLS_");
+    provider.cipher_suites.retain(|one| names.is_empty() || names.contains(&java_name(one.suite())));
+    if provider.cipher_suites.is_empty() {
+        let supported: Vec<String> = crypto_provider().cipher_suites.iter().map(|one| java_name(one.suite())).collect();
+        return Err(format!("ssl.cipher.suites {}: supported are {}", names.join(","), supported.join(", ")));
+    }
+    Ok(provider)
+}

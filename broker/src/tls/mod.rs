@@ -1,0 +1,7 @@
+//! Certificates: their files, their checks, and the names in them. Handshakes are in `server` and `peer`.
+
+pub(crate) mod certificate;
+pub(crate) mod certificate_name;
+pub(crate) mod identity;
+pub(crate) mod pem;
+pub(crate) mod verifier;
