@@ -31,6 +31,8 @@ mod record;
 mod renewal;
 mod sasl;
 mod statistics;
+#[doc(hidden)]
+pub mod suggestion;
 mod throttle;
 mod tls;
 

@@ -3,21 +3,17 @@
 use std::time::Duration;
 
 use crate::error::{Error, Kind, Result};
+use crate::suggestion;
 
 /// Kafka's longest duration: milliseconds in 32 bits.
 pub(crate) const MAX_DURATION: Duration = Duration::from_millis(0x7fff_ffff);
-/// Lowest Jaro-Winkler similarity of a name that is suggested for an unknown one.
-const MIN_SIMILARITY: f64 = 0.75;
 
 /// Returns the error for an unknown property, with the most similar known name.
 pub(crate) fn unknown_property(key: &str, known: &[&str]) -> Error {
-    let nearest = known
-        .iter()
-        .map(|name| (strsim::jaro_winkler(key, name), *name))
-        .filter(|(likeness, _)| *likeness >= MIN_SIMILARITY)
-        .max_by(|one, other| one.0.total_cmp(&other.0));
-    let hint = nearest
-        .map_or_else(|| format!("known properties: {}", known.join(", ")), |(_, name)| format!("did you mean {name}?"));
+    let hint = match suggestion::nearest(key, known.iter().copied()) {
+        Some(name) => format!("did you mean {name}?"),
+        None => format!("known properties: {}", known.join(", ")),
+    };
     Error::new(Kind::Config, format!("unknown property {key}: {hint}"))
 }
 

@@ -1,11 +1,11 @@
 //! Reads environment variables: Highwater's own, and those of Apache Kafka's images, so that compose files for these
 //! images work unchanged.
 
+use highwater_client::suggestion::nearest;
 use highwater_core::config::table;
 
 use super::first_users::{ADMIN, ADMIN_PASSWORD};
 use super::image_variables::{self, OF_BITNAMI};
-use super::suggestion::nearest;
 use super::{ConfigError, KEYS, RawConfig, listeners};
 
 const PREFIX: &str = "HIGHWATER_";

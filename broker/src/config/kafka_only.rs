@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use highwater_client::suggestion::distance;
 use highwater_text::providers;
 
 use super::of_listener::find_setting;
@@ -83,7 +84,7 @@ impl KafkaOnlySettings {
             let name = name.trim_start_matches("kafka.").trim_start_matches("cfg.");
             let of_listener = name.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.'));
             let name = of_listener.map(|(_, name)| name).filter(|name| !PROTECTING.contains(name)).unwrap_or(name);
-            let is_near = |known: &&str| name.len() <= known.len() + 2 && strsim::damerau_levenshtein(name, known) <= 2;
+            let is_near = |known: &&str| name.len() <= known.len() + 2 && distance(name, known) <= 2;
             let meant = PROTECTING.into_iter().find(is_near)?;
             Some((written.as_str(), meant))
         })

@@ -1,9 +1,10 @@
 //! Checks `log.level` and `log.format`.
 
+use highwater_client::suggestion::nearest;
 use tracing_subscriber::EnvFilter;
 
 use super::ConfigError;
-use super::suggestion::{did_you_mean, nearest};
+use super::suggestion::did_you_mean;
 
 const LEVELS: &[&str] = &["error", "warn", "info", "debug", "trace", "off"];
 const FORMATS: &[&str] = &["text", "json"];

@@ -35,6 +35,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use highwater_client::suggestion::nearest;
 use highwater_core::config::{Settings, check, find, table};
 
 pub(crate) use self::audit::AuditOutput;
@@ -51,7 +52,7 @@ use self::of_listener::{find_setting, listener_of};
 use self::security::ENFORCE;
 pub(crate) use self::security::SaslMechanism;
 pub use self::security::{LoginSettings, Password, SecuritySettings};
-use self::suggestion::{did_you_mean, nearest};
+use self::suggestion::did_you_mean;
 pub use self::tls::TlsSettings;
 pub(crate) use self::tls::{ClientAuth, PemSource, StorePasswords};
 pub(crate) use self::tokens::{KeySource, TokenSettings};

@@ -1,6 +1,4 @@
-//! Suggests existing names for misspelt ones.
-
-pub(super) use highwater_cli::nearest;
+//! The words with which an error suggests an existing name for a misspelt one.
 
 /// Formats a suggestion as the end of a message.
 pub(super) fn did_you_mean(suggestion: Option<&String>) -> String {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use highwater_client::{Client, ConsumerBuilder, ProducerBuilder};
+use highwater_client::{Client, ConsumerBuilder, ProducerBuilder, suggestion};
 use highwater_text::properties::{self, Property};
 use highwater_text::providers::{self, Providers};
 
@@ -113,10 +113,10 @@ fn javas_name(key: &str) -> &str {
 }
 
 fn is_slip(key: &str, name: &str) -> bool {
-    key.len().abs_diff(name.len()) <= 1 && strsim::osa_distance(&key.to_lowercase(), name) <= 1
+    key.len().abs_diff(name.len()) <= 1 && suggestion::distance(&key.to_lowercase(), name) <= 1
 }
 
-fn known() -> impl Iterator<Item = &'static str> {
+fn known() -> impl Iterator<Item = &'static str> + Clone {
     [Client::properties(), ProducerBuilder::properties(), ConsumerBuilder::properties()].into_iter().flatten().copied()
 }
 
@@ -125,13 +125,10 @@ fn is_known(key: &str) -> bool {
 }
 
 fn unknown(key: &str) -> Failure {
-    /// The least similarity of a name that is suggested.
-    const MIN_SIMILARITY: f64 = 0.75;
-    let nearest = known()
-        .map(|name| (strsim::jaro_winkler(key, name), name))
-        .filter(|(similarity, _)| *similarity >= MIN_SIMILARITY)
-        .max_by(|one, other| one.0.total_cmp(&other.0));
-    let hint = nearest.map(|(_, name)| format!(": did you mean {name}?")).unwrap_or_default();
     // What follows a space or a colon was meant as the value.
-    Failure::Usage(format!("unknown property {}{hint}", key.split([' ', ':']).next().unwrap_or_default()))
+    let key = key.split([' ', ':']).next().unwrap_or_default();
+    let completed = || known().find(|name| name.starts_with(&format!("{key}."))).map(str::to_owned);
+    let meant = suggestion::nearest(key, known()).or_else(completed);
+    let hint = meant.map(|name| format!(": did you mean {name}?")).unwrap_or_default();
+    Failure::Usage(format!("unknown property {key}{hint}"))
 }

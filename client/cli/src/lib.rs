@@ -41,7 +41,6 @@ mod racks;
 mod record;
 mod settings;
 mod silence;
-mod suggestion;
 mod topic;
 mod txn;
 mod units;
@@ -52,7 +51,6 @@ use std::future::Future;
 use std::process::ExitCode;
 
 use failure::Failure;
-pub use suggestion::nearest;
 
 /// Threads for the client's tasks. The main thread reads and writes files.
 const WORKERS: usize = 2;

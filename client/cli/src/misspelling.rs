@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use highwater_client::admin::{Admin, ConfigResource};
+use highwater_client::suggestion;
 
 use crate::bench::Bench;
 use crate::connect::Connect;
@@ -13,7 +14,7 @@ use crate::partition::Partition;
 use crate::topic::Topic;
 use crate::txn::Txn;
 use crate::user::User;
-use crate::{Verb, block_on, output, suggestion};
+use crate::{Verb, block_on, output};
 
 /// How long the search for a similar name may delay the failure.
 const TIMEOUT: Duration = Duration::from_secs(3);

@@ -20,12 +20,3 @@ pub(crate) fn json(config: &ConfigEntry) -> Value {
         "is_default": config.is_default, "is_read_only": config.is_read_only, "is_sensitive": config.is_sensitive,
     })
 }
-
-/// Returns the known name that a misspelt one is closest to. That of a topic's setting may lack the beginning of a broker's.
-pub(crate) fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    let name = name.to_lowercase().replace(['_', '-'], ".");
-    let distance =
-        |known: &str| strsim::osa_distance(&name, known).min(strsim::osa_distance(&format!("log.{name}"), known));
-    let (distance, near) = known.map(|known| (distance(known), known)).min()?;
-    (distance <= name.len() / 3 + 1).then_some(near)
-}

@@ -6,6 +6,7 @@ mod terms;
 mod why;
 
 use highwater_client::admin::{Acl, Admin, Operation, Permission, WILDCARD};
+use highwater_client::suggestion;
 use serde_json::{Value, json};
 
 pub(crate) use terms::{Resource, check_user, operation_name, principal, quoted, rules, user};
@@ -84,9 +85,10 @@ async fn mention_unknown_user(admin: &Admin, user: &str) {
     if users.iter().any(|known| known.name == user) {
         return;
     }
-    let changed = |name: &str| strsim::osa_distance(&name.to_lowercase(), &user.to_lowercase());
-    let nearest = users.iter().map(|known| (changed(&known.name), &known.name)).min();
-    if let Some((_, name)) = nearest.filter(|(changed, _)| *changed <= SLIP.min(user.chars().count() / 3)) {
-        eprintln!("no user {user} has a password here: did you mean {}?", crate::output::escaped(name));
+    // The command succeeds, so only a name that is very close is worth a line.
+    let max_distance = SLIP.min(user.chars().count() / 3);
+    let is_close = |name: &&str| suggestion::distance(&name.to_lowercase(), &user.to_lowercase()) <= max_distance;
+    if let Some(name) = suggestion::nearest(user, users.iter().map(|known| known.name.as_str()).filter(is_close)) {
+        eprintln!("no user {user} has a password here: did you mean {}?", crate::output::escaped(&name));
     }
 }

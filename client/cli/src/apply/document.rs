@@ -3,10 +3,11 @@
 
 use std::path::Path;
 
+use highwater_client::suggestion;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::{output, suggestion};
+use crate::output;
 
 /// What is wrong, and at which byte of the file.
 #[derive(Clone, Debug)]

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::Topic;
 use highwater_client::admin::{AclFilter, Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic};
+use highwater_client::suggestion;
 
 use super::change::{Action, Change, Detail, Step};
 use super::document::Mistake;
@@ -12,7 +13,7 @@ use super::file::{Settings, Wanted, WantedTopic, as_in_a_file};
 use super::together::{self, Totals};
 use super::{ApplyArguments, Prune, replicas, requests};
 use crate::failure::Failure;
-use crate::{acl, output, quota, suggestion};
+use crate::{acl, output, quota};
 
 /// The result of a comparison. With a mistake, no change may be made.
 #[derive(Default)]

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use highwater_client::admin::{Admin, ConfigChange, ConfigEntry, ConfigResource};
+use highwater_client::suggestion;
 use serde_json::json;
 
 use crate::failure::Failure;
-use crate::{output, settings, topic};
+use crate::{output, topic};
 
 /// The key of the configuration that is the level of the log.
 const LOG_LEVEL: &str = "log.level";
@@ -112,7 +113,7 @@ fn find<'a>(known: &'a [ConfigEntry], name: &str) -> Result<Option<&'a ConfigEnt
     match known.iter().find(|entry| entry.name == name) {
         None if !is_unlisted => {
             let names = known.iter().map(|entry| entry.name.as_str()).chain([LOG_LEVEL]);
-            let hint = settings::nearest(name, names).map(|near| format!(": did you mean {near}?"));
+            let hint = suggestion::nearest(name, names).map(|near| format!(": did you mean {near}?"));
             Err(Failure::Usage(format!("unknown broker setting {name}{}", hint.unwrap_or_default())))
         }
         entry => Ok(entry),

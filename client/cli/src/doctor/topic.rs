@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use futures_util::future::join_all;
 use highwater_client::admin::Operation;
+use highwater_client::suggestion;
 use highwater_client::{Error, ErrorCode, Prober};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
@@ -19,7 +20,7 @@ use super::address::Reached;
 use super::brokers::Brokers;
 use super::denied;
 use super::finding::Finding;
-use crate::{acl, output, suggestion};
+use crate::{acl, output};
 
 /// The last version of Fetch that names topics.
 const FETCH_BY_NAME: i16 = 12;

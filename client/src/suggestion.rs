@@ -1,15 +1,21 @@
-//! Suggests existing names for misspelt ones.
+//! Suggests existing names for misspelt ones, for this crate, the command line and the broker. It is not a stable API.
 
 /// Returns the known name that is most similar to `name`, if any is similar.
 pub fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str> + Clone) -> Option<String> {
     let plain = |text: &str| text.to_lowercase().replace(['_', '-'], ".");
     let name = plain(name);
     let is_end = |known: &&str| plain(known).ends_with(&format!(".{name}"));
-    let distance = |known: &'a str| (strsim::damerau_levenshtein(&name, &plain(known)), known);
-    let close = known.clone().map(distance).min().filter(|(distance, _)| *distance <= name.len() / 3 + 1);
+    let with_distance = |known: &'a str| (distance(&name, &plain(known)), known);
+    let close = known.clone().map(with_distance).min().filter(|(distance, _)| *distance <= name.len() / 3 + 1);
     let is_same = close.is_some_and(|(distance, _)| distance <= 1);
     let end = known.clone().filter(is_end).min_by_key(|known| known.len());
     close.filter(|_| is_same || end.is_none()).map(|(_, known)| known).or(end).map(str::to_owned)
+}
+
+/// Returns how many letters must be added, removed, replaced or swapped with their neighbour to turn one name into the
+/// other.
+pub fn distance(one: &str, other: &str) -> usize {
+    strsim::damerau_levenshtein(one, other)
 }
 
 #[cfg(test)]
