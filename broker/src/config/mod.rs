@@ -36,6 +36,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use highwater_client::suggestion::nearest;
+use highwater_common::units;
 use highwater_core::config::{Settings, check, find, table};
 
 pub(crate) use self::audit::AuditOutput;
@@ -314,7 +315,7 @@ impl Config {
         given.kafka.extend(given.own.remove_entry(ENFORCE));
         for (key, value) in &mut given.kafka {
             let def = find_setting(key).ok_or_else(|| unknown_kafka_key(key))?;
-            *value = highwater_cli::setting(key, value).map_err(ConfigError::BadValue)?;
+            *value = units::setting(key, value).map_err(ConfigError::BadValue)?;
             check(def, value).map_err(ConfigError::BadValue)?;
         }
         if let Some((written, meant)) = given.foreign.misspelt() {

@@ -61,7 +61,7 @@ impl From<std::io::Error> for Failure {
 impl From<highwater_client::Error> for Failure {
     fn from(error: highwater_client::Error) -> Self {
         use highwater_client::{ErrorCode, Kind};
-        let text = crate::output::escaped(&error.to_string());
+        let text = highwater_common::wording::client_error(&error);
         match error.kind() {
             Kind::Config => Self::Usage(text),
             Kind::TimedOut => Self::TimedOut(text),
@@ -72,8 +72,6 @@ impl From<highwater_client::Error> for Failure {
                 | ErrorCode::TransactionalIdNotFound
                 | ErrorCode::ResourceNotFound,
             ) => Self::NotFound(text),
-            // It has a line for each broker.
-            Kind::Connect => Self::Error(error.to_string()),
             _ => Self::Error(text),
         }
     }

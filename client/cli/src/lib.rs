@@ -10,6 +10,8 @@ macro_rules! eprintln {
 }
 
 mod acl;
+#[cfg(test)]
+mod any_record;
 mod apply;
 mod bench;
 mod client_properties;
@@ -17,33 +19,25 @@ mod cluster;
 mod completion;
 mod confirm;
 mod connect;
-pub mod console;
 mod consume;
 mod doctor;
 mod failure;
 mod format;
 mod generate;
 mod group;
-pub mod health;
 mod input;
-mod json;
 mod misspelling;
 mod names;
-mod offsets;
 mod output;
 mod partition;
-mod partitions;
 mod password;
 mod produce;
 mod progress;
 mod quota;
 mod racks;
-mod record;
 mod settings;
-mod silence;
 mod topic;
 mod txn;
-mod units;
 mod user;
 mod version;
 
@@ -161,11 +155,6 @@ pub(crate) fn block_on<T>(command: impl Future<Output = Result<T, Failure>>) -> 
 pub(crate) fn now_ms() -> i64 {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
-}
-
-/// Converts the value of a setting with a unit, such as `7d` or `10GiB`, to a plain number.
-pub fn setting(name: &str, value: &str) -> Result<String, String> {
-    units::setting(name, value)
 }
 
 #[cfg(test)]

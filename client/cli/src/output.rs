@@ -60,29 +60,6 @@ pub(crate) fn numbers(numbers: &[i32]) -> String {
     numbers.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
-/// Joins sorted numbers, with ranges such as `0-4,7`. A long list is cut off.
-pub(crate) fn ranges(numbers: &[i32]) -> String {
-    /// The most ranges that are shown.
-    const MAX_RANGES: usize = 10;
-    let mut ranges: Vec<(i32, i32)> = Vec::new();
-    for number in numbers {
-        match ranges.last_mut() {
-            Some((_, last)) if last.saturating_add(1) == *number => *last = *number,
-            _ => ranges.push((*number, *number)),
-        }
-    }
-    let text = |(first, last): &(i32, i32)| if first == last { first.to_string() } else { format!("{first}-{last}") };
-    let shown = ranges.iter().take(MAX_RANGES).map(text).collect::<Vec<_>>().join(",");
-    if ranges.len() > MAX_RANGES { format!("{shown},…") } else { shown }
-}
-
-/// Formats a number of things, such as `1 record` or `3 records`.
-pub(crate) fn count(number: impl TryInto<u64>, noun: &str) -> String {
-    let number = number.try_into().unwrap_or_default();
-    let plural = if number == 1 { "" } else { "s" };
-    format!("{number} {noun}{plural}")
-}
-
 /// Formats a number, or a dash if there is none.
 pub(crate) fn or_dash(number: Option<i64>) -> String {
     number.map_or_else(|| "-".to_owned(), |number| number.to_string())
@@ -104,13 +81,6 @@ fn columns(names: &[&str], rows: &[Vec<String>]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn neighbours_are_shown_as_ranges() {
-        assert_eq!(ranges(&[0, 1, 2, 5, 7, 8]), "0-2,5,7-8");
-        assert_eq!(ranges(&(0..50).collect::<Vec<_>>()), "0-49");
-        assert_eq!(ranges(&(0..50).step_by(2).collect::<Vec<_>>()), "0,2,4,6,8,10,12,14,16,18,…");
-    }
 
     #[test]
     fn columns_are_as_wide_as_their_widest_cell() {

@@ -3,20 +3,13 @@
 use std::collections::BTreeMap;
 
 use highwater_client::admin::{Quota, QuotaEntity};
+use highwater_common::quota_limits;
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{output, units};
+use crate::output;
 
-/// Limits, each with the name that Kafka gives it.
-pub(crate) const LIMITS: [(&str, &str); 5] = [
-    ("produce", "producer_byte_rate"),
-    ("consume", "consumer_byte_rate"),
-    ("requests", "request_percentage"),
-    ("partitions", "controller_mutation_rate"),
-    ("connections", "connection_creation_rate"),
-];
 /// Types of entities, each with the name that Kafka gives it.
 const TYPES: [(&str, &str); 3] = [("user", "user"), ("client", "client-id"), ("address", "ip")];
 
@@ -52,7 +45,7 @@ pub struct SetArguments {
     entity: QuotaEntity,
     /// Limits for each broker: produce and consume in bytes per second, requests in percent of a core, partitions (created or
     /// deleted) and connections per second.
-    #[arg(required = true, value_name = "LIMIT=VALUE", value_parser = limit)]
+    #[arg(required = true, value_name = "LIMIT=VALUE", value_parser = quota_limits::parse)]
     limits: Vec<(String, f64)>,
     /// Print JSON.
     #[arg(long)]
@@ -68,31 +61,11 @@ pub struct DeleteArguments {
     #[arg(value_parser = entity)]
     entity: QuotaEntity,
     /// The limits to remove. By default all of them.
-    #[arg(value_name = "LIMIT", value_parser = limit_name)]
+    #[arg(value_name = "LIMIT", value_parser = quota_limits::kafkas_name)]
     limits: Vec<String>,
     /// Print JSON.
     #[arg(long)]
     json: bool,
-}
-
-fn limit_name(text: &str) -> Result<String, String> {
-    let known = LIMITS.iter().find(|(own, kafkas)| text == *own || text == *kafkas);
-    known.map(|(_, kafkas)| (*kafkas).to_owned()).ok_or_else(|| {
-        let names = LIMITS.map(|(own, _)| own).join(", ");
-        format!("{text} is not a limit: write one of {names}")
-    })
-}
-
-pub(crate) fn limit(text: &str) -> Result<(String, f64), String> {
-    let (name, value) = text.split_once('=').ok_or("write LIMIT=VALUE, as in produce=10MiB")?;
-    let name = limit_name(name)?;
-    let number = if name.ends_with("byte_rate") {
-        // No client has a rate at which the conversion would matter.
-        units::size(value.strip_suffix("/s").unwrap_or(value))? as f64
-    } else {
-        value.parse().map_err(|_| format!("{value} is not a number"))?
-    };
-    if number > 0.0 { Ok((name, number)) } else { Err(format!("{value} is not above 0; `acl deny` stops a user")) }
 }
 
 /// Parses `user:orders`.
@@ -182,7 +155,7 @@ async fn list(arguments: ListArguments) -> Result<(), Failure> {
     }
     let row = |quota: &Quota| {
         let limit = |(_, kafkas): (&str, &str)| quota.limits.get(kafkas).map_or("-".to_owned(), ToString::to_string);
-        [vec![entity_text(&quota.entity)], LIMITS.map(limit).to_vec()].concat()
+        [vec![entity_text(&quota.entity)], quota_limits::LIMITS.map(limit).to_vec()].concat()
     };
     let names = ["ENTITY", "PRODUCE B/S", "CONSUME B/S", "REQUESTS %", "PARTITIONS /S", "CONNECTIONS /S"];
     output::table(&names, &quotas.iter().map(row).collect::<Vec<_>>())
@@ -193,17 +166,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entities_and_limits_are_parsed() {
+    fn entities_are_parsed() {
         let both = entity("user:orders,client:*").expect("an entity");
         assert_eq!(entity_text(&both), "user:orders,client:*");
         assert_eq!(both["client-id"], None);
         let certified = entity("user:CN=orders,OU=shop,client:a,b").expect("an entity");
         assert_eq!(entity_text(&certified), "user:CN=orders,OU=shop,client:a,b");
         assert!(entity("orders").is_err() && entity("topic:orders").is_err());
-        assert_eq!(limit("produce=10MiB/s"), Ok(("producer_byte_rate".to_owned(), 10_485_760.0)));
-        assert_eq!(limit("request_percentage=12.5"), Ok(("request_percentage".to_owned(), 12.5)));
-        for wrong in ["speed=1", "produce", "produce=0", "produce=ten", "requests=-1", "requests=NaN"] {
-            assert!(limit(wrong).is_err(), "{wrong}");
-        }
     }
 }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::TopicPartition;
 use highwater_client::admin::{Admin, PartitionMove};
+use highwater_common::wording;
 
 use crate::failure::Failure;
-use crate::output;
 
 /// The rack of each broker that has one.
 pub(crate) struct Racks(BTreeMap<i32, String>);
@@ -34,7 +34,7 @@ impl Racks {
             eprintln!(
                 "warning: afterwards, the loss of rack {} stops {}, such as {}: the other racks have no majority of the replicas. Use nodes in three racks to survive that",
                 rack.escape_debug(),
-                output::count(partitions.len(), "partition"),
+                wording::count(partitions.len(), "partition"),
                 partitions[0]
             );
         }

@@ -7,6 +7,7 @@ use highwater_client::admin::{
     Acl, AclFilter, CLUSTER, Operation, PatternFilter, PatternType, Permission, QuotaEntity, ResourceType,
 };
 use highwater_client::{ErrorCode, ScramMechanism};
+use highwater_common::{quota_limits, user_name};
 use highwater_protocol::api::ApiKey;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -30,7 +31,7 @@ pub(super) struct Credentials {
 }
 
 pub(super) async fn create_user(caller: Caller, Json(Credentials { user, password }): Json<Credentials>) -> Changed {
-    highwater_cli::console::check_user_name(&user).map_err(HttpError::invalid)?;
+    user_name::parse(&user).map_err(|why| HttpError::invalid(format!("user name {user:?}: {why}")))?;
     let admin = caller.client().await?.admin();
     match admin.describe_user(&user).await {
         Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => {}
@@ -153,8 +154,8 @@ pub(super) struct QuotaChange {
 pub(super) async fn change_quota(caller: Caller, Json(change): Json<QuotaChange>) -> Changed {
     let mut limits = BTreeMap::new();
     for (name, value) in change.limits {
-        let value = value.map(|value| highwater_cli::console::quota_limit(&name, &value)).transpose();
-        limits.insert(name, value.map_err(HttpError::invalid)?);
+        let value = value.map(|value| quota_limits::parse(&format!("{name}={value}"))).transpose();
+        limits.insert(name, value.map_err(HttpError::invalid)?.map(|(_, limit)| limit));
     }
     caller.client().await?.admin().alter_quota(&change.entity, &limits).await?;
     DONE

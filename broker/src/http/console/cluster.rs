@@ -7,7 +7,7 @@ use super::limits::EVENTS;
 use super::{Answer, Caller, Json};
 
 pub(super) async fn health(caller: Caller) -> Answer {
-    let health = highwater_cli::health::check(&caller.client().await?).await;
+    let health = highwater_common::health::check(&caller.client().await?).await;
     Ok(Json(json!({
         "cluster_id": caller.shell.image().cluster_id.to_string(),
         "node_id": caller.shell.node.identity().node_id,

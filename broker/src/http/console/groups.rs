@@ -4,6 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt, stream};
 use highwater_client::admin::{Admin, CommittedOffset, GroupDescription, Operation, ResourceType};
+use highwater_common::offsets::{OffsetSpec, reset_offsets};
+use highwater_common::partitions::Partitions;
+use highwater_common::wording;
 use highwater_core::group::ReportedOffset;
 use highwater_node::Lag;
 use serde::Deserialize;
@@ -140,14 +143,25 @@ pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
     };
     let mut rows = Vec::new();
     for topic in topics {
-        let new =
-            highwater_cli::console::reset_offsets(&admin, topic, query.get("partitions"), required(&query, "to")?);
+        let new = new_offsets(&admin, topic, query.get("partitions"), required(&query, "to")?);
         rows.extend(new.await.map_err(HttpError::invalid)?.iter().map(|new| {
             let old = old.get(&(topic, new.partition)).map(i64::to_string);
             json!({ "topic": topic, "partition": new.partition, "old": old, "offset": new.offset.to_string() })
         }));
     }
     Ok(Json(rows.into()))
+}
+
+/// Returns the new offsets in one topic. `partitions` and `to` are written as for the flags of `group reset`.
+async fn new_offsets(
+    admin: &Admin,
+    topic: &str,
+    partitions: Option<&str>,
+    to: &str,
+) -> Result<Vec<CommittedOffset>, String> {
+    let partitions = partitions.map(Partitions::parse).transpose()?;
+    let to = OffsetSpec::parse(to, jiff::Timestamp::now().as_millisecond())?;
+    reset_offsets(admin, topic, partitions.as_ref(), to).await.map_err(|error| wording::client_error(&error))
 }
 
 #[derive(Deserialize)]

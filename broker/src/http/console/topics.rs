@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::join_all;
 use highwater_client::admin::{Admin, CLUSTER, ConfigChange, ConfigResource, NewTopic, Operation, ResourceType};
 use highwater_client::{Isolation, Partition, StartFrom, Topic};
+use highwater_common::units;
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
 use serde_json::json;
@@ -144,7 +145,7 @@ pub(super) async fn create(caller: Caller, Json(wanted): Json<Creation>) -> Chan
         .partitions(wanted.partitions.unwrap_or(-1))
         .replication(wanted.replicas.unwrap_or(-1));
     for (name, value) in &wanted.settings {
-        topic = topic.config(name, highwater_cli::setting(name, value).map_err(HttpError::invalid)?);
+        topic = topic.config(name, units::setting(name, value).map_err(HttpError::invalid)?);
     }
     caller.client().await?.admin().create_topic(topic, false).await?;
     DONE
@@ -197,7 +198,7 @@ pub(super) async fn settings_of(caller: &Caller, resource: &ConfigResource) -> A
 
 /// Returns a value as it would be stored: without its unit.
 pub(super) async fn preview_setting(_: Caller, query: Query) -> Answer {
-    let value = highwater_cli::setting(required(&query, "name")?, query.get("value").unwrap_or_default());
+    let value = units::setting(required(&query, "name")?, query.get("value").unwrap_or_default());
     Ok(Json(value.map_err(HttpError::invalid)?.into()))
 }
 
@@ -210,7 +211,7 @@ pub(super) struct Setting {
 }
 
 pub(super) async fn change_setting(caller: Caller, Json(Setting { topic, name, value }): Json<Setting>) -> Changed {
-    let change = match value.map(|value| highwater_cli::setting(&name, &value)) {
+    let change = match value.map(|value| units::setting(&name, &value)) {
         Some(value) => ConfigChange::Set(name, value.map_err(HttpError::invalid)?),
         None => ConfigChange::Unset(name),
     };

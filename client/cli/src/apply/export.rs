@@ -2,13 +2,14 @@
 
 use highwater_client::ErrorCode;
 use highwater_client::admin::{Acl, AclFilter, Admin, ConfigEntry, ConfigResource, Permission, Quota, WILDCARD};
+use highwater_common::{quota_limits, silence};
 
 use super::document::quoted;
 use super::file::{Wanted, as_in_a_file};
 use super::{plan, replicas, requests};
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{acl, output, quota, silence};
+use crate::{acl, output, quota};
 
 /// Arguments of `export`.
 #[derive(clap::Args, Clone, Debug)]
@@ -74,7 +75,7 @@ fn acl_table(acl: &Acl) -> Option<String> {
 
 fn quota_table(Quota { entity, limits }: &Quota) -> Option<String> {
     let limit = |(own, kafkas): (&str, &str)| Some(format!("{own} = {}\n", limits.get(kafkas)?));
-    let lines: String = quota::LIMITS.into_iter().filter_map(limit).collect();
+    let lines: String = quota_limits::LIMITS.into_iter().filter_map(limit).collect();
     let table = format!("[quotas.{}]\n{lines}", quoted(&quota::entity_text(entity)));
     if_read_back(table, |read| read.quotas.contains_key(entity))
 }

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use highwater_client::admin::{Acl, AclHost, ConfigResource, Permission, QuotaEntity};
+use highwater_common::{quota_limits, units, user_name};
 use highwater_protocol::capacity::{MAX_ACLS, check_length};
 
 use super::Prune;
 use super::document::{self, Entry, Mistake};
-use crate::{acl, password, quota, units, user};
+use crate::{acl, password, quota};
 
 /// The content of a file. Each `usize` is the byte at which the file says it.
 #[derive(Default)]
@@ -98,7 +99,7 @@ impl Wanted {
     }
 
     fn add_user(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
-        let name = user::new_user(&entry.key).map_err(|why| entry.mistake(why))?;
+        let name = user_name::parse(&entry.key).map_err(|why| entry.mistake(why))?;
         check_length("the user's name", &name).map_err(|why| Mistake::new(entry.at, why))?;
         if let Some(plain) = entry.entries()?.iter().find(|one| one.key.eq_ignore_ascii_case("password")) {
             return Err(
@@ -117,9 +118,9 @@ impl Wanted {
 
     fn add_quota(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let entity = quota::entity(entry.key.trim()).map_err(|why| Mistake::new(entry.at, why))?;
-        let limits = entry.fields(quota::LIMITS.map(|(own, _)| own))?.into_iter().zip(quota::LIMITS);
-        let limits =
-            limits.filter_map(|(limit, (own, _))| Some(limit?.parsed(|text| quota::limit(&format!("{own}={text}")))));
+        let limits = entry.fields(quota_limits::LIMITS.map(|(own, _)| own))?.into_iter().zip(quota_limits::LIMITS);
+        let limits = limits
+            .filter_map(|(limit, (own, _))| Some(limit?.parsed(|text| quota_limits::parse(&format!("{own}={text}")))));
         match self.quotas.insert(entity, (entry.at, limits.collect::<Result<_, _>>()?)) {
             Some(_) => Err(entry.mistake("this quota is there twice")),
             None => Ok(()),

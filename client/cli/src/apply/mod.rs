@@ -15,6 +15,7 @@ mod together;
 use std::path::PathBuf;
 
 use highwater_client::admin::Admin;
+use highwater_common::wording;
 
 use self::change::{Action, Change};
 pub(crate) use self::export::{ExportArguments, run as export};
@@ -74,7 +75,7 @@ pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
         Failure::OutputClosed if !arguments.dry_run => Failure::error("the output was closed: nothing was changed"),
         failure => failure,
     })?;
-    let count = output::count(changes.len(), "change");
+    let count = wording::count(changes.len(), "change");
     if changes.is_empty() {
         eprintln!("the cluster is as {} says", arguments.file.display());
     } else if arguments.dry_run {
@@ -82,7 +83,7 @@ pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
     } else {
         let deletions = changes.iter().filter(|change| change.action == Action::Delete).count();
         let among =
-            if deletions > 0 { format!(", with {}", output::count(deletions, "deletion")) } else { String::new() };
+            if deletions > 0 { format!(", with {}", wording::count(deletions, "deletion")) } else { String::new() };
         confirm::destruction(&format!("make {count}{among}"), arguments.yes)?;
         make(&admin, &changes).await?;
         eprintln!("made {count}");
@@ -93,7 +94,7 @@ pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
 /// Makes the changes, and stops after the first request in which one fails.
 async fn make(admin: &Admin, changes: &[Change]) -> Result<(), Failure> {
     let stopped = |done: usize, why: String| {
-        let count = output::count(changes.len(), "change");
+        let count = wording::count(changes.len(), "change");
         Failure::error(format!("made {done} of {count}; run this again for the rest: {why}"))
     };
     let mut done = 0;

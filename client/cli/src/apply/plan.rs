@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_client::Topic;
 use highwater_client::admin::{AclFilter, Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic};
 use highwater_client::suggestion;
+use highwater_common::{quota_limits, wording};
 
 use super::change::{Action, Change, Detail, Step};
 use super::document::Mistake;
@@ -183,7 +184,7 @@ impl<'a> Comparison<'a> {
         for entity in wanted.quotas.keys().chain(existing.keys()).collect::<BTreeSet<_>>() {
             let (before, after) = (existing.get(entity), wanted.quotas.get(entity));
             let (mut details, mut limits) = (Vec::new(), BTreeMap::new());
-            for (own, kafkas) in quota::LIMITS {
+            for (own, kafkas) in quota_limits::LIMITS {
                 let from = before.and_then(|limits| limits.get(kafkas)).copied();
                 let to = after.and_then(|(_, limits)| limits.get(kafkas)).copied();
                 if from != to && (to.is_some() || prunes) {
@@ -383,7 +384,7 @@ impl<'a> Comparison<'a> {
         let Some(before) = targets.iter().map(Vec::len).find(|count| *count != replicas) else { return Ok(()) };
         let (topic, alive) = (now.name.clone(), replicas::live_brokers(self.admin).await?.len());
         if replicas > alive {
-            let alive = output::count(alive, "broker");
+            let alive = wording::count(alive, "broker");
             self.reject(Some(at), format!("topic {topic} cannot have {replicas} replicas on {alive}"));
         } else if now.partitions.iter().any(|partition| partition.leader < 0) {
             self.reject(

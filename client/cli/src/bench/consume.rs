@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use highwater_client::Client;
+use highwater_common::units;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::frame;
@@ -24,7 +25,6 @@ use super::wire::{self, CLIENT_ID, ConnectionPlan, Topic, Wire};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::progress::Progress;
-use crate::units;
 
 /// The first bytes of a response. They contain its error codes and the length of its records.
 const HEAD_BYTES: usize = 512;

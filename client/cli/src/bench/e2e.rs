@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use highwater_client::{Acks, Compression, Consumer, Producer, Record, StartFrom};
+use highwater_common::units;
 use serde_json::{Map, Value, json};
 use tokio::sync::mpsc;
 
@@ -18,7 +19,6 @@ use super::topic;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::progress::Progress;
-use crate::units;
 
 /// Every value begins with the number of the run, the number of the record, and its scheduled time.
 const HEAD_BYTES: usize = 24;

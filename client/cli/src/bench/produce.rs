@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use highwater_client::Client;
+use highwater_common::units;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::frame;
 use highwater_protocol::message::produce_request::{PartitionProduceData, ProduceRequest, TopicProduceData};
@@ -24,7 +25,6 @@ use super::wire::{self, CLIENT_ID, ConnectionPlan, Topic, Wire};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::progress::Progress;
-use crate::units;
 
 /// Kafka's number for `acks=all`.
 const ALL_REPLICAS: i16 = -1;

@@ -1,12 +1,13 @@
 //! `cluster config`: shows the settings of brokers, or changes them.
 
 use highwater_client::admin::ConfigResource;
+use highwater_common::{silence, units};
 use serde_json::{Value, json};
 
 use super::reconfigure::{Brokers, Changes};
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{output, settings, silence, units};
+use crate::{output, settings};
 
 /// Arguments of `cluster config`.
 #[derive(clap::Args, Clone, Debug)]

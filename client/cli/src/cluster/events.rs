@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use highwater_client::admin::{Event, EventLevel, EventQuery};
+use highwater_common::{offsets, units, wording};
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{now_ms, offsets, output, units};
+use crate::{now_ms, output};
 
 /// How many events are shown without `-n` and `--since`.
 const NEWEST: usize = 50;
@@ -97,7 +98,7 @@ fn line(event: &Event) -> String {
         format!(" {name}={}", if is_word { value } else { &quoted })
     };
     let fields: String = event.fields.iter().map(field).collect();
-    let nodes = format!("node {}", output::ranges(&event.nodes));
+    let nodes = format!("node {}", wording::ranges(&event.nodes));
     output::escaped(&format!("{}  {:<5}  {nodes:<8}  {}{fields}", time(event), event.level.name(), event.message))
 }
 

@@ -2,12 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use highwater_common::health::{self, Health};
+use highwater_common::{units, wording};
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::health::{self, Health};
-use crate::{output, units};
+use crate::output;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -42,7 +43,7 @@ pub(super) async fn run(arguments: HealthArguments) -> Result<(), Failure> {
     }
     match problems.len() {
         0 => Ok(()),
-        count => Err(Failure::Unhealthy(format!("the cluster has {}", output::count(count, "problem")))),
+        count => Err(Failure::Unhealthy(format!("the cluster has {}", wording::count(count, "problem")))),
     }
 }
 

@@ -2,11 +2,12 @@
 
 use highwater_client::Broker;
 use highwater_client::admin::Feature;
+use highwater_common::silence;
 use serde_json::{Value, json};
 
 use super::ClusterArguments;
 use crate::failure::Failure;
-use crate::{output, silence};
+use crate::output;
 
 /// Runs `cluster info`.
 pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {

@@ -2,11 +2,12 @@
 
 use highwater_client::admin::NodeStatus;
 use highwater_client::{Broker, Partition};
+use highwater_common::units;
 use serde_json::json;
 
 use super::ClusterArguments;
 use crate::failure::Failure;
-use crate::{output, units};
+use crate::output;
 
 /// One row of the output.
 struct Node<'a> {

@@ -6,13 +6,14 @@ use std::time::{Duration, Instant};
 
 use highwater_client::Topic;
 use highwater_client::admin::{Admin, NodeChange, NodeMode, NodeStatus, Nodes, PartitionMove};
+use highwater_common::{units, wording};
 use serde_json::{Value, json};
 
 use super::waiting::until;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::racks::Racks;
-use crate::{confirm, output, units};
+use crate::{confirm, output};
 
 /// How long `undrain --wait` waits for leaderships to return. They do once the node has run for 10 s.
 const LEADERSHIPS_RETURN: Duration = Duration::from_secs(30);
@@ -116,7 +117,7 @@ pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) ->
     let admin = options.admin().await?;
     let leaders = find(&admin.describe_nodes().await?, id).map_or(0, |node| node.leaders);
     admin.alter_nodes(NodeChange::Drain(id), options.dry_run).await?;
-    let partitions = output::count(leaders, "partition");
+    let partitions = wording::count(leaders, "partition");
     let (result, sentence) = if options.dry_run {
         (
             "planned",
@@ -126,12 +127,12 @@ pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) ->
         let left = async |nodes: &Nodes, _| {
             let node = find(nodes, id).filter(|node| node.mode == NodeMode::Drained)?;
             let left = node.leaders - node.sole_leaders + usize::from(nodes.controller == Some(id));
-            (left > 0).then(|| format!("{} left", output::count(left, "leadership")))
+            (left > 0).then(|| format!("{} left", wording::count(left, "leadership")))
         };
         match find(&until(&admin, left).await?, id).filter(|node| node.mode == NodeMode::Drained) {
             None => return Err(Failure::error(format!("somebody has undrained or removed node {id} meanwhile"))),
             Some(node) if node.leaders > 0 => {
-                let partitions = output::count(node.leaders, "partition");
+                let partitions = wording::count(node.leaders, "partition");
                 let advice = "see `highwater cluster health` before you stop it";
                 return Err(Failure::error(format!(
                     "node {id} still leads {partitions} that no other node can lead: {advice}"
@@ -167,7 +168,7 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
             let partitions = topics.iter().flat_map(|topic| &topic.partitions);
             let left = partitions.filter(|one| one.replicas.first() == Some(&id) && one.leader != id).count();
             (left > 0 && Instant::now() < deadline)
-                .then(|| format!("{} left to return", output::count(left, "leadership")))
+                .then(|| format!("{} left to return", wording::count(left, "leadership")))
         };
         until(&admin, left).await?;
     }
@@ -214,7 +215,7 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
         match progress {
             Some(progress) => Some(progress),
             None => match admin.alter_nodes(NodeChange::Remove(id), true).await {
-                Ok(_) => Some(format!("{} left", output::count(node.replicas, "replica"))),
+                Ok(_) => Some(format!("{} left", wording::count(node.replicas, "replica"))),
                 Err(error) => Some(format!("waiting: {error}")),
             },
         }
@@ -281,7 +282,7 @@ pub(super) async fn moves(MovesArguments { cancel, options }: MovesArguments) ->
             until(&admin, async |_, progress| progress).await?;
         }
         let (result, done) = if options.dry_run { ("planned", "would cancel") } else { ("cancelled", "cancelled") };
-        let mut sentence = format!("{done} {}", output::count(moves.len(), "move"));
+        let mut sentence = format!("{done} {}", wording::count(moves.len(), "move"));
         for node in before.nodes.iter().filter(|node| node.mode == NodeMode::Leaving) {
             sentence += &format!(", and the removal of node {}", node.id);
         }
@@ -351,7 +352,7 @@ fn move_row(one: &PartitionMove) -> Vec<String> {
 fn summary(moves: &[PartitionMove]) -> String {
     format!(
         "{} and {} to copy",
-        output::count(moves.len(), "move"),
+        wording::count(moves.len(), "move"),
         units::human_size(moves.iter().map(|one| one.bytes).sum())
     )
 }

@@ -1,11 +1,12 @@
 //! `cluster quorum`: shows the Raft group of the controller.
 
 use highwater_client::admin::QuorumMember;
+use highwater_common::silence;
 use serde_json::json;
 
 use super::ClusterArguments;
 use crate::failure::Failure;
-use crate::{now_ms, output, silence};
+use crate::{now_ms, output};
 
 /// Runs `cluster quorum`.
 pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {

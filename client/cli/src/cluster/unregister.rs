@@ -1,10 +1,11 @@
 //! `cluster unregister`: removes a broker that will not return.
 
+use highwater_common::units;
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{confirm, output, units};
+use crate::{confirm, output};
 
 /// Arguments of `cluster unregister`.
 #[derive(clap::Args, Clone, Debug)]

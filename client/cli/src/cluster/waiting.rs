@@ -5,10 +5,10 @@ use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use highwater_client::admin::{Admin, Nodes, PartitionMove};
+use highwater_common::{units, wording};
 
 use crate::failure::Failure;
 use crate::progress::CLEAR;
-use crate::{output, units};
 
 /// How often the cluster is asked.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -71,7 +71,7 @@ impl Estimate {
             (None, Some(seconds)) => format!(", about {} min", seconds / 60),
             (None, None) => String::new(),
         };
-        Some(format!("{} and {} left{outlook}", output::count(moves.len(), "move"), units::human_size(bytes)))
+        Some(format!("{} and {} left{outlook}", wording::count(moves.len(), "move"), units::human_size(bytes)))
     }
 
     /// Returns the seconds that are left, by bytes or by the number of moves. Small moves take time, too.

@@ -6,12 +6,12 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{Client, Consumer, ErrorCode, GroupProtocol, StartFrom, TopicPartition};
+use highwater_common::offsets::OffsetSpec;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 
 use super::{ConsumeArguments, Limits, Printer};
 use crate::failure::Failure;
-use crate::offsets::OffsetSpec;
 use crate::output;
 
 /// How long a member with `--exit` waits for partitions. A group takes some seconds to form.

@@ -8,15 +8,16 @@ mod ranges;
 use std::time::Duration;
 
 use highwater_client::Isolation;
+use highwater_common::offsets::OffsetRange;
+use highwater_common::partitions::Partitions;
+use highwater_common::{units, wording};
 use tokio::time::Instant;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::format::Format;
 use crate::names::TopicNames;
-use crate::offsets::OffsetRange;
-use crate::partitions::Partitions;
-use crate::{now_ms, output, units};
+use crate::now_ms;
 use membership::Membership;
 use printer::Printer;
 
@@ -147,6 +148,6 @@ impl Limits {
 
     /// The error for `--num` records that did not all arrive.
     fn missing_records(&self, printer: &Printer) -> Failure {
-        Failure::TimedOut(format!("{} arrived, {} did not", output::count(printer.count(), "record"), self.records))
+        Failure::TimedOut(format!("{} arrived, {} did not", wording::count(printer.count(), "record"), self.records))
     }
 }

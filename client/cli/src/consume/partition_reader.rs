@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_client::{Client, Consumer, ConsumerRecord, Error, ErrorCode, StartFrom};
+use highwater_common::offsets::{OffsetSpec, resolve};
+use highwater_common::wording;
 use tokio::time::Instant;
 
 use super::ranges::{Filter, Selection, is_future, select};
 use super::{ConsumeArguments, Limits, POLL_INTERVAL, Printer};
 use crate::failure::Failure;
-use crate::offsets::{OffsetSpec, resolve};
 use crate::{now_ms, output};
 
 /// How often to look for new partitions and deleted topics.
@@ -43,7 +44,7 @@ pub(super) async fn run(
         return Err(reader.limits.missing_records(&reader.printer));
     }
     if selection.skipped > 0 && reader.limits.records > 0 {
-        return Err(Failure::Error(format!("failed to read {}", output::count(selection.skipped, "partition"))));
+        return Err(Failure::Error(format!("failed to read {}", wording::count(selection.skipped, "partition"))));
     }
     Ok(())
 }

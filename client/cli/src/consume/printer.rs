@@ -1,12 +1,13 @@
 //! Prints records in the form that the arguments ask for.
 
 use highwater_client::ConsumerRecord;
+use highwater_common::json;
+use highwater_common::record::CliRecord;
 
 use super::{ConsumeArguments, Output};
 use crate::failure::Failure;
 use crate::format::Format;
-use crate::record::CliRecord;
-use crate::{json, output};
+use crate::output;
 
 pub(super) struct Printer {
     format: Option<Format>,

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use highwater_client::admin::Operation;
 use highwater_client::{Client, ConsumerRecord, Isolation};
+use highwater_common::offsets::{OffsetRange, OffsetSpec, resolve};
 use regex::Regex;
 
 use super::ConsumeArguments;
 use crate::failure::Failure;
 use crate::now_ms;
-use crate::offsets::{OffsetRange, OffsetSpec, resolve};
 
 /// The offsets to read of one partition.
 pub(super) struct PartitionRange {

@@ -6,13 +6,13 @@ use std::time::{Duration, SystemTime};
 
 use futures_util::future::select_ok;
 use highwater_client::{Error, Kind, Probe, Prober};
+use highwater_common::health::EXPIRY_NOTICE;
 use highwater_protocol::message::{MetadataRequest, MetadataResponse};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
 use super::finding::Finding;
-use crate::health::EXPIRY_NOTICE;
 
 /// An address at which a broker accepts this client.
 pub(super) struct Reached {

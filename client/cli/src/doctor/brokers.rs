@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use highwater_client::admin::FORMATS;
 use highwater_client::{Broker, ErrorCode, Prober};
+use highwater_common::wording;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::describe_quorum_request::{PartitionData, TopicData};
 use highwater_protocol::message::metadata_response::MetadataResponseBroker;
@@ -14,7 +15,7 @@ use highwater_protocol::message::{ApiVersionsRequest, DescribeQuorumRequest};
 
 use super::address::{self, Reached};
 use super::finding::{Finding, Outcome};
-use crate::{now_ms, output};
+use crate::now_ms;
 
 /// The requests that a producer and a consumer in a group need.
 const NEEDED: [ApiKey; 7] = [
@@ -57,7 +58,7 @@ pub(super) async fn advertised(
     let mut all: Vec<Broker> = first.metadata.brokers.iter().map(broker).collect();
     all.sort_by_key(|broker| broker.id);
     let id = first.metadata.cluster_id.as_deref().unwrap_or("without an id");
-    let text = format!("cluster {id} lists {} for clients", output::count(all.len(), "broker"));
+    let text = format!("cluster {id} lists {} for clients", wording::count(all.len(), "broker"));
     findings.push(if first.metadata.controller_id < 0 || all.is_empty() {
         Finding::problem("cluster", format!("{text}, and has no controller")).advice("See `highwater cluster health`")
     } else {

@@ -5,13 +5,14 @@ use std::ops::Range;
 use futures_util::future::join_all;
 use highwater_client::admin::{CommittedOffset, GroupDescription};
 use highwater_client::{ClientBuilder, ErrorCode, Prober};
+use highwater_common::wording;
 use highwater_protocol::message::HeartbeatRequest;
 
 use super::address::Reached;
 use super::brokers::Brokers;
 use super::finding::Finding;
 use super::topic::{self, Logs};
-use crate::{acl, output};
+use crate::acl;
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const FIRST_START: &str =
@@ -79,7 +80,7 @@ pub(super) async fn examine(builder: ClientBuilder, group: &str, topic: Option<&
 
 fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     let GroupDescription { group, state, members, .. } = described;
-    let text = format!("{group} is {state}, with {}", output::count(members.len(), "member"));
+    let text = format!("{group} is {state}, with {}", wording::count(members.len(), "member"));
     let assigned = || members.iter().flat_map(|member| &member.partitions).filter(|(_, list)| !list.is_empty());
     let idle = members.iter().filter(|member| member.partitions.iter().all(|(_, list)| list.is_empty())).count();
     let warning = |detail: String, advice: &str| Finding::warning("members", format!("{text}{detail}")).advice(advice);
@@ -121,14 +122,14 @@ fn offsets(
     if known.is_empty() {
         warning(format!("{group} has committed no offset in {topic}")).advice(FIRST_START)
     } else if !deleted.is_empty() {
-        warning(format!("records were deleted before {group} read them, in partitions {}", output::ranges(&deleted)))
+        warning(format!("records were deleted before {group} read them, in partitions {}", wording::ranges(&deleted)))
             .advice(format!("Consumers jump to where auto.offset.reset says, or fail. To read what is left: {reset}"))
     } else if !beyond.is_empty() {
-        warning(format!("the offsets of {group} are beyond the end of partitions {}", output::ranges(&beyond)))
+        warning(format!("the offsets of {group} are beyond the end of partitions {}", wording::ranges(&beyond)))
             .advice(format!("Consumers jump to where auto.offset.reset says, or fail. To read what is there: {reset}"))
     } else if lag == 0 {
         Finding::ok("offsets", format!("{group} has read all of {topic}; to read it again, run {reset}"))
     } else {
-        Finding::ok("offsets", format!("{group} is {} behind in {topic}", output::count(lag, "offset")))
+        Finding::ok("offsets", format!("{group} is {} behind in {topic}", wording::count(lag, "offset")))
     }
 }

@@ -13,11 +13,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_client::{ClientBuilder, Prober};
+use highwater_common::{units, wording};
 
 use self::finding::{Finding, Outcome};
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{acl, output, units};
+use crate::{acl, output};
 
 /// Arguments of `doctor`.
 #[derive(clap::Args, Clone, Debug)]
@@ -54,7 +55,7 @@ pub(crate) async fn run(arguments: DoctorArguments) -> Result<(), Failure> {
     }
     match problems {
         0 => Ok(()),
-        count => Err(Failure::Unhealthy(format!("found {}", output::count(count, "problem")))),
+        count => Err(Failure::Unhealthy(format!("found {}", wording::count(count, "problem")))),
     }
 }
 

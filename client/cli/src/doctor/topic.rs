@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use highwater_client::admin::Operation;
 use highwater_client::suggestion;
 use highwater_client::{Error, ErrorCode, Prober};
+use highwater_common::wording;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
 use highwater_protocol::message::fetch_response::PartitionData;
@@ -20,7 +21,7 @@ use super::address::Reached;
 use super::brokers::Brokers;
 use super::denied;
 use super::finding::Finding;
-use crate::{acl, output};
+use crate::acl;
 
 /// The last version of Fetch that names topics.
 const FETCH_BY_NAME: i16 = 12;
@@ -45,7 +46,7 @@ pub(super) async fn examine(
             return Logs::new();
         }
     };
-    findings.push(Finding::ok("topic", format!("{name} has {}", output::count(topic.partitions.len(), "partition"))));
+    findings.push(Finding::ok("topic", format!("{name} has {}", wording::count(topic.partitions.len(), "partition"))));
     let mut led: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
     topic.partitions.iter().for_each(|one| led.entry(one.leader_id).or_default().push(one.partition_index));
     led.values_mut().for_each(|partitions| partitions.sort_unstable());
@@ -107,7 +108,7 @@ async fn find(prober: &Prober, first: &Reached, name: &str) -> Result<MetadataRe
 
 fn leaders(led: &BTreeMap<i32, Vec<i32>>, brokers: &Brokers) -> Vec<Finding> {
     let problem = |(leader, partitions): (&i32, &Vec<i32>)| {
-        let partitions = output::ranges(partitions);
+        let partitions = wording::ranges(partitions);
         if *leader < 0 {
             let text = format!("no broker leads partitions {partitions}");
             return Finding::problem("leaders", text).advice("See `highwater cluster health`");
@@ -150,7 +151,7 @@ fn failures(prober: &Prober, name: &str, failed: &[PartitionData]) -> Vec<Findin
     failed.iter().for_each(|one| by_code.entry(one.error_code).or_default().push(one.partition_index));
     let problem = |(code, partitions): (i16, Vec<i32>)| match ErrorCode::from_number(code) {
         ErrorCode::TopicAuthorizationFailed => denied(prober, &format!("topic:{name}")),
-        code => Finding::problem("records", format!("cannot read partitions {}: {code}", output::ranges(&partitions)))
+        code => Finding::problem("records", format!("cannot read partitions {}: {code}", wording::ranges(&partitions)))
             .advice("Try again, in case a leader has just changed; then see `highwater cluster health`"),
     };
     by_code.into_iter().map(problem).collect()
@@ -163,11 +164,11 @@ fn records(name: &str, read: &[PartitionData]) -> Finding {
     let offsets = read.iter().map(span).fold(0, i64::saturating_add);
     if !held.is_empty() {
         let text =
-            format!("consumers of committed records wait for a transaction in partitions {}", output::ranges(&held));
+            format!("consumers of committed records wait for a transaction in partitions {}", wording::ranges(&held));
         let advice = format!("If that lasts, see `highwater txn list --topic {}`", acl::quoted(name));
         Finding::warning("records", text).advice(advice)
     } else if offsets > 0 {
-        Finding::ok("records", format!("{name} has {} to read", output::count(offsets, "offset")))
+        Finding::ok("records", format!("{name} has {} to read", wording::count(offsets, "offset")))
     } else if read.iter().any(|one| one.high_watermark > 0) {
         Finding::warning("records", format!("all records of {name} were deleted, by retention or a trim"))
     } else {

@@ -111,11 +111,11 @@ mod tests {
 
     use bytes::Bytes;
     use highwater_client::Header;
+    use highwater_common::record::CliRecord;
     use proptest::prelude::*;
 
     use super::*;
-    use crate::record::CliRecord;
-    use crate::record::tests::records;
+    use crate::any_record::records;
 
     fn record() -> CliRecord {
         CliRecord {

@@ -6,13 +6,13 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use highwater_client::Header;
+use highwater_common::record::CliRecord;
 use jiff::fmt::strtime;
 use jiff::tz::TimeZone;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Coding, Format, Number, Part, Piece, Width};
-use crate::record::CliRecord;
 
 /// The largest key, value or topic name.
 const MAX_BYTES: usize = 256 << 20;

@@ -3,12 +3,12 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use highwater_common::record::CliRecord;
 use jiff::Timestamp;
 use jiff::fmt::strtime;
 use jiff::tz::TimeZone;
 
 use super::{Attribute, Coding, Format, Number, Part, Piece, Width};
-use crate::record::CliRecord;
 
 impl Format {
     /// Appends a record to `out`; `count` is the value of `%i`. After an error, `out` may contain a part of the record.

@@ -4,8 +4,10 @@
 
 mod dashboard;
 
+use highwater_common::units;
+
 use crate::failure::Failure;
-use crate::{output, units};
+use crate::output;
 
 /// The most nodes of a compose file, which all run on one host.
 const MAX_CONTAINERS: u16 = 9;

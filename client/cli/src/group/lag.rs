@@ -7,12 +7,13 @@ use std::time::Duration;
 use futures_util::{StreamExt, stream};
 use highwater_client::admin::CommittedOffset;
 use highwater_client::{Client, Error, StartFrom};
+use highwater_common::{units, wording};
 use serde_json::json;
 
 use super::tails::Tails;
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{output, units};
+use crate::output;
 
 /// Groups whose offsets are requested at the same time.
 const CONCURRENT_REQUESTS: usize = 16;
@@ -86,8 +87,8 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
     let details = details
         .iter()
         .filter(|(count, _)| *count > 0)
-        .map(|(count, why)| format!(", {} {why}", output::count(*count, "partition")));
-    output::line(&format!("{} behind{}", output::count(records, "record"), details.collect::<String>()))
+        .map(|(count, why)| format!(", {} {why}", wording::count(*count, "partition")));
+    output::line(&format!("{} behind{}", wording::count(records, "record"), details.collect::<String>()))
 }
 
 async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
@@ -116,7 +117,7 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
     let row = |(group, partitions, sum): &(&highwater_client::admin::GroupListing, usize, TotalLag)| {
         let unknown = match sum.unknown {
             0 => String::new(),
-            count => format!(" (unknown in {})", output::count(count, "partition")),
+            count => format!(" (unknown in {})", wording::count(count, "partition")),
         };
         vec![group.group.clone(), group.state.clone(), partitions.to_string(), format!("{}{unknown}", sum.records)]
     };

@@ -12,7 +12,6 @@ use std::time::Duration;
 use highwater_client::admin::{Admin, GroupListing};
 
 use crate::failure::Failure;
-pub(crate) use reset::new_offsets;
 
 /// How long to wait for other brokers to take over the groups of a lost one.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -2,13 +2,14 @@
 
 use highwater_client::ErrorCode;
 use highwater_client::admin::{Admin, CommittedOffset};
+use highwater_common::offsets::{OffsetSpec, reset_offsets};
+use highwater_common::partitions::Partitions;
+use highwater_common::wording;
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::GroupName;
-use crate::offsets::{OffsetSpec, resolve};
-use crate::partitions::Partitions;
 use crate::{confirm, now_ms, output};
 
 /// Arguments of `group reset`.
@@ -73,7 +74,7 @@ fn offset(text: &str) -> Result<OffsetSpec, String> {
 async fn check_no_members(admin: &Admin, group: &str) -> Result<(), Failure> {
     match admin.describe_group(group).await {
         Ok(found) if !found.members.is_empty() => {
-            let members = output::count(found.members.len(), "member");
+            let members = wording::count(found.members.len(), "member");
             Err(Failure::error(format!(
                 "group {group} is {} and has {members}: stop all its consumers first",
                 found.state
@@ -82,26 +83,6 @@ async fn check_no_members(admin: &Admin, group: &str) -> Result<(), Failure> {
         Err(error) if error.code() != Some(ErrorCode::GroupIdNotFound) => Err(error.into()),
         _ => Ok(()),
     }
-}
-
-/// Returns the offset that `to` stands for in some partitions of a topic, or in all.
-pub(crate) async fn new_offsets(
-    admin: &Admin,
-    name: &str,
-    partitions: Option<&Partitions>,
-    to: OffsetSpec,
-) -> Result<Vec<CommittedOffset>, Failure> {
-    let topic = admin.describe_topic(name).await?;
-    let all = || topic.partitions.iter().map(|partition| partition.index).collect();
-    let partitions: Vec<i32> = partitions.map_or_else(all, |chosen| chosen.0.clone());
-    let resolved = resolve(admin, name, &partitions, [to, OffsetSpec::End]).await?;
-    let mut new = Vec::new();
-    for (partition, offsets) in partitions.into_iter().zip(resolved) {
-        let [offset, end] = offsets?;
-        // After the end of the log, the group would be out of range and might read everything again.
-        new.push(CommittedOffset { topic: name.to_owned(), partition, offset: offset.min(end) });
-    }
-    Ok(new)
 }
 
 /// Runs `group reset`.
@@ -114,7 +95,7 @@ pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
     let before = admin.group_offsets(arguments.group.get()).await?;
     let mut after = Vec::new();
     for name in arguments.topics.list(&admin, arguments.group.get(), &before).await? {
-        after.extend(new_offsets(&admin, &name, arguments.partitions.as_ref(), arguments.to).await?);
+        after.extend(reset_offsets(&admin, &name, arguments.partitions.as_ref(), arguments.to).await?);
     }
     let mut rows = Vec::new();
     for one in &after {

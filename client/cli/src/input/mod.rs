@@ -7,11 +7,11 @@ use std::io::{BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;
 
 use bytes::Bytes;
+use highwater_common::json::InputObject;
+use highwater_common::record::CliRecord;
 
 use crate::failure::Failure;
 use crate::format::InputFormat;
-use crate::json::InputObject;
-use crate::record::CliRecord;
 
 /// The largest line and the largest raw file.
 const MAX_BYTES: u64 = 256 << 20;
@@ -215,7 +215,11 @@ fn explain(error: &serde_json::Error) -> String {
 mod tests {
     use std::io::Cursor;
 
+    use highwater_common::json;
+    use proptest::prelude::*;
+
     use super::*;
+    use crate::any_record::records;
 
     fn check(layout: Layout, text: &str, expected: &[&str]) {
         let source = Box::new(Cursor::new(text.as_bytes().to_vec()));
@@ -254,5 +258,15 @@ mod tests {
         assert!(input.next().expect("a record").is_some());
         let error = input.next().expect_err("a number");
         assert_eq!(error.to_string(), "record 2 of test: expected a JSON object, found '7'");
+    }
+
+    proptest! {
+        #[test]
+        fn records_written_as_json_are_read_again(record in records(), is_pretty: bool) {
+            let mut out = Vec::new();
+            json::write(&record, is_pretty, &mut out).expect("writes");
+            let object: InputObject = serde_json::from_slice(&out).expect("reads");
+            prop_assert_eq!(object.into_record(), Ok(record));
+        }
     }
 }

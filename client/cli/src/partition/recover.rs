@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use highwater_client::admin::{Admin, NodeChange, ReplicaFault};
 use highwater_client::{ErrorCode, Kind, Partition, TopicPartition};
+use highwater_common::silence::PATIENCE;
+use highwater_common::units;
 
 use super::recovery_plan::{Action, RecoveryPlan, Remains, Replica};
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::silence::PATIENCE;
-use crate::{confirm, output, units};
+use crate::{confirm, output};
 
 /// Number of partitions in one request.
 const AT_A_TIME: usize = 100;

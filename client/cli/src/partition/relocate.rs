@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use highwater_client::TopicPartition;
 use highwater_client::admin::Admin;
+use highwater_common::units;
 use serde_json::json;
 use tokio::time::Instant;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::output;
 use crate::racks::Racks;
-use crate::{output, units};
 
 /// How often a move is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

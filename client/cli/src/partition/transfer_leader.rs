@@ -1,11 +1,12 @@
 //! `partition transfer-leader`: changes the leader of a partition.
 
 use highwater_client::{Partition, TopicPartition};
+use highwater_common::units;
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{output, units};
+use crate::output;
 
 /// Arguments of `partition transfer-leader`.
 #[derive(clap::Args, Clone, Debug)]

@@ -10,6 +10,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{Acks, Client, Compression, Delivery, Error, ErrorCode, Header, Producer};
+use highwater_common::record::CliRecord;
+use highwater_common::{units, wording};
 use serde_json::json;
 use tokio::sync::mpsc;
 use topics::{Source, Topics};
@@ -18,9 +20,8 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::format::{Format, InputFormat};
 use crate::input::{self, Input, Layout};
+use crate::output;
 use crate::progress::{Line, Progress};
-use crate::record::CliRecord;
-use crate::{output, units};
 
 /// The most records that wait for acknowledgement. The producer limits their bytes.
 const MAX_PENDING: usize = 100_000;
@@ -299,12 +300,12 @@ struct Report {
 impl Report {
     fn text(&self, topic: &str) -> String {
         let target = if topic == OWN_TOPIC { String::new() } else { format!(" to {topic}") };
-        format!("produced {}{target}", output::count(self.written, "record"))
+        format!("produced {}{target}", wording::count(self.written, "record"))
     }
 
     /// Returns the result of the command. The arguments were valid, so a failed record is never a usage error.
     fn result(self) -> Result<(), Failure> {
-        let text = format!("{} failed", output::count(self.failed, "record"));
+        let text = format!("{} failed", wording::count(self.failed, "record"));
         match self.first.map(|error| error.code()) {
             None => Ok(()),
             Some(Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)) => {
@@ -338,7 +339,7 @@ impl DelayReporter {
         let (records, cause) = self.producer.unacknowledged();
         let code = cause.as_ref().and_then(Error::code);
         if self.reported.replace(code) != Some(code) {
-            let records = output::count(u64::try_from(records).unwrap_or(u64::MAX), "record");
+            let records = wording::count(u64::try_from(records).unwrap_or(u64::MAX), "record");
             let cause = cause.map_or_else(|| "no response yet".to_owned(), |cause| cause.to_string());
             self.progress.say(&format!("highwater: retrying, {records} not acknowledged: {cause}"));
         }

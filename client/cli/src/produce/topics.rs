@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use highwater_client::admin::{Admin, ConfigResource, NewTopic};
 use highwater_client::{Error, ErrorCode};
+use highwater_common::record::CliRecord;
+use highwater_common::wording;
 use tokio::time::Instant;
 
 use crate::failure::Failure;
-use crate::output;
-use crate::record::CliRecord;
 
 /// How long to wait until a broker knows all partitions of a new topic.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -138,7 +138,7 @@ async fn wait_for_partitions(admin: &Admin, topic: &str, needed: i32) -> Result<
             _ if Instant::now() >= deadline => {
                 return Err(Failure::TimedOut(format!(
                     "topic {topic} does not have {} after {CREATE_TIMEOUT:?}",
-                    output::count(needed, "partition")
+                    wording::count(needed, "partition")
                 )));
             }
             _ => tokio::time::sleep(CREATE_POLL_INTERVAL).await,

@@ -1,11 +1,12 @@
 //! `topic add-partitions`: adds partitions to a topic.
 
+use highwater_common::{units, wording};
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::TopicName;
-use crate::{output, units};
+use crate::output;
 
 /// Arguments of `topic add-partitions`.
 #[derive(clap::Args, Clone, Debug)]
@@ -47,7 +48,7 @@ pub(super) async fn run(arguments: AddPartitionsArguments) -> Result<(), Failure
     let sentence = format!(
         "{name} {} {}",
         if arguments.dry_run { "could have" } else { "has" },
-        output::count(total, "partition")
+        wording::count(total, "partition")
     );
     output::changed(arguments.json, &object, &sentence)
 }

@@ -2,13 +2,14 @@
 
 use highwater_client::ErrorCode;
 use highwater_client::admin::{Admin, NewTopic};
+use highwater_common::units;
 use serde_json::json;
 
 use super::setting;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::TopicNames;
-use crate::{output, units};
+use crate::output;
 
 /// Arguments of `topic create`.
 #[derive(clap::Args, Clone, Debug)]

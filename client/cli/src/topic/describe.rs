@@ -2,6 +2,8 @@
 
 use highwater_client::admin::{ConfigEntry, ConfigResource};
 use highwater_client::{Client, Partition, Topic};
+use highwater_common::offsets::OffsetSpec;
+use highwater_common::wording;
 use serde_json::{Value, json};
 
 use super::list::replicas;
@@ -9,7 +11,6 @@ use super::offsets::{PartitionOffsets, ends};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::TopicNames;
-use crate::offsets::OffsetSpec;
 use crate::{output, settings};
 
 /// Arguments of `topic describe`.
@@ -98,8 +99,8 @@ impl TopicDescription {
     }
 
     fn print(&self) -> Result<(), Failure> {
-        let partitions = output::count(self.topic.partitions.len(), "partition");
-        let replicas = output::count(replicas(&self.topic), "replica");
+        let partitions = wording::count(self.topic.partitions.len(), "partition");
+        let replicas = wording::count(replicas(&self.topic), "replica");
         output::line(&format!("{}: {partitions}, {replicas}", self.topic.name))?;
         if self.partitions.is_some() {
             let row = |(partition, ends): (&Partition, &PartitionOffsets)| {

@@ -5,12 +5,13 @@ use std::collections::HashMap;
 
 use highwater_client::Topic;
 use highwater_client::admin::Admin;
+use highwater_common::units;
 use regex::Regex;
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
-use crate::{output, units};
+use crate::output;
 
 /// Arguments of `topic list`.
 #[derive(clap::Args, Clone, Debug)]

@@ -11,8 +11,9 @@ mod trim;
 
 pub(crate) use list::{ListArguments, run as list};
 
+use highwater_common::units;
+
 use crate::failure::Failure;
-use crate::units;
 
 /// Commands for topics.
 #[derive(clap::Subcommand, Clone, Debug)]

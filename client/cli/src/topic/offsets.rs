@@ -1,13 +1,13 @@
 //! `topic offsets`: shows the first and last offsets of partitions.
 
 use highwater_client::Client;
+use highwater_common::offsets::{OffsetSpec, resolve};
+use highwater_common::partitions::Partitions;
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::TopicNames;
-use crate::offsets::{OffsetSpec, resolve};
-use crate::partitions::Partitions;
 use crate::{now_ms, output};
 
 /// Arguments of `topic offsets`.

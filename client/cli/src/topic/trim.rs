@@ -1,12 +1,13 @@
 //! `topic trim`: deletes the oldest records of a topic, with Kafka's DeleteRecords.
 
+use highwater_common::offsets::{OffsetSpec, resolve};
+use highwater_common::partitions::Partitions;
+use highwater_common::wording;
 use serde_json::json;
 
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::TopicName;
-use crate::offsets::{OffsetSpec, resolve};
-use crate::partitions::Partitions;
 use crate::{confirm, now_ms, output};
 
 /// Arguments of `topic trim`.
@@ -64,7 +65,7 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
         output::table(&["PARTITION", "LOG-START"], &rows)?;
     }
     if failed > 0 {
-        return Err(Failure::Error(format!("failed to trim {}", output::count(failed, "partition"))));
+        return Err(Failure::Error(format!("failed to trim {}", wording::count(failed, "partition"))));
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! `user create`: creates users with a password.
 
 use highwater_client::ErrorCode;
+use highwater_common::user_name;
 
 use super::NewPassword;
 use crate::acl;
@@ -13,20 +14,10 @@ pub struct CreateArguments {
     #[command(flatten)]
     connect: Connect,
     /// Names of users.
-    #[arg(required = true, value_name = "USER", value_parser = new_user)]
+    #[arg(required = true, value_name = "USER", value_parser = user_name::parse)]
     users: Vec<String>,
     #[command(flatten)]
     password: NewPassword,
-}
-
-/// Checks the name of a new user. In ACLs, `User:` before a name means nothing, and `*` means all users.
-pub(crate) fn new_user(name: &str) -> Result<String, String> {
-    match name {
-        "" => Err("the name is empty".to_owned()),
-        "*" => Err("it stands for all users: choose another name".to_owned()),
-        _ if name.starts_with("User:") => Err("leave out User:".to_owned()),
-        _ => Ok(name.to_owned()),
-    }
 }
 
 /// Runs `user create`.

@@ -14,7 +14,6 @@ use serde_json::json;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output;
-pub(crate) use create::new_user;
 use show::Style;
 
 /// Commands for users.

@@ -10,20 +10,20 @@ use highwater_client::admin::ClusterDescription;
 use highwater_client::{Broker, Client};
 use tokio::time::{sleep, timeout};
 
-use crate::failure::Failure;
+use crate::wording;
 
 /// A broker that takes longer to answer a small request is silent.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(3);
+pub const PATIENCE: Duration = Duration::from_secs(3);
 /// How long [`first_answer`] waits for a broker before it asks the next one, too.
 const ASK_NEXT: Duration = Duration::from_millis(500);
 
 /// Returns the word for the state of a broker.
-pub(crate) fn state(is_silent: bool) -> &'static str {
+pub fn state(is_silent: bool) -> &'static str {
     if is_silent { "silent" } else { "alive" }
 }
 
 /// Returns the brokers that are fenced or do not answer, each with the reason.
-pub(crate) async fn silent_brokers(client: &Client, cluster: &ClusterDescription) -> BTreeMap<i32, String> {
+pub async fn silent_brokers(client: &Client, cluster: &ClusterDescription) -> BTreeMap<i32, String> {
     let ask = |broker: &Broker| {
         let (id, address, is_fenced) = (broker.id, broker.address(), cluster.fenced.contains(&broker.id));
         async move {
@@ -44,17 +44,17 @@ pub(crate) async fn silent_brokers(client: &Client, cluster: &ClusterDescription
 pub(crate) async fn first_answer<T, F: Future<Output = highwater_client::Result<T>>>(
     within: Duration,
     ask: impl Fn() -> F,
-) -> Result<T, Failure> {
+) -> Result<T, String> {
     let asking = async {
         let mut attempts = FuturesUnordered::new();
         loop {
             attempts.push(ask());
             tokio::select! {
-                Some(answer) = attempts.next() => return Ok(answer?),
+                Some(answer) = attempts.next() => return answer.map_err(|error| wording::client_error(&error)),
                 () = sleep(ASK_NEXT) => {}
             }
         }
     };
-    let late = |_| Err(Failure::TimedOut(format!("no broker answered within {within:?}")));
+    let late = |_| Err(format!("no broker answered within {within:?}"));
     timeout(within, asking).await.unwrap_or_else(late)
 }

@@ -7,7 +7,7 @@ use highwater_client::{Partition, Topic};
 
 use super::causes::Symptoms;
 use super::{Cause, Problem};
-use crate::output;
+use crate::wording;
 
 /// What the nodes say about such problems. Apache Kafka and older releases say nothing.
 #[derive(Default)]
@@ -53,7 +53,7 @@ impl Symptoms {
         };
         let all = self.topics.iter().flat_map(|topic| topic.partitions.iter().flat_map(|one| brokers_of(topic, one)));
         let brokers: Vec<i32> = all.collect::<BTreeSet<i32>>().into_iter().collect();
-        let named = format!("broker{} {}", if brokers.len() == 1 { "" } else { "s" }, output::ranges(&brokers));
+        let named = format!("broker{} {}", if brokers.len() == 1 { "" } else { "s" }, wording::ranges(&brokers));
 
         let (kind, cause, symptom, advice) = match fault {
             ReplicaFault::Conflict => (

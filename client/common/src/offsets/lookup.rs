@@ -1,19 +1,19 @@
 //! Looks up the offsets that a [`OffsetSpec`] stands for in each partition.
 
-use highwater_client::admin::Admin;
+use highwater_client::admin::{Admin, CommittedOffset};
 use highwater_client::{Error, StartFrom};
 
 use super::OffsetSpec;
-use crate::failure::Failure;
+use crate::partitions::Partitions;
 
 /// Returns the offsets of `specs` in each partition. A partition without a leader is an error of its own. Only [`OffsetSpec::At`] may lie
 /// after the end of the log: a range may wait for records there.
-pub(crate) async fn resolve<const N: usize>(
+pub async fn resolve<const N: usize>(
     admin: &Admin,
     topic: &str,
     partitions: &[i32],
     specs: [OffsetSpec; N],
-) -> Result<Vec<Result<[i64; N], Error>>, Failure> {
+) -> Result<Vec<Result<[i64; N], Error>>, Error> {
     let times = specs.map(|spec| match spec {
         OffsetSpec::Time(time) => StartFrom::Timestamp(time),
         // Answered by the client itself, without a request.
@@ -42,4 +42,24 @@ pub(crate) async fn resolve<const N: usize>(
         }))
     });
     Ok(resolved.collect())
+}
+
+/// Returns the offsets that a reset of a group to `to` commits in some partitions of a topic, or in all.
+pub async fn reset_offsets(
+    admin: &Admin,
+    name: &str,
+    partitions: Option<&Partitions>,
+    to: OffsetSpec,
+) -> Result<Vec<CommittedOffset>, Error> {
+    let topic = admin.describe_topic(name).await?;
+    let all = || topic.partitions.iter().map(|partition| partition.index).collect();
+    let partitions: Vec<i32> = partitions.map_or_else(all, |chosen| chosen.0.clone());
+    let resolved = resolve(admin, name, &partitions, [to, OffsetSpec::End]).await?;
+    let mut new = Vec::new();
+    for (partition, offsets) in partitions.into_iter().zip(resolved) {
+        let [offset, end] = offsets?;
+        // After the end of the log, the group would be out of range and might read everything again.
+        new.push(CommittedOffset { topic: name.to_owned(), partition, offset: offset.min(end) });
+    }
+    Ok(new)
 }

@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use highwater_client::Header;
-pub(crate) use read::InputObject;
+pub use read::InputObject;
 use serde::Serialize;
 
 use crate::record::CliRecord;
@@ -49,7 +49,7 @@ struct OutputHeader {
 }
 
 /// Appends the object and a line feed.
-pub(crate) fn write(record: &CliRecord, is_pretty: bool, out: &mut Vec<u8>) -> Result<(), String> {
+pub fn write(record: &CliRecord, is_pretty: bool, out: &mut Vec<u8>) -> Result<(), String> {
     let object = OutputObject::from(record);
     let written = if is_pretty {
         serde_json::to_writer_pretty(&mut *out, &object)
@@ -96,14 +96,7 @@ fn text(bytes: Option<&Bytes>) -> (Text, Option<String>) {
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-
     use super::*;
-    use crate::record::tests::records;
-
-    fn read(text: &[u8]) -> Result<CliRecord, String> {
-        serde_json::from_slice::<InputObject>(text).map_err(|error| error.to_string())?.into_record()
-    }
 
     #[test]
     fn fields_have_kafkas_names_and_order() {
@@ -120,14 +113,5 @@ mod tests {
         write(&record, false, &mut out).expect("writes");
         let expected = r#"{"topic":"t","partition":1,"offset":1152921504606846976,"timestamp":5,"key":null,"value_base64":"/w==","headers":[{"key":"h","value":null}]}"#;
         assert_eq!(String::from_utf8(out).expect("text"), format!("{expected}\n"));
-    }
-
-    proptest! {
-        #[test]
-        fn written_records_are_read_again(record in records(), is_pretty: bool) {
-            let mut out = Vec::new();
-            write(&record, is_pretty, &mut out).expect("writes");
-            prop_assert_eq!(read(&out), Ok(record));
-        }
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// Returns a parser for whole numbers from `min` on.
-pub(crate) fn number<T: TryFrom<i128>>(min: i128) -> impl Fn(&str) -> Result<T, String> + Clone {
+pub fn number<T: TryFrom<i128>>(min: i128) -> impl Fn(&str) -> Result<T, String> + Clone {
     move |text| {
         let number = text.parse::<i128>().ok().filter(|number| *number >= min);
         let number = number.ok_or_else(|| format!("must be an integer of at least {min}"))?;
@@ -12,13 +12,13 @@ pub(crate) fn number<T: TryFrom<i128>>(min: i128) -> impl Fn(&str) -> Result<T, 
 }
 
 /// Parses a duration: a number with `ms`, `s`, `m`, `h` or `d`. A number alone is in seconds.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+pub fn duration(text: &str) -> Result<Duration, String> {
     let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     span(if is_number { format!("{text}s") } else { text.to_owned() }.as_str())
 }
 
 /// Parses a duration that must have a unit.
-pub(crate) fn span(text: &str) -> Result<Duration, String> {
+pub fn span(text: &str) -> Result<Duration, String> {
     let wrong = || format!("{text} is not a duration: write a number and ms, s, m, h or d, as in 30s");
     let (number, unit) = parts(text).ok_or_else(wrong)?;
     if text.ends_with('M') && unit == "m" {
@@ -38,7 +38,7 @@ pub(crate) fn span(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses a size: a number of bytes, or with `k`, `m`, `g` or `t`, each 1024 times the one before.
-pub(crate) fn size(text: &str) -> Result<usize, String> {
+pub fn size(text: &str) -> Result<usize, String> {
     let wrong =
         || format!("{text} is not a size: write a number and optionally KiB, MiB, GiB or TiB, as in 64k or 10GiB");
     let (number, unit) = parts(text).ok_or_else(wrong)?;
@@ -62,7 +62,7 @@ fn parts(text: &str) -> Option<(u64, String)> {
 
 /// Converts the value of a setting. If the setting's name ends with `.ms`, `.bytes` or `.throttled.rate`, the value may have a unit, as in `7d` or `10GiB`.
 /// The broker checks everything else.
-pub(crate) fn setting(name: &str, value: &str) -> Result<String, String> {
+pub fn setting(name: &str, value: &str) -> Result<String, String> {
     let value = value.trim();
     let has_unit = value.starts_with(|first: char| first.is_ascii_digit()) && value.ends_with(char::is_alphabetic);
     let named = |error: String| format!("{name}: {error}");
@@ -76,7 +76,7 @@ pub(crate) fn setting(name: &str, value: &str) -> Result<String, String> {
 }
 
 /// Formats a size with one decimal, in the largest unit that is not larger than the size.
-pub(crate) fn human_size(bytes: i64) -> String {
+pub fn human_size(bytes: i64) -> String {
     /// The name of each power of 1024.
     const UNITS: [&str; 6] = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
     let bytes = bytes.max(0);
@@ -87,7 +87,7 @@ pub(crate) fn human_size(bytes: i64) -> String {
 }
 
 /// Parses a rate: a number, optionally followed by `/s`.
-pub(crate) fn rate(text: &str) -> Result<f64, String> {
+pub fn rate(text: &str) -> Result<f64, String> {
     let number: Result<f64, _> = text.strip_suffix("/s").unwrap_or(text).parse();
     match number {
         Ok(number) if number.is_finite() && number > 0.0 => Ok(number),

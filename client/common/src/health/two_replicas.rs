@@ -2,7 +2,7 @@
 
 use highwater_client::Topic;
 
-use crate::output;
+use crate::wording;
 
 /// Returns a warning for each such topic.
 pub(super) fn warnings(topics: &[Topic], brokers: usize) -> Vec<String> {
@@ -14,7 +14,7 @@ pub(super) fn warnings(topics: &[Topic], brokers: usize) -> Vec<String> {
         } else {
             format!("give each a third, as with `highwater partition move {name} {index} --to A,B,C`")
         };
-        let partitions = output::count(of_two.len(), "partition");
+        let partitions = wording::count(of_two.len(), "partition");
         Some(format!("{name} has two replicas of {partitions}, and needs both, so no node may stop: {advice}"))
     };
     topics.iter().filter(|topic| topic.is_internal).filter_map(warning).collect()

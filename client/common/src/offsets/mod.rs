@@ -11,14 +11,14 @@ use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 
 use crate::units;
-pub(crate) use lookup::resolve;
+pub use lookup::{reset_offsets, resolve};
 
 /// Numbers of 13 digits or more are milliseconds, smaller ones are seconds.
 const MILLISECONDS_FROM: i64 = 1_000_000_000_000;
 
 /// An offset of a partition, by number, relative to an end of the log, or by time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum OffsetSpec {
+pub enum OffsetSpec {
     /// The offset of the first record.
     Start,
     /// The offset after the last record.
@@ -35,14 +35,14 @@ pub(crate) enum OffsetSpec {
 
 /// The records to read. Without an end, later records are awaited.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct OffsetRange {
-    pub(crate) begin: OffsetSpec,
-    pub(crate) end: Option<OffsetSpec>,
+pub struct OffsetRange {
+    pub begin: OffsetSpec,
+    pub end: Option<OffsetSpec>,
 }
 
 impl OffsetRange {
     /// Parses a range; `@-1h` counts from `now_ms`.
-    pub(crate) fn parse(text: &str, now_ms: i64) -> Result<Self, String> {
+    pub fn parse(text: &str, now_ms: i64) -> Result<Self, String> {
         let range = Self::parse_ends(text, now_ms)?;
         if range.is_reversed() {
             return Err(format!("{text} ends before it begins: write BEGIN:END, as in 3:5"));
@@ -83,7 +83,7 @@ impl OffsetRange {
 
 impl OffsetSpec {
     /// Parses one end of a range.
-    pub(crate) fn parse(text: &str, now_ms: i64) -> Result<Self, String> {
+    pub fn parse(text: &str, now_ms: i64) -> Result<Self, String> {
         match OffsetRange::parse(text, now_ms)? {
             OffsetRange { begin, end: None } if !text.starts_with("e@") && !text.ends_with(':') => Ok(begin),
             _ => Err(format!("{text} is a range: write a single offset or time, as in 42, end or @-1h")),
@@ -132,7 +132,7 @@ fn time_range(text: &str, now_ms: i64) -> Result<OffsetRange, String> {
 }
 
 /// Parses a time: how long ago, milliseconds since the epoch, or a date.
-pub(crate) fn instant(text: &str, now_ms: i64) -> Result<i64, String> {
+pub fn instant(text: &str, now_ms: i64) -> Result<i64, String> {
     if let Some(ago) = text.strip_prefix('-') {
         return units::span(ago).map(|ago| now_ms.saturating_sub(milliseconds(ago)));
     }

@@ -7,17 +7,17 @@ use highwater_client::{Compression, ConsumerRecord, Header, Record};
 
 /// A record. Fields that the input of `produce` does not have are `None`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct CliRecord {
-    pub(crate) topic: Arc<str>,
-    pub(crate) partition: Option<i32>,
-    pub(crate) offset: Option<i64>,
-    pub(crate) leader_epoch: Option<i32>,
-    pub(crate) timestamp: Option<i64>,
-    pub(crate) is_log_append_time: bool,
-    pub(crate) compression: Compression,
-    pub(crate) key: Option<Bytes>,
-    pub(crate) value: Option<Bytes>,
-    pub(crate) headers: Vec<Header>,
+pub struct CliRecord {
+    pub topic: Arc<str>,
+    pub partition: Option<i32>,
+    pub offset: Option<i64>,
+    pub leader_epoch: Option<i32>,
+    pub timestamp: Option<i64>,
+    pub is_log_append_time: bool,
+    pub compression: Compression,
+    pub key: Option<Bytes>,
+    pub value: Option<Bytes>,
+    pub headers: Vec<Header>,
 }
 
 impl From<ConsumerRecord> for CliRecord {
@@ -39,7 +39,7 @@ impl From<ConsumerRecord> for CliRecord {
 
 impl CliRecord {
     /// Converts it for sending. Offset and leader epoch are left out: the broker assigns them.
-    pub(crate) fn into_record(self) -> Record {
+    pub fn into_record(self) -> Record {
         let mut record = Record::new(&*self.topic);
         if let Some(partition) = self.partition {
             record = record.partition(partition);
@@ -60,37 +60,5 @@ impl CliRecord {
             };
         }
         record
-    }
-}
-
-#[cfg(test)]
-pub(crate) mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    /// Null or any bytes.
-    fn bytes() -> impl Strategy<Value = Option<Bytes>> {
-        proptest::option::of(proptest::collection::vec(any::<u8>(), 0..20).prop_map(Bytes::from))
-    }
-
-    fn header() -> impl Strategy<Value = Header> {
-        (bytes(), bytes()).prop_map(|(key, value)| Header { key: key.unwrap_or_default(), value })
-    }
-
-    /// Any record, without the fields that only a broker sets.
-    pub(crate) fn records() -> impl Strategy<Value = CliRecord> {
-        let numbers = (0..i32::MAX, 0..i64::MAX, 0..i64::MAX);
-        let headers = proptest::collection::vec(header(), 0..4);
-        ("[a-z]{1,9}", numbers, bytes(), bytes(), headers).prop_map(|(topic, numbers, key, value, headers)| CliRecord {
-            topic: Arc::from(topic),
-            partition: Some(numbers.0),
-            offset: Some(numbers.1),
-            timestamp: Some(numbers.2),
-            key,
-            value,
-            headers,
-            ..CliRecord::default()
-        })
     }
 }

@@ -17,7 +17,6 @@ use tokio::time::timeout;
 
 use self::causes::Symptoms;
 use self::faults::Faults;
-use crate::failure::Failure;
 use crate::silence::{PATIENCE, first_answer, silent_brokers};
 
 /// The setting with the free disk space that a broker needs to accept records. Apache Kafka does not have it.
@@ -27,7 +26,7 @@ const ENFORCE: &str = "security.enforce";
 /// Time limit for the lists of brokers and partitions.
 const LISTS_WITHIN: Duration = Duration::from_secs(5);
 /// How long before a certificate expires the broker is named.
-pub(crate) const EXPIRY_NOTICE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+pub const EXPIRY_NOTICE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The result of [`check`].
 #[derive(Clone, Default, Debug, serde::Serialize)]
@@ -89,7 +88,7 @@ impl std::fmt::Display for Problem {
 
 impl Health {
     /// Returns the health of a cluster that cannot be asked.
-    pub(crate) fn unreachable(reason: String) -> Self {
+    pub fn unreachable(reason: String) -> Self {
         let (kind, advice) = (Cause::Unchecked, "See `highwater doctor`".to_owned());
         let problem = Problem { kind, brokers: Vec::new(), cause: reason, effects: Vec::new(), advice };
         Self { problems: vec![problem], warnings: Vec::new() }
@@ -98,10 +97,10 @@ impl Health {
 
 /// Checks a cluster. This takes milliseconds, and about 3 s while a broker is paused or cut off and not yet fenced.
 pub async fn check(client: &Client) -> Health {
-    examine(client).await.unwrap_or_else(|failure| Health::unreachable(failure.to_string()))
+    examine(client).await.unwrap_or_else(Health::unreachable)
 }
 
-async fn examine(client: &Client) -> Result<Health, Failure> {
+async fn examine(client: &Client) -> Result<Health, String> {
     let admin = client.admin();
     // In this order: with the topics, the client learns the addresses of new brokers.
     let topics = first_answer(LISTS_WITHIN, || admin.list_topics()).await?;

@@ -19,7 +19,7 @@ type RawField = Option<Box<RawValue>>;
 /// The object of a record.
 #[derive(Deserialize, Default)]
 #[serde(deny_unknown_fields, default)]
-pub(crate) struct InputObject {
+pub struct InputObject {
     topic: Option<String>,
     partition: Option<i32>,
     offset: Option<i64>,
@@ -57,7 +57,7 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<RawField, D::Er
 
 impl InputObject {
     /// Converts the object to a record.
-    pub(crate) fn into_record(self) -> Result<CliRecord, String> {
+    pub fn into_record(self) -> Result<CliRecord, String> {
         let is_empty = self.key.is_none() && self.key_base64.is_none() && self.headers.is_none();
         if is_empty && self.value.is_none() && self.value_base64.is_none() {
             return Err("the object has no value: add one, or \"value\": null for a tombstone".to_owned());

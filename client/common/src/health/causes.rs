@@ -7,7 +7,7 @@ use highwater_client::{Kind, Partition, Topic};
 
 use super::faults::Faults;
 use super::{Cause, Problem};
-use crate::output;
+use crate::wording;
 
 /// How many topics, and how many reasons of silent brokers, a problem names.
 const EXAMPLES: usize = 3;
@@ -46,7 +46,7 @@ impl Symptoms {
             (id, reason) if brokers.len() == 1 => (format!("broker {id} is silent ({reason})"), "it"),
             _ => {
                 let reasons = self.silent.iter().map(|(id, reason)| format!("{id}: {reason}"));
-                (format!("brokers {} are silent ({})", output::ranges(&brokers), examples(reasons, "; ")), "them")
+                (format!("brokers {} are silent ({})", wording::ranges(&brokers), examples(reasons, "; ")), "them")
             }
         };
         let no_controller = self.lacks_controller().then(|| "the cluster has no controller".to_owned());
@@ -107,7 +107,7 @@ impl Symptoms {
         let cause = match brokers[..] {
             [] => return None,
             [id] => format!("broker {id} is behind"),
-            _ => format!("brokers {} are behind", output::ranges(&brokers)),
+            _ => format!("brokers {} are behind", wording::ranges(&brokers)),
         };
         let advice = if self.full.iter().flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
             "Replicas go offline on a full disk, and are copied again once it has room"
@@ -184,7 +184,7 @@ impl Symptoms {
         let mut found: Vec<(&Topic, Vec<i32>)> = self.topics.iter().map(|topic| (topic, indices(topic))).collect();
         found.retain(|(_, indices)| !indices.is_empty());
         found.sort_by_key(|(topic, _)| topic.is_internal);
-        let named = found.iter().map(|(topic, indices)| format!("{} {}", topic.name, output::ranges(indices)));
+        let named = found.iter().map(|(topic, indices)| format!("{} {}", topic.name, wording::ranges(indices)));
         match found.iter().map(|(_, indices)| indices.len()).sum() {
             0 => None,
             1 => Some(format!("1 partition has {symptom} ({})", examples(named, ", "))),

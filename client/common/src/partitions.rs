@@ -5,11 +5,11 @@ const MAX_COUNT: usize = 100_000;
 
 /// Partition numbers, sorted and without duplicates.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Partitions(pub(crate) Vec<i32>);
+pub struct Partitions(pub Vec<i32>);
 
 impl Partitions {
     /// Parses a list.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, String> {
         let wrong = || format!("{text} is not a list of partitions: write numbers and ranges, as in 0,2,4-6");
         let number = |text: &str| text.trim().parse::<i32>().ok().filter(|number| *number >= 0).ok_or_else(wrong);
         let mut found = Vec::new();

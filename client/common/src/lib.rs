@@ -1,0 +1,18 @@
+//! What the command line and the broker share, so that a command, an HTTP route and the console accept the same input
+//! and do the same with it.
+//!
+//! It knows neither flags nor HTTP, prints nothing, and reaches a cluster only through `highwater-client`. Errors that
+//! are a `String` go straight to a person. It is not a stable API.
+
+#![forbid(unsafe_code)]
+
+pub mod health;
+pub mod json;
+pub mod offsets;
+pub mod partitions;
+pub mod quota_limits;
+pub mod record;
+pub mod silence;
+pub mod units;
+pub mod user_name;
+pub mod wording;
