@@ -4,6 +4,7 @@ use axum::http::header::RETRY_AFTER;
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use highwater_client::Kind;
+use highwater_common::json::http::ParseError;
 use highwater_protocol::error_code::ErrorCode;
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
@@ -92,6 +93,15 @@ impl From<highwater_client::Error> for HttpError {
             _ => ErrorCode::UnknownServerError,
         });
         Self::new(code, error.to_string())
+    }
+}
+
+impl From<ParseError> for HttpError {
+    fn from(error: ParseError) -> Self {
+        match error {
+            ParseError::Invalid(message) => Self::invalid(message),
+            ParseError::TooManyRecords(_) => Self::new(ErrorCode::RecordListTooLarge, error.to_string()),
+        }
     }
 }
 

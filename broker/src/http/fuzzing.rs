@@ -3,24 +3,25 @@
 use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue};
 use bytes::Bytes;
+use highwater_common::position::Position;
 use highwater_protocol::records::record::Record;
 
 use super::body::{encoding, inflate};
 use super::error::HttpError;
 use super::extract::{Charset, Query};
 use super::login::Secret;
+use super::records::body_type::BodyType;
 use super::records::comparison::Comparison;
 use super::records::cursor::Cursor;
 use super::records::filter::Filter;
-use super::records::format::Format;
-use super::records::given::{self, BodyType};
-use super::records::position::Position;
+use super::records::format;
+use super::records::produce::PARSER;
 
 /// Parses the query of a read, and applies its filters to a record.
 pub fn query(text: &str, record: &Record) -> bool {
     let parse = || {
         let query = Query::decode(text)?;
-        Format::of(&query)?;
+        format::of(&query)?;
         query.parse::<Position>("from")?;
         query.parse::<Cursor>("cursor")?;
         Ok::<_, HttpError>(Filter::of(&query)?.matches(record))
@@ -58,10 +59,12 @@ pub fn body(content_type: &[u8], content_encoding: &[u8], body: &Bytes, limit: u
     let parse = || {
         let (body, charset) = (inflate(encoding(&headers)?, body, limit)?, Charset::of(&headers));
         match BodyType::of(&headers)? {
-            BodyType::Json => given::parse_all("t", charset.json_text(&body)?)?.try_for_each(|record| record.map(drop)),
+            BodyType::Json => PARSER
+                .parse_all("t", charset.json_text(&body)?)?
+                .try_for_each(|record| record.map(drop).map_err(HttpError::invalid)),
             BodyType::Lines => body.split(|byte| *byte == b'\n').try_for_each(|line| {
                 let text = charset.json_text(line)?.trim();
-                if text.is_empty() { Ok(()) } else { given::parse("t", text).map(drop) }
+                if text.is_empty() { Ok(()) } else { PARSER.parse("t", text).map(drop).map_err(HttpError::invalid) }
             }),
             BodyType::Value => Ok(()),
         }

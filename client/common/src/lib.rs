@@ -8,8 +8,8 @@
 
 pub mod health;
 pub mod json;
-pub mod offsets;
 pub mod partitions;
+pub mod position;
 pub mod quota_limits;
 pub mod record;
 pub mod silence;

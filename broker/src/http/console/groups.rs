@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt, stream};
 use highwater_client::admin::{Admin, CommittedOffset, GroupDescription, Operation, ResourceType};
-use highwater_common::offsets::{OffsetSpec, reset_offsets};
 use highwater_common::partitions::Partitions;
+use highwater_common::position::{Position, reset_offsets};
 use highwater_common::wording;
 use highwater_core::group::ReportedOffset;
 use highwater_node::Lag;
@@ -160,7 +160,7 @@ async fn new_offsets(
     to: &str,
 ) -> Result<Vec<CommittedOffset>, String> {
     let partitions = partitions.map(Partitions::parse).transpose()?;
-    let to = OffsetSpec::parse(to, jiff::Timestamp::now().as_millisecond())?;
+    let to = Position::parse_argument(to, jiff::Timestamp::now().as_millisecond())?;
     reset_offsets(admin, topic, partitions.as_ref(), to).await.map_err(|error| wording::client_error(&error))
 }
 

@@ -3,13 +3,12 @@
 //! All of them use Kafka's requests, as the caller. The one exception is a search, which reads the local replica if there is
 //! one, and checks rights and quotas itself.
 
+pub(super) mod body_type;
 pub(super) mod comparison;
 pub(super) mod cursor;
 pub(super) mod filter;
 pub(super) mod format;
-pub(super) mod given;
-pub(super) mod position;
-mod produce;
+pub(super) mod produce;
 mod read;
 mod reader;
 mod scan;

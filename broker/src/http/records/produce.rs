@@ -9,6 +9,7 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use highwater_client::{Delivery, Producer, Record};
+use highwater_common::json::http::Parser;
 use highwater_core::controller::image::Topic;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
@@ -16,15 +17,19 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use uuid::Uuid;
 
+use super::body_type::BodyType;
 use super::find_topic;
-use super::given::{self, BodyType, check_count};
 use crate::base::limits::{
-    FEW_HTTP_PRODUCERS, HTTP_BODY_BYTES, HTTP_DELIVERY_TIME, HTTP_PRODUCER_TIME, HTTP_PRODUCERS,
+    FEW_HTTP_PRODUCERS, HTTP_BODY_BYTES, HTTP_DELIVERY_TIME, HTTP_PRODUCER_TIME, HTTP_PRODUCERS, HTTP_RECORD_HEADERS,
+    HTTP_RECORDS,
 };
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, Json, Query, next_piece, whole_body};
+
+/// Parses the records of a write.
+pub(in crate::http) const PARSER: Parser = Parser { max_records: HTTP_RECORDS, max_headers: HTTP_RECORD_HEADERS };
 
 /// `POST …/records`
 pub(super) async fn produce(
@@ -42,8 +47,8 @@ pub(super) async fn produce(
     match body_type {
         BodyType::Json => {
             let body = whole_body(body, HTTP_BODY_BYTES).await?;
-            for record in given::parse_all(&topic.name, charset.json_text(&body)?)? {
-                writer.write(record).await;
+            for record in PARSER.parse_all(&topic.name, charset.json_text(&body)?)? {
+                writer.write(record.map_err(HttpError::invalid)).await;
             }
         }
         BodyType::Lines => {
@@ -98,8 +103,8 @@ impl Writer {
         let of_line = |error: HttpError| HttpError { message: format!("line {number}: {error}"), ..error };
         let text = charset.json_text(line).map_err(of_line)?.trim();
         if !text.is_empty() {
-            check_count(self.deliveries.len() + 1)?;
-            self.write(given::parse(topic, text).map_err(of_line)).await;
+            PARSER.check_count(self.deliveries.len() + 1)?;
+            self.write(PARSER.parse(topic, text).map_err(HttpError::invalid).map_err(of_line)).await;
         }
         Ok(())
     }

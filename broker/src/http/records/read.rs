@@ -8,12 +8,12 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
+use highwater_common::position::Position;
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::Instant;
 
 use super::filter::{self, Filter};
-use super::format::{self, Format};
-use super::position::Position;
+use super::format;
 use super::reader::{self, Located, Reader, TopicPartition};
 use super::scan::{Direction, Scan};
 use crate::base::limits::{
@@ -35,7 +35,7 @@ pub(super) async fn records(
     query: Query,
 ) -> Result<Response, HttpError> {
     query.allow(&[&["from", "max", "wait_ms"], filter::PARAMETERS, format::PARAMETERS, reader::PARAMETERS])?;
-    let (format, from) = (Format::of(&query)?, query.parse("from")?.unwrap_or(Position::Earliest));
+    let (format, from) = (format::of(&query)?, query.parse("from")?.unwrap_or(Position::Earliest));
     let max = query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX);
     let deadline = Instant::now() + Duration::from_millis(query.within("wait_ms", 0..=HTTP_READ_WAIT_MS)?.unwrap_or(0));
     let filter = Arc::new(Filter::of(&query)?);
@@ -68,7 +68,7 @@ pub(super) async fn records(
             let scan = Scan { partition: &partition, range, direction, filter: &filter, max: max - count };
             let scanned = scan.run(chunk, |record| {
                 body.extend((count > 0).then_some(b','));
-                body.extend(format.json(&partition, &record));
+                body.extend(format.json(&partition.topic.name, partition.index, &record));
                 count += 1;
                 body.len() < room
             });

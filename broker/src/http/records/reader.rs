@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use highwater_client::Client;
 use highwater_client::embedded::{AbortedTransactions, BrokerConnection};
+use highwater_common::position::Position;
 use highwater_core::controller::image::Topic;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_node::{FetchWaiter, Partition};
@@ -28,7 +29,6 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::find_topic;
-use super::position::Position;
 use crate::api::records::fetch::aborted_transaction;
 use crate::base::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
 use crate::http::caller::{CLIENT_ID, Caller};
@@ -104,13 +104,7 @@ impl Located {
     /// `at_time` is what a search for the time of the position has found, if it has one.
     fn new(position: Position, log: Range<i64>, at_time: Option<i64>) -> Self {
         let log = log.start..log.end.max(log.start);
-        let offset = match position {
-            Position::Earliest => log.start,
-            Position::Latest => log.end,
-            Position::Offset(offset) => offset,
-            Position::BeforeEnd(count) => (log.end - count).max(log.start),
-            Position::Time(_) => at_time.filter(|offset| *offset >= 0).unwrap_or(log.end),
-        };
+        let offset = position.offset_in(&log, at_time);
         Self { offset, log }
     }
 }

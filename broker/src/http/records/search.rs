@@ -10,13 +10,14 @@ use std::time::{Duration, Instant};
 
 use axum::extract::{Path, State};
 use axum::response::Response;
+use highwater_common::json::http::Format;
+use highwater_common::position::Position;
 use highwater_protocol::error_code::ErrorCode;
 use serde_json::{Value, json};
 
 use super::cursor::Cursor;
 use super::filter::{self, Filter};
-use super::format::{self, Format};
-use super::position::Position;
+use super::format;
 use super::reader::{self, Chunk, Located, Reader, TopicPartition};
 use super::scan::{Direction, Scan};
 use super::{Records, no_topic};
@@ -62,7 +63,7 @@ pub(super) async fn search(
         reader,
         direction,
         filter: Filter::of(&query)?,
-        format: Format::of(&query)?,
+        format: format::of(&query)?,
         max: query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX),
         partitions: Vec::new(),
         events: Events::default(),
@@ -204,7 +205,7 @@ impl Search {
         let (partition, range, max) = (&one.partition, one.left.clone(), self.max - self.matched);
         let scan = Scan { partition, range, direction: self.direction, filter: &self.filter, max };
         let scanned = scan.run(chunk, |record| {
-            let json = self.format.json(partition, &record);
+            let json = self.format.json(&partition.topic.name, partition.index, &record);
             room = room.saturating_sub(json.len());
             one.matches.push_back(Match { offset: record.offset, timestamp: record.timestamp, json });
             room > 0

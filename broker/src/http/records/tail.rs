@@ -15,6 +15,8 @@ use axum::response::Response;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
+use highwater_common::json::http::Format;
+use highwater_common::position::Position;
 use highwater_core::controller::image::{Image, Topic};
 use highwater_protocol::error_code::ErrorCode;
 use serde_json::json;
@@ -22,8 +24,7 @@ use tokio::time::Instant;
 
 use super::cursor::Cursor;
 use super::filter::{self, Filter};
-use super::format::{self, Format};
-use super::position::Position;
+use super::format;
 use super::reader::{self, Chunk, Located, Reader, TopicPartition, may_pass};
 use super::scan::{Direction, Scan};
 use super::{Records, no_topic};
@@ -60,7 +61,7 @@ pub(super) async fn tail(
     let names = query.all("topic").flat_map(|list| list.split(',')).map(str::trim).filter(|name| !name.is_empty());
     let topics = names.collect::<BTreeSet<_>>().into_iter().map(|name| reader.topic(name));
     let topics = topics.collect::<Result<Vec<_>, _>>()?;
-    let (filter, format) = (Arc::new(Filter::of(&query)?), Format::of(&query)?);
+    let (filter, format) = (Arc::new(Filter::of(&query)?), format::of(&query)?);
     let (partitions, now) = (partitions(&topics, &query, &headers)?, Instant::now());
     let mut tail = Tail {
         records: Arc::clone(&port.records),
@@ -383,7 +384,7 @@ impl Tail {
                 let (range, direction, max) = (from..i64::MAX, Direction::Forward, HTTP_RECORDS);
                 let scanned =
                     Scan { partition: &partition, range, direction, filter: &filter, max }.run(chunk, |record| {
-                        events.data(&format.json(&partition, &record));
+                        events.data(&format.json(&partition.topic.name, partition.index, &record));
                         events.len() < EVENT_BYTES
                     });
                 scanned.failure.iter().for_each(|error| events.named("failure", &partition.failure(error)));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use highwater_client::admin::{Event, EventLevel, EventQuery};
-use highwater_common::{offsets, units, wording};
+use highwater_common::{position, units, wording};
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
@@ -79,7 +79,7 @@ fn since(text: &str) -> Result<i64, String> {
     let text = text.trim().trim_start_matches('@');
     let time = if units::span(text).is_ok() { format!("-{text}") } else { text.to_owned() };
     let wrong = |_| "write how long ago, as in 30m or 2d, or a time, as in 2026-03-01T12:00:00Z".to_owned();
-    offsets::instant(&time, now_ms()).map_err(wrong)
+    position::instant(&time, now_ms()).map_err(wrong)
 }
 
 fn level(text: &str) -> Result<EventLevel, String> {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{Client, Consumer, ErrorCode, GroupProtocol, StartFrom, TopicPartition};
-use highwater_common::offsets::OffsetSpec;
+use highwater_common::position::Position;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 
@@ -96,8 +96,8 @@ fn warn_if_lost(left: highwater_client::Result<()>) -> Result<(), Failure> {
 async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) -> Result<Consumer, Failure> {
     let membership = &arguments.membership;
     let start = match (arguments.offset.begin, &arguments.offset.end) {
-        (OffsetSpec::Start, None) => StartFrom::Earliest,
-        (OffsetSpec::End, None) => StartFrom::Latest,
+        (Position::Earliest, None) => StartFrom::Earliest,
+        (Position::Latest, None) => StartFrom::Latest,
         _ => {
             let why = "a group continues at its committed offsets: with --group, --offset can only be start or end";
             return Err(Failure::Usage(why.to_owned()));

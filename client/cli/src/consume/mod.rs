@@ -8,8 +8,8 @@ mod ranges;
 use std::time::Duration;
 
 use highwater_client::Isolation;
-use highwater_common::offsets::OffsetRange;
 use highwater_common::partitions::Partitions;
+use highwater_common::position::OffsetRange;
 use highwater_common::{units, wording};
 use tokio::time::Instant;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_client::{Client, Consumer, ConsumerRecord, Error, ErrorCode, StartFrom};
-use highwater_common::offsets::{OffsetSpec, resolve};
+use highwater_common::position::{Position, resolve};
 use highwater_common::wording;
 use tokio::time::Instant;
 
@@ -19,7 +19,7 @@ const TOPIC_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const TOPIC_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Where to begin in a partition.
-type Position = (String, i32, i64);
+type PartitionOffset = (String, i32, i64);
 
 /// Prints what the arguments select.
 pub(super) async fn run(
@@ -29,7 +29,7 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     let reset = arguments.connect.value_of("auto.offset.reset")?.map(|value| value.to_ascii_lowercase());
     if matches!(reset.as_deref(), Some("latest" | "largest" | "end"))
-        && matches!(arguments.offset.begin, OffsetSpec::Start)
+        && matches!(arguments.offset.begin, Position::Earliest)
     {
         eprintln!("highwater: without --group, auto.offset.reset does not choose where to begin: use --offset end");
     }
@@ -85,7 +85,7 @@ impl<'a> Reader<'a> {
             limits: Limits::new(arguments, deadline),
             filter: Filter::new(arguments.offset),
             ends,
-            end_time: if let Some(OffsetSpec::Time(time)) = end { Some(time) } else { None },
+            end_time: if let Some(Position::Time(time)) = end { Some(time) } else { None },
             partition_counts: if reads_new_partitions { selection.partition_counts.clone() } else { BTreeMap::new() },
             last_position_check: Instant::now(),
             next_topic_check: Instant::now() + TOPIC_CHECK_INTERVAL,
@@ -97,7 +97,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Prints until all partitions are at their ends, or a limit is reached.
-    async fn read(&mut self, begin: Vec<Position>) -> Result<(), Failure> {
+    async fn read(&mut self, begin: Vec<PartitionOffset>) -> Result<(), Failure> {
         let mut consumer = self.consumer(begin).await?;
         while self.limits.records > 0 && !self.is_at_end() {
             if self.end_time.take_if(|time| *time <= now_ms()).is_some() {
@@ -135,7 +135,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    async fn consumer(&self, begin: Vec<Position>) -> Result<Consumer, Failure> {
+    async fn consumer(&self, begin: Vec<PartitionOffset>) -> Result<Consumer, Failure> {
         let builder = begin.into_iter().fold(self.client.consumer(), |builder, (topic, partition, offset)| {
             let builder = builder.assign(&topic, [partition]);
             builder.start_partition_from(topic, partition, StartFrom::Offset(offset))
@@ -154,7 +154,7 @@ impl<'a> Reader<'a> {
         let admin = self.client.admin().isolation(self.arguments.isolation()?);
         for (topic, ends) in &mut self.ends {
             let open: Vec<i32> = ends.iter().filter(|(_, end)| **end == i64::MAX).map(|(index, _)| *index).collect();
-            for (partition, offsets) in open.iter().zip(resolve(&admin, topic, &open, [OffsetSpec::End]).await?) {
+            for (partition, offsets) in open.iter().zip(resolve(&admin, topic, &open, [Position::Latest]).await?) {
                 let [end] = offsets?;
                 ends.insert(*partition, end);
             }
@@ -170,7 +170,7 @@ impl<'a> Reader<'a> {
 
     /// Stops reading deleted topics. Returns the partitions that were added since the last check. All their records are
     /// new.
-    async fn check_topics(&mut self, consumer: &mut Consumer) -> Result<Vec<Position>, Failure> {
+    async fn check_topics(&mut self, consumer: &mut Consumer) -> Result<Vec<PartitionOffset>, Failure> {
         let topics = self.topics();
         let names: Vec<&str> = topics.iter().map(String::as_str).collect();
         // After a failure, the next check finds the same partitions.

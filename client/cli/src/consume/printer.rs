@@ -32,7 +32,7 @@ impl Printer {
         let value = record.value.as_deref().unwrap_or_default();
         let written = match (&self.format, self.output) {
             (Some(format), _) => format.write(&record, self.count, out),
-            (None, Output::Json) => json::write(&record, output::is_terminal(), out),
+            (None, Output::Json) => json::command_line::write(&record, output::is_terminal(), out),
             (None, Output::Lines) => {
                 out.extend_from_slice(value);
                 out.push(b'\n');

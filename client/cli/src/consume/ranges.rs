@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use highwater_client::admin::Operation;
 use highwater_client::{Client, ConsumerRecord, Isolation};
-use highwater_common::offsets::{OffsetRange, OffsetSpec, resolve};
+use highwater_common::position::{OffsetRange, Position, resolve};
 use regex::Regex;
 
 use super::ConsumeArguments;
@@ -37,10 +37,10 @@ pub(super) struct Filter {
 
 impl Filter {
     pub(super) fn new(range: OffsetRange) -> Self {
-        let first_offset = if let OffsetSpec::At(offset) = range.begin { offset } else { 0 };
+        let first_offset = if let Position::Offset(offset) = range.begin { offset } else { 0 };
         let times = match (range.begin, range.end) {
-            (OffsetSpec::Time(begin), Some(OffsetSpec::Time(end))) => (begin, end),
-            (_, Some(OffsetSpec::Time(end))) => (i64::MIN, end),
+            (Position::Time(begin), Some(Position::Time(end))) => (begin, end),
+            (_, Some(Position::Time(end))) => (i64::MIN, end),
             _ => (i64::MIN, i64::MAX),
         };
         Self { first_offset, times }
@@ -87,10 +87,10 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
         let all = || described.partitions.iter().map(|partition| partition.index).collect();
         let partitions = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());
         let OffsetRange { begin, end } = arguments.offset;
-        let specs = [begin, last_offset(end), OffsetSpec::End];
+        let specs = [begin, last_offset(end), Position::Latest];
         let mut ends = Vec::new().into_iter();
         if arguments.isolation()? == Isolation::ReadCommitted {
-            ends = resolve(&client.admin(), &topic, &partitions, [OffsetSpec::End]).await?.into_iter();
+            ends = resolve(&client.admin(), &topic, &partitions, [Position::Latest]).await?.into_iter();
         }
         for (partition, offsets) in partitions.iter().zip(resolve(&admin, &topic, &partitions, specs).await?) {
             let high_watermark = ends.next().and_then(Result::ok);
@@ -119,14 +119,14 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
 }
 
 /// Where reading stops. Records of a time that is over may come at any offset up to the end of the log.
-fn last_offset(end: Option<OffsetSpec>) -> OffsetSpec {
+fn last_offset(end: Option<Position>) -> Position {
     match end {
-        None | Some(OffsetSpec::Time(_)) => OffsetSpec::End,
+        None | Some(Position::Time(_)) => Position::Latest,
         Some(end) => end,
     }
 }
 
 /// Whether the range ends at a time that is still to come.
-pub(super) fn is_future(end: OffsetSpec) -> bool {
-    matches!(end, OffsetSpec::Time(time) if time > now_ms())
+pub(super) fn is_future(end: Position) -> bool {
+    matches!(end, Position::Time(time) if time > now_ms())
 }

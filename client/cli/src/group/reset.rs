@@ -2,8 +2,8 @@
 
 use highwater_client::ErrorCode;
 use highwater_client::admin::{Admin, CommittedOffset};
-use highwater_common::offsets::{OffsetSpec, reset_offsets};
 use highwater_common::partitions::Partitions;
+use highwater_common::position::{Position, reset_offsets};
 use highwater_common::wording;
 use serde_json::json;
 
@@ -26,7 +26,7 @@ pub struct ResetArguments {
     partitions: Option<Partitions>,
     /// Set this offset: start, end, a number, +N from the start, -N from the end, @-1h, @2026-11-24.
     #[arg(long, value_name = "OFFSET", allow_hyphen_values = true, value_parser = offset)]
-    to: OffsetSpec,
+    to: Position,
     /// Show the new offsets without setting them.
     #[arg(long)]
     dry_run: bool,
@@ -66,8 +66,8 @@ impl Topics {
     }
 }
 
-fn offset(text: &str) -> Result<OffsetSpec, String> {
-    OffsetSpec::parse(text, now_ms())
+fn offset(text: &str) -> Result<Position, String> {
+    Position::parse_argument(text, now_ms())
 }
 
 /// Fails if the group has members, since they would overwrite the new offsets. The group need not exist.

@@ -7,7 +7,7 @@ use std::io::{BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;
 
 use bytes::Bytes;
-use highwater_common::json::InputObject;
+use highwater_common::json::command_line::InputObject;
 use highwater_common::record::CliRecord;
 
 use crate::failure::Failure;
@@ -264,7 +264,7 @@ mod tests {
         #[test]
         fn records_written_as_json_are_read_again(record in records(), is_pretty: bool) {
             let mut out = Vec::new();
-            json::write(&record, is_pretty, &mut out).expect("writes");
+            json::command_line::write(&record, is_pretty, &mut out).expect("writes");
             let object: InputObject = serde_json::from_slice(&out).expect("reads");
             prop_assert_eq!(object.into_record(), Ok(record));
         }

@@ -2,7 +2,7 @@
 
 use highwater_client::admin::{ConfigEntry, ConfigResource};
 use highwater_client::{Client, Partition, Topic};
-use highwater_common::offsets::OffsetSpec;
+use highwater_common::position::Position;
 use highwater_common::wording;
 use serde_json::{Value, json};
 
@@ -61,7 +61,7 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
     let is_all = arguments.partitions == arguments.configs;
     let indices: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
     let partitions =
-        if is_all || arguments.partitions { Some(ends(client, name, &indices, OffsetSpec::End).await?) } else { None };
+        if is_all || arguments.partitions { Some(ends(client, name, &indices, Position::Latest).await?) } else { None };
     let configs = if is_all || arguments.configs {
         let mut configs = admin.describe_configs(&ConfigResource::Topic(name.to_owned()), None, false).await?;
         configs.retain(|config| arguments.configs || config.source == "topic");

@@ -1,8 +1,8 @@
 //! `topic offsets`: shows the first and last offsets of partitions.
 
 use highwater_client::Client;
-use highwater_common::offsets::{OffsetSpec, resolve};
 use highwater_common::partitions::Partitions;
+use highwater_common::position::{Position, resolve};
 use serde_json::json;
 
 use crate::connect::Connect;
@@ -22,14 +22,14 @@ pub struct OffsetsArguments {
     partitions: Option<Partitions>,
     /// Show the offset of a time or relative position too, as in @-1h or -10.
     #[arg(long, value_name = "OFFSET", allow_hyphen_values = true, value_parser = offset)]
-    at: Option<OffsetSpec>,
+    at: Option<Position>,
     /// Print JSON, one object per partition.
     #[arg(long)]
     json: bool,
 }
 
-fn offset(text: &str) -> Result<OffsetSpec, String> {
-    OffsetSpec::parse(text, now_ms())
+fn offset(text: &str) -> Result<Position, String> {
+    Position::parse_argument(text, now_ms())
 }
 
 /// Offsets of a partition. They are `None` if it has no leader.
@@ -46,9 +46,9 @@ pub(super) async fn ends(
     client: &Client,
     topic: &str,
     partitions: &[i32],
-    at: OffsetSpec,
+    at: Position,
 ) -> Result<Vec<PartitionOffsets>, Failure> {
-    let resolved = resolve(&client.admin(), topic, partitions, [OffsetSpec::Start, OffsetSpec::End, at]).await?;
+    let resolved = resolve(&client.admin(), topic, partitions, [Position::Earliest, Position::Latest, at]).await?;
     let ends = resolved.into_iter().map(|offsets| match offsets {
         Ok([log_start, end, at]) => PartitionOffsets { log_start: Some(log_start), end: Some(end), at: Some(at) },
         Err(error) => {
@@ -67,7 +67,7 @@ pub(super) async fn run(arguments: OffsetsArguments) -> Result<(), Failure> {
         let topic = client.admin().describe_topic(name).await?;
         let all = || topic.partitions.iter().map(|partition| partition.index).collect();
         let partitions: Vec<i32> = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());
-        let ends = ends(&client, name, &partitions, arguments.at.unwrap_or(OffsetSpec::End)).await?;
+        let ends = ends(&client, name, &partitions, arguments.at.unwrap_or(Position::Latest)).await?;
         for (partition, ends) in partitions.iter().zip(&ends) {
             if arguments.json {
                 let mut object = json!({

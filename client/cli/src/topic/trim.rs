@@ -1,7 +1,7 @@
 //! `topic trim`: deletes the oldest records of a topic, with Kafka's DeleteRecords.
 
-use highwater_common::offsets::{OffsetSpec, resolve};
 use highwater_common::partitions::Partitions;
+use highwater_common::position::{Position, resolve};
 use highwater_common::wording;
 use serde_json::json;
 
@@ -19,7 +19,7 @@ pub struct TrimArguments {
     pub(crate) topic: TopicName,
     /// Delete records before this offset: a number, -N from the end, @time, or end.
     #[arg(short, long, value_name = "OFFSET", allow_hyphen_values = true, value_parser = offset)]
-    offset: OffsetSpec,
+    offset: Position,
     /// Trim only these partitions, as in 0,2,4-6 (default: all).
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse)]
     partitions: Option<Partitions>,
@@ -31,8 +31,8 @@ pub struct TrimArguments {
     json: bool,
 }
 
-fn offset(text: &str) -> Result<OffsetSpec, String> {
-    OffsetSpec::parse(text, now_ms())
+fn offset(text: &str) -> Result<Position, String> {
+    Position::parse_argument(text, now_ms())
 }
 
 /// Runs `topic trim`.

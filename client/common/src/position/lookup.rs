@@ -1,21 +1,21 @@
-//! Looks up the offsets that a [`OffsetSpec`] stands for in each partition.
+//! Looks up the offsets that a [`Position`] stands for in each partition.
 
 use highwater_client::admin::{Admin, CommittedOffset};
 use highwater_client::{Error, StartFrom};
 
-use super::OffsetSpec;
+use super::Position;
 use crate::partitions::Partitions;
 
-/// Returns the offsets of `specs` in each partition. A partition without a leader is an error of its own. Only [`OffsetSpec::At`] may lie
+/// Returns the offsets of `positions` in each partition. A partition without a leader is an error of its own. Only [`Position::Offset`] may lie
 /// after the end of the log: a range may wait for records there.
 pub async fn resolve<const N: usize>(
     admin: &Admin,
     topic: &str,
     partitions: &[i32],
-    specs: [OffsetSpec; N],
+    positions: [Position; N],
 ) -> Result<Vec<Result<[i64; N], Error>>, Error> {
-    let times = specs.map(|spec| match spec {
-        OffsetSpec::Time(time) => StartFrom::Timestamp(time),
+    let times = positions.map(|position| match position {
+        Position::Time(time) => StartFrom::Timestamp(time),
         // Answered by the client itself, without a request.
         _ => StartFrom::Offset(0),
     });
@@ -29,16 +29,10 @@ pub async fn resolve<const N: usize>(
         let listed = listed.iter().cloned().collect::<Result<Vec<_>, Error>>()?;
         let mut offsets = listed.into_iter().map(|one| one.offset);
         let mut next = || offsets.next().unwrap_or(-1);
-        let (first, last) = (next(), next());
-        Ok(specs.map(|spec| match (spec, next()) {
-            (OffsetSpec::Start, _) => first,
-            (OffsetSpec::End, _) => last,
-            (OffsetSpec::At(offset), _) => offset.max(first),
-            (OffsetSpec::FromStart(count), _) => first.saturating_add(count).min(last),
-            (OffsetSpec::FromEnd(count), _) => last.saturating_sub(count).max(first),
-            // Every record is older.
-            (OffsetSpec::Time(_), -1) => last,
-            (OffsetSpec::Time(_), offset) => offset,
+        let log = next()..next();
+        Ok(positions.map(|position| match (position, next()) {
+            (Position::Offset(offset), _) => offset.max(log.start),
+            (_, at_time) => position.offset_in(&log, Some(at_time)),
         }))
     });
     Ok(resolved.collect())
@@ -49,12 +43,12 @@ pub async fn reset_offsets(
     admin: &Admin,
     name: &str,
     partitions: Option<&Partitions>,
-    to: OffsetSpec,
+    to: Position,
 ) -> Result<Vec<CommittedOffset>, Error> {
     let topic = admin.describe_topic(name).await?;
     let all = || topic.partitions.iter().map(|partition| partition.index).collect();
     let partitions: Vec<i32> = partitions.map_or_else(all, |chosen| chosen.0.clone());
-    let resolved = resolve(admin, name, &partitions, [to, OffsetSpec::End]).await?;
+    let resolved = resolve(admin, name, &partitions, [to, Position::Latest]).await?;
     let mut new = Vec::new();
     for (partition, offsets) in partitions.into_iter().zip(resolved) {
         let [offset, end] = offsets?;

@@ -5,39 +5,20 @@
 //! `1764000000000` in milliseconds. An END that is a bare duration counts from BEGIN, as in `@2026-11-24:1h`, and one in the future is
 //! awaited. `s@MS` and `e@MS` work as in kcat.
 
-mod lookup;
-
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 
+use super::Position;
 use crate::units;
-pub use lookup::{reset_offsets, resolve};
 
 /// Numbers of 13 digits or more are milliseconds, smaller ones are seconds.
 const MILLISECONDS_FROM: i64 = 1_000_000_000_000;
 
-/// An offset of a partition, by number, relative to an end of the log, or by time.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum OffsetSpec {
-    /// The offset of the first record.
-    Start,
-    /// The offset after the last record.
-    End,
-    /// This offset.
-    At(i64),
-    /// This many offsets after the first record.
-    FromStart(i64),
-    /// This many offsets before the end.
-    FromEnd(i64),
-    /// The first record with this timestamp or a later one, in milliseconds since the epoch.
-    Time(i64),
-}
-
 /// The records to read. Without an end, later records are awaited.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OffsetRange {
-    pub begin: OffsetSpec,
-    pub end: Option<OffsetSpec>,
+    pub begin: Position,
+    pub end: Option<Position>,
 }
 
 impl OffsetRange {
@@ -51,11 +32,11 @@ impl OffsetRange {
     }
 
     fn is_reversed(&self) -> bool {
-        use OffsetSpec::{At, FromEnd, FromStart, Time};
+        use Position::{AfterStart, BeforeEnd, Offset, Time};
         match (self.begin, self.end) {
-            (At(begin), Some(At(end)))
-            | (FromStart(begin), Some(FromStart(end)))
-            | (FromEnd(end), Some(FromEnd(begin)))
+            (Offset(begin), Some(Offset(end)))
+            | (AfterStart(begin), Some(AfterStart(end)))
+            | (BeforeEnd(end), Some(BeforeEnd(begin)))
             | (Time(begin), Some(Time(end))) => begin > end,
             _ => false,
         }
@@ -63,10 +44,10 @@ impl OffsetRange {
 
     fn parse_ends(text: &str, now_ms: i64) -> Result<Self, String> {
         if let Some(number) = text.strip_prefix("s@") {
-            return Ok(Self { begin: OffsetSpec::Time(instant(number, now_ms)?), end: None });
+            return Ok(Self { begin: Position::Time(instant(number, now_ms)?), end: None });
         }
         if let Some(number) = text.strip_prefix("e@") {
-            return Ok(Self { begin: OffsetSpec::Start, end: Some(OffsetSpec::Time(instant(number, now_ms)?)) });
+            return Ok(Self { begin: Position::Earliest, end: Some(Position::Time(instant(number, now_ms)?)) });
         }
         if let Some(times) = text.strip_prefix('@') {
             return time_range(times, now_ms);
@@ -75,15 +56,15 @@ impl OffsetRange {
             None => (text, None),
             Some((begin, end)) => (begin, Some(end)),
         };
-        let begin = if begin.is_empty() && end.is_some() { OffsetSpec::Start } else { spec(begin)? };
-        let end = end.filter(|end| !end.is_empty()).map(spec).transpose()?;
+        let begin = if begin.is_empty() && end.is_some() { Position::Earliest } else { offset(begin)? };
+        let end = end.filter(|end| !end.is_empty()).map(offset).transpose()?;
         Ok(Self { begin, end })
     }
 }
 
-impl OffsetSpec {
-    /// Parses one end of a range.
-    pub fn parse(text: &str, now_ms: i64) -> Result<Self, String> {
+impl Position {
+    /// Parses a position in the form of the command line: one end of a range.
+    pub fn parse_argument(text: &str, now_ms: i64) -> Result<Self, String> {
         match OffsetRange::parse(text, now_ms)? {
             OffsetRange { begin, end: None } if !text.starts_with("e@") && !text.ends_with(':') => Ok(begin),
             _ => Err(format!("{text} is a range: write a single offset or time, as in 42, end or @-1h")),
@@ -91,7 +72,7 @@ impl OffsetSpec {
     }
 }
 
-fn spec(text: &str) -> Result<OffsetSpec, String> {
+fn offset(text: &str) -> Result<Position, String> {
     let wrong =
         || format!("{text} is not an offset: write start, end, a number, +N from the start, -N from the end, or @time");
     let number = |text: &str| {
@@ -99,12 +80,12 @@ fn spec(text: &str) -> Result<OffsetSpec, String> {
         if digits_only { text.parse::<i64>().map_err(|_| wrong()) } else { Err(wrong()) }
     };
     match text {
-        "start" | "beginning" | "earliest" | "oldest" => Ok(OffsetSpec::Start),
-        "end" | "latest" | "newest" => Ok(OffsetSpec::End),
+        "start" | "beginning" | "earliest" | "oldest" => Ok(Position::Earliest),
+        "end" | "latest" | "newest" => Ok(Position::Latest),
         _ => match (text.strip_prefix('+'), text.strip_prefix('-')) {
-            (Some(count), _) => number(count).map(OffsetSpec::FromStart),
-            (_, Some(count)) => number(count).map(OffsetSpec::FromEnd),
-            _ => number(text).map(OffsetSpec::At),
+            (Some(count), _) => number(count).map(Position::AfterStart),
+            (_, Some(count)) => number(count).map(Position::BeforeEnd),
+            _ => number(text).map(Position::Offset),
         },
     }
 }
@@ -112,7 +93,7 @@ fn spec(text: &str) -> Result<OffsetSpec, String> {
 /// Parses `BEGIN:END` after `@`. Times contain colons too, so each colon is tried from the right until the text before it is a time.
 fn time_range(text: &str, now_ms: i64) -> Result<OffsetRange, String> {
     if let Ok(begin) = instant(text, now_ms) {
-        return Ok(OffsetRange { begin: OffsetSpec::Time(begin), end: None });
+        return Ok(OffsetRange { begin: Position::Time(begin), end: None });
     }
     for (at, _) in text.rmatch_indices(':') {
         let (first, last) = (text.get(..at).unwrap_or_default(), text.get(at + 1..).unwrap_or_default());
@@ -120,13 +101,13 @@ fn time_range(text: &str, now_ms: i64) -> Result<OffsetRange, String> {
         let Ok(begin) = begin else { continue };
         let end = match last {
             "" => None,
-            "end" => Some(OffsetSpec::End),
+            "end" => Some(Position::Latest),
             _ => match units::span(last) {
-                Ok(length) => Some(OffsetSpec::Time(begin.unwrap_or(0).saturating_add(milliseconds(length)))),
-                Err(_) => Some(OffsetSpec::Time(instant(last.trim_start_matches('@'), now_ms)?)),
+                Ok(length) => Some(Position::Time(begin.unwrap_or(0).saturating_add(milliseconds(length)))),
+                Err(_) => Some(Position::Time(instant(last.trim_start_matches('@'), now_ms)?)),
             },
         };
-        return Ok(OffsetRange { begin: begin.map_or(OffsetSpec::Start, OffsetSpec::Time), end });
+        return Ok(OffsetRange { begin: begin.map_or(Position::Earliest, Position::Time), end });
     }
     Err(wrong_time(text))
 }
@@ -167,46 +148,46 @@ mod tests {
     /// 2026-11-01 at midnight in UTC.
     const NOVEMBER: i64 = 1_793_491_200_000;
 
-    fn check(text: &str, begin: OffsetSpec, end: Option<OffsetSpec>) {
+    fn check(text: &str, begin: Position, end: Option<Position>) {
         assert_eq!(OffsetRange::parse(text, NOW), Ok(OffsetRange { begin, end }), "{text}");
     }
 
     #[test]
     fn offsets_are_parsed() {
-        check("start", OffsetSpec::Start, None);
-        check("beginning", OffsetSpec::Start, None);
-        check("end", OffsetSpec::End, None);
-        check("42", OffsetSpec::At(42), None);
-        check("-10", OffsetSpec::FromEnd(10), None);
-        check("+5", OffsetSpec::FromStart(5), None);
-        check("10:20", OffsetSpec::At(10), Some(OffsetSpec::At(20)));
-        check(":end", OffsetSpec::Start, Some(OffsetSpec::End));
-        check("start:", OffsetSpec::Start, None);
-        check("-10:end", OffsetSpec::FromEnd(10), Some(OffsetSpec::End));
+        check("start", Position::Earliest, None);
+        check("beginning", Position::Earliest, None);
+        check("end", Position::Latest, None);
+        check("42", Position::Offset(42), None);
+        check("-10", Position::BeforeEnd(10), None);
+        check("+5", Position::AfterStart(5), None);
+        check("10:20", Position::Offset(10), Some(Position::Offset(20)));
+        check(":end", Position::Earliest, Some(Position::Latest));
+        check("start:", Position::Earliest, None);
+        check("-10:end", Position::BeforeEnd(10), Some(Position::Latest));
     }
 
     #[test]
     fn times_are_parsed() {
-        check("@-1h", OffsetSpec::Time(NOW - HOUR), None);
-        check("@-1h:end", OffsetSpec::Time(NOW - HOUR), Some(OffsetSpec::End));
-        check("@-2h:-1h", OffsetSpec::Time(NOW - 2 * HOUR), Some(OffsetSpec::Time(NOW - HOUR)));
-        check("@2026-11-01", OffsetSpec::Time(NOVEMBER), None);
-        check("@2026-11-01:1h", OffsetSpec::Time(NOVEMBER), Some(OffsetSpec::Time(NOVEMBER + HOUR)));
-        check("@2026-11-01T00:00:00Z", OffsetSpec::Time(NOVEMBER), None);
-        let later = Some(OffsetSpec::Time(NOVEMBER + HOUR));
-        check("@2026-11-01T00:00:00Z:2026-11-01T01:00:00Z", OffsetSpec::Time(NOVEMBER), later);
-        check("@1793491200", OffsetSpec::Time(NOVEMBER), None);
-        check("@1793491200000:1h", OffsetSpec::Time(NOVEMBER), later);
-        check("s@1793491200000", OffsetSpec::Time(NOVEMBER), None);
-        check("e@1793491200000", OffsetSpec::Start, Some(OffsetSpec::Time(NOVEMBER)));
+        check("@-1h", Position::Time(NOW - HOUR), None);
+        check("@-1h:end", Position::Time(NOW - HOUR), Some(Position::Latest));
+        check("@-2h:-1h", Position::Time(NOW - 2 * HOUR), Some(Position::Time(NOW - HOUR)));
+        check("@2026-11-01", Position::Time(NOVEMBER), None);
+        check("@2026-11-01:1h", Position::Time(NOVEMBER), Some(Position::Time(NOVEMBER + HOUR)));
+        check("@2026-11-01T00:00:00Z", Position::Time(NOVEMBER), None);
+        let later = Some(Position::Time(NOVEMBER + HOUR));
+        check("@2026-11-01T00:00:00Z:2026-11-01T01:00:00Z", Position::Time(NOVEMBER), later);
+        check("@1793491200", Position::Time(NOVEMBER), None);
+        check("@1793491200000:1h", Position::Time(NOVEMBER), later);
+        check("s@1793491200000", Position::Time(NOVEMBER), None);
+        check("e@1793491200000", Position::Earliest, Some(Position::Time(NOVEMBER)));
     }
 
     #[test]
     fn a_single_offset_is_not_a_range() {
-        assert_eq!(OffsetSpec::parse("-10", NOW), Ok(OffsetSpec::FromEnd(10)));
-        assert_eq!(OffsetSpec::parse("@-1h", NOW), Ok(OffsetSpec::Time(NOW - HOUR)));
+        assert_eq!(Position::parse_argument("-10", NOW), Ok(Position::BeforeEnd(10)));
+        assert_eq!(Position::parse_argument("@-1h", NOW), Ok(Position::Time(NOW - HOUR)));
         for text in ["1:2", "start:", ":end", "e@1793491200000", "@-2h:-1h"] {
-            let error = OffsetSpec::parse(text, NOW).expect_err(text);
+            let error = Position::parse_argument(text, NOW).expect_err(text);
             assert!(error.contains("is a range"), "{text}: {error}");
         }
     }
@@ -244,7 +225,7 @@ mod tests {
         fn any_offsets_are_parsed(begin in 0..i64::MAX / 2, length in 0..i64::MAX / 2) {
             let end = begin + length;
             let range = OffsetRange::parse(&format!("{begin}:{end}"), NOW);
-            prop_assert_eq!(range, Ok(OffsetRange { begin: OffsetSpec::At(begin), end: Some(OffsetSpec::At(end)) }));
+            prop_assert_eq!(range, Ok(OffsetRange { begin: Position::Offset(begin), end: Some(Position::Offset(end)) }));
         }
     }
 }

@@ -1,22 +1,12 @@
-//! The parameter `from`: a point between two records of a partition.
+//! Positions in the form of HTTP, as in the parameter `from`.
 
 use std::ops::Range;
 use std::str::FromStr;
 
-/// As seconds, these are the years 2001 to 2286. As milliseconds, they are a few weeks of 1970, which no caller means.
-pub(super) const TIMES_IN_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
+use super::Position;
 
-/// Where reading begins.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::http) enum Position {
-    Earliest,
-    Latest,
-    Offset(i64),
-    /// This many offsets before the end.
-    BeforeEnd(i64),
-    /// Before the first record with this timestamp or a later one.
-    Time(i64),
-}
+/// As seconds, these are the years 2001 to 2286. As milliseconds, they are a few weeks of 1970, which no caller means.
+pub(crate) const TIMES_IN_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
 impl FromStr for Position {
     type Err = &'static str;

@@ -2,101 +2,76 @@
 
 use std::fmt::{self, Display, Write};
 
-use axum::http::HeaderMap;
-use axum::http::header::CONTENT_TYPE;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use highwater_client::Record;
-use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
 use serde::de::{Deserializer, IgnoredAny, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::position::TIMES_IN_SECONDS;
-use crate::base::limits::{HTTP_RECORD_HEADERS, HTTP_RECORDS};
-use crate::http::error::HttpError;
-use crate::http::extract::content_type;
+use crate::position::http::TIMES_IN_SECONDS;
 
 /// The longest message of the JSON parser. It quotes the input.
 const MESSAGE_BYTES: usize = 300;
-/// The names under which programs send one JSON text a line, without `x-` and hyphens.
-const LINE_TYPES: [&str; 7] = ["ndjson", "jsonl", "jsonlines", "jsonline", "ldjson", "jsonstream", "stream+json"];
 
-/// What the body of a write is.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::http) enum BodyType {
-    /// One record, or an array of records.
-    Json,
-    /// One record a line.
-    Lines,
-    /// The value of one record.
-    Value,
+/// Parses records within the limits of a request.
+#[derive(Clone, Copy)]
+pub struct Parser {
+    /// The most records in one request.
+    pub max_records: usize,
+    /// The most headers in one record.
+    pub max_headers: usize,
 }
 
-impl BodyType {
-    /// Rejects the types that hold several records in another form, which would be stored as one value.
-    pub(in crate::http) fn of(headers: &HeaderMap) -> Result<Self, HttpError> {
-        let whole = content_type(headers);
-        let (group, name) = whole.split_once('/').unwrap_or(("", &whole));
-        let plain = name.trim_start_matches("x-").replace("+x-", "+").replace('-', "");
-        let suffix = plain.rsplit('+').next().unwrap_or_default();
-        let lines = headers.get_all(CONTENT_TYPE);
-        if whole.contains(',') || lines.iter().any(|line| Some(line) != headers.get(CONTENT_TYPE)) {
-            Err(HttpError::unsupported("the request has several content types: send one"))
-        } else if group == "multipart"
-            || suffix == "jsonseq"
-            || name.starts_with("vnd.kafka.")
-            || name.starts_with("cloudevents-batch")
-        {
-            Err(HttpError::unsupported(format!(
-                "the content type {whole} is not supported: send records as application/json or application/x-ndjson, or one \
-                 value as application/octet-stream"
-            )))
-        } else if plain == "json" {
-            Ok(Self::Json)
-        } else if LINE_TYPES.contains(&plain.as_str()) || LINE_TYPES.contains(&suffix) {
-            Ok(Self::Lines)
-        } else {
-            Ok(Self::Value)
-        }
+/// Why a whole request is rejected.
+#[derive(Debug, thiserror::Error)]
+pub enum ParseError {
+    /// The body, or a record in it, has a mistake.
+    #[error("{0}")]
+    Invalid(String),
+    /// It has more records than this.
+    #[error("a request has {0} records at most: send the rest in another")]
+    TooManyRecords(usize),
+}
+
+impl Parser {
+    /// Checks the number of records in a request.
+    pub fn check_count(self, records: usize) -> Result<(), ParseError> {
+        if records <= self.max_records { Ok(()) } else { Err(ParseError::TooManyRecords(self.max_records)) }
     }
-}
 
-pub(super) fn check_count(records: usize) -> Result<(), HttpError> {
-    let message = || format!("a request has {HTTP_RECORDS} records at most: send the rest in another");
-    if records <= HTTP_RECORDS { Ok(()) } else { Err(HttpError::new(ErrorCode::RecordListTooLarge, message())) }
-}
-
-/// Parses one record or an array. One mistake rejects all. The records are parsed again one at a time, because small headers need
-/// many times their size.
-pub(in crate::http) fn parse_all<'a>(
-    topic: &'a str,
-    text: &'a str,
-) -> Result<impl Iterator<Item = Result<Record, HttpError>> + 'a, HttpError> {
-    let text = text.trim();
-    let mut records = vec![text];
-    if text.starts_with('[') {
-        records =
-            items(text, HTTP_RECORDS).map_err(|why| HttpError::invalid(format!("the body is not JSON: {why}")))?;
-        check_count(records.len())?;
-        for (json, number) in records.iter().zip(1..) {
-            if let Err(error) = parse(topic, json) {
-                return Err(HttpError { message: format!("record {number}: {error}"), ..error });
+    /// Parses one record or an array. One mistake rejects all. The records are parsed again one at a time, because small
+    /// headers need many times their size.
+    pub fn parse_all<'a>(
+        self,
+        topic: &'a str,
+        text: &'a str,
+    ) -> Result<impl Iterator<Item = Result<Record, String>> + 'a, ParseError> {
+        let text = text.trim();
+        let mut records = vec![text];
+        if text.starts_with('[') {
+            let not_json = |why| ParseError::Invalid(format!("the body is not JSON: {why}"));
+            records = items(text, self.max_records).map_err(not_json)?;
+            self.check_count(records.len())?;
+            for (json, number) in records.iter().zip(1..) {
+                if let Err(why) = self.parse(topic, json) {
+                    return Err(ParseError::Invalid(format!("record {number}: {why}")));
+                }
             }
         }
+        Ok(records.into_iter().map(move |json| self.parse(topic, json)))
     }
-    Ok(records.into_iter().map(|json| parse(topic, json)))
-}
 
-/// Parses one record.
-pub(in crate::http) fn parse(topic: &str, json: &str) -> Result<Record, HttpError> {
-    const FORM: &str = r#"a record looks like {"key":"c-17","value":{"price":412.5}}"#;
-    if !json.starts_with('{') {
-        return Err(HttpError::invalid(format!("not a JSON object; {FORM}")));
+    /// Parses one record.
+    pub fn parse(self, topic: &str, json: &str) -> Result<Record, String> {
+        const FORM: &str = r#"a record looks like {"key":"c-17","value":{"price":412.5}}"#;
+        if !json.starts_with('{') {
+            return Err(format!("not a JSON object; {FORM}"));
+        }
+        let given = serde_json::from_str::<GivenRecord<'_>>(json);
+        let given = given.map_err(|why| format!("{}; {FORM}", brief(&why)))?;
+        given.record(topic, self.max_headers)
     }
-    let given = serde_json::from_str::<GivenRecord<'_>>(json);
-    let given = given.map_err(|why| HttpError::invalid(format!("{}; {FORM}", brief(&why))))?;
-    given.record(topic).map_err(HttpError::invalid)
 }
 
 /// Fields that are not text stay JSON: the parser would copy a text in their place into its error, with six bytes for each.
@@ -128,7 +103,7 @@ struct HeaderBytes {
 }
 
 impl GivenRecord<'_> {
-    fn record(self, topic: &str) -> Result<Record, String> {
+    fn record(self, topic: &str, max_headers: usize) -> Result<Record, String> {
         let mut record = Record::new(topic);
         record = match (self.key, self.key_base64) {
             (None, None) => record,
@@ -144,7 +119,7 @@ impl GivenRecord<'_> {
             _ => return Err("write only one of value, value_text and value_base64".to_owned()),
         };
         if let Some(json) = self.headers {
-            record = add_headers(record, json.get())?;
+            record = add_headers(record, json.get(), max_headers)?;
         }
         if let Some(json) = self.partition.map(RawValue::get) {
             record = record.partition(json.parse().map_err(|_| format!("partition {json:.30} is not a whole number"))?);
@@ -166,12 +141,12 @@ fn timestamp(json: &str) -> Result<i64, String> {
     Err(format!("timestamp {json:.30} {mistake}: write milliseconds since 1970"))
 }
 
-fn add_headers(mut record: Record, json: &str) -> Result<Record, String> {
+fn add_headers(mut record: Record, json: &str, max_headers: usize) -> Result<Record, String> {
     const PAIRS: &str = r#"headers are pairs of name and value, as in [["trace","a1"]]"#;
     const VALUES: &str = r#"the value of a header is neither text, null nor {"base64":"…"}"#;
-    let headers = items(json, HTTP_RECORD_HEADERS).map_err(|_| PAIRS)?;
-    if headers.len() > HTTP_RECORD_HEADERS {
-        return Err(format!("a record has {HTTP_RECORD_HEADERS} headers at most"));
+    let headers = items(json, max_headers).map_err(|_| PAIRS)?;
+    if headers.len() > max_headers {
+        return Err(format!("a record has {max_headers} headers at most"));
     }
     for header in headers {
         let [name, value] = items(header, 2).map_err(|_| PAIRS)?[..] else { return Err(PAIRS.to_owned()) };

@@ -1,0 +1,50 @@
+//! What the body of a write holds, by its content type.
+
+use axum::http::HeaderMap;
+use axum::http::header::CONTENT_TYPE;
+
+use crate::http::error::HttpError;
+use crate::http::extract::content_type;
+
+/// The names under which programs send one JSON text a line, without `x-` and hyphens.
+const LINE_TYPES: [&str; 7] = ["ndjson", "jsonl", "jsonlines", "jsonline", "ldjson", "jsonstream", "stream+json"];
+
+/// What the body of a write is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::http) enum BodyType {
+    /// One record, or an array of records.
+    Json,
+    /// One record a line.
+    Lines,
+    /// The value of one record.
+    Value,
+}
+
+impl BodyType {
+    /// Rejects the types that hold several records in another form, which would be stored as one value.
+    pub(in crate::http) fn of(headers: &HeaderMap) -> Result<Self, HttpError> {
+        let whole = content_type(headers);
+        let (group, name) = whole.split_once('/').unwrap_or(("", &whole));
+        let plain = name.trim_start_matches("x-").replace("+x-", "+").replace('-', "");
+        let suffix = plain.rsplit('+').next().unwrap_or_default();
+        let lines = headers.get_all(CONTENT_TYPE);
+        if whole.contains(',') || lines.iter().any(|line| Some(line) != headers.get(CONTENT_TYPE)) {
+            Err(HttpError::unsupported("the request has several content types: send one"))
+        } else if group == "multipart"
+            || suffix == "jsonseq"
+            || name.starts_with("vnd.kafka.")
+            || name.starts_with("cloudevents-batch")
+        {
+            Err(HttpError::unsupported(format!(
+                "the content type {whole} is not supported: send records as application/json or application/x-ndjson, or one \
+                 value as application/octet-stream"
+            )))
+        } else if plain == "json" {
+            Ok(Self::Json)
+        } else if LINE_TYPES.contains(&plain.as_str()) || LINE_TYPES.contains(&suffix) {
+            Ok(Self::Lines)
+        } else {
+            Ok(Self::Value)
+        }
+    }
+}
