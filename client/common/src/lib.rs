@@ -6,6 +6,8 @@
 
 #![forbid(unsafe_code)]
 
+#[cfg(test)]
+mod differences;
 pub mod health;
 pub mod json;
 pub mod partitions;
