@@ -27,11 +27,9 @@ pub mod config;
 pub mod controller;
 pub mod data;
 pub mod effect;
-pub(crate) mod enrolments;
 pub mod group;
 pub mod machine;
 #[cfg(feature = "planted")]
 pub mod planted;
-pub(crate) mod transactions;
 pub mod txn;
 pub mod view;

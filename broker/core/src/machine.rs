@@ -13,7 +13,8 @@ use highwater_protocol::records::batch::BatchHeader;
 
 use crate::cluster::Cluster;
 use crate::config::topic::{FlushMode, TopicConfig};
-use crate::effect::{Effect, OpenTransaction};
+use crate::effect::Effect;
+use crate::txn::OpenTransaction;
 use crate::view::ReaderView;
 
 /// Identifies a waiting request within one replica.

@@ -58,7 +58,7 @@ pub use cluster::progress_file::{PROGRESS_FILE, ProgressFile};
 pub use error::{Fatal, NodeError, Rejection};
 pub use node::Node;
 pub use node::compaction::CompactionPass;
-pub use node::courier::coordinator_partition;
+pub use node::effects::coordinator_partition;
 pub use node::lag::Lag;
 pub use node::peer_list::NodeAddresses;
 pub use node::producer_ids::ProducerIds;

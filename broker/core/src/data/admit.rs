@@ -7,9 +7,9 @@ use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_create_time, 
 
 use super::producers::{self, SequenceCheck};
 use super::{Acks, BatchTransaction, CROWDED_EXPIRATION_MS, DataMachine, RETRY_WINDOW_MS, Reply};
-use crate::effect::Pair;
-use crate::enrolments::Waiting;
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
+use crate::txn::Pair;
+use crate::txn::verification::Waiting;
 
 /// A batch of a producer.
 pub(super) struct ProducedBatch {

@@ -5,7 +5,7 @@ use highwater_protocol::ids::Offset;
 use prost::Message;
 
 use crate::config::topic::FlushMode;
-use crate::transactions::SavedTransaction;
+use crate::txn::partition::SavedTransaction;
 
 /// A command: a change of state without records.
 #[derive(Clone, PartialEq, Message)]

@@ -4,8 +4,8 @@
 
 mod admit;
 mod command;
-mod mark;
 mod producers;
+mod transactional;
 
 use std::sync::Arc;
 
@@ -21,10 +21,10 @@ use self::command::{Command, Snapshot};
 pub use self::producers::Producer;
 use self::producers::Producers;
 use crate::config::topic::FlushMode;
-use crate::effect::{Mark, OpenTransaction, Pair, QuestionId};
-use crate::enrolments::Enrolments;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use crate::transactions::Transactions;
+use crate::txn::partition::Transactions;
+use crate::txn::verification::Enrolments;
+use crate::txn::{Mark, OpenTransaction, Pair, QuestionId};
 use crate::view::View;
 
 /// How often the leader checks for idle producers.
@@ -76,7 +76,7 @@ pub enum Request {
         /// The transaction that the batch belongs to. Without it, a transactional batch is rejected.
         transaction: Option<BatchTransaction>,
     },
-    /// The coordinator's answer to [`crate::effect::Enrol`].
+    /// The coordinator's answer to [`crate::txn::Enrol`].
     Enrolled {
         /// The producer.
         producer: Pair,

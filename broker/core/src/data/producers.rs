@@ -9,7 +9,7 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset, Ti
 use highwater_protocol::records::batch::{BatchHeader, sequence_after};
 
 use super::command::{SavedBatch, SavedProducer};
-use crate::transactions::Transactions;
+use crate::txn::partition::Transactions;
 
 /// Number of batches by which a retry is recognized.
 const WINDOW: usize = 5;

@@ -53,10 +53,10 @@ pub use self::transactional::OffsetsTransaction;
 use self::transactional::TransactionalCommit;
 use crate::config::group::{ConsumerSettings, GroupConfig};
 use crate::controller::image::{Image, ResourceType, Topic};
-use crate::effect::{OpenTransaction, Pair};
-use crate::enrolments::Enrolments;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use crate::transactions::{SavedTransaction, Transactions};
+use crate::txn::partition::{SavedTransaction, Transactions};
+use crate::txn::verification::Enrolments;
+use crate::txn::{OpenTransaction, Pair};
 use crate::view::View;
 
 /// Most records in one entry, if they need not be written together.

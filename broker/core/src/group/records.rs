@@ -12,7 +12,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Record, records};
 
 use super::consumer::ConsumerRecord;
-use crate::effect::Pair;
+use crate::txn::Pair;
 
 /// Group records are written in this version, because older readers know it.
 const GROUP_VERSION: i16 = 3;

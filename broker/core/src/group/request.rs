@@ -16,7 +16,7 @@ use highwater_protocol::message::{
 use super::classic::Join;
 use super::consumer::ConsumerHeartbeat;
 use super::transactional::OffsetsTransaction;
-use crate::effect::{Mark, OpenTransaction, Pair, QuestionId};
+use crate::txn::{Mark, OpenTransaction, Pair, QuestionId};
 
 /// A request to the coordinator of a group. Topics have their name, and their id if it is known.
 pub enum Request {
@@ -41,7 +41,7 @@ pub enum Request {
         /// The transaction that the offsets are part of. The request is then a TxnOffsetCommit.
         transaction: Option<OffsetsTransaction>,
     },
-    /// The answer of a transaction's coordinator to [`crate::effect::Enrol`].
+    /// The answer of a transaction's coordinator to [`crate::txn::Enrol`].
     Enrolled {
         /// The producer.
         producer: Pair,

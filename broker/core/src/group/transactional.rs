@@ -8,9 +8,9 @@ use highwater_protocol::message::{OffsetCommitRequest, OffsetCommitResponse};
 
 use super::classic::ClassicGroup;
 use super::{Decision, Group, GroupMachine, Reply, offsets};
-use crate::effect::{Mark, Pair, QuestionId};
-use crate::enrolments::Waiting;
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
+use crate::txn::verification::Waiting;
+use crate::txn::{Mark, Pair, QuestionId};
 
 /// How long a commit waits for the consent of its transaction's coordinator.
 const CONSENT_MS: u64 = 5_000;

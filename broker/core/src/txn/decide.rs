@@ -12,8 +12,7 @@ use uuid::Uuid;
 
 use super::request::{Description, Reply, Request};
 use super::state::{Phase, Transaction};
-use super::{MAX_PARTITIONS, TxnMachine};
-use crate::effect::{ListedPartition, Pair};
+use super::{ListedPartition, MAX_PARTITIONS, Pair, TxnMachine};
 use crate::machine::LeaderContext;
 
 /// The result of looking at a request.

@@ -12,9 +12,13 @@
 
 mod connections;
 mod decide;
+mod marker;
+pub(crate) mod partition;
+mod producer;
 mod request;
 mod soft;
 mod state;
+pub(crate) mod verification;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,10 +32,14 @@ use prost::Message;
 pub use self::connections::Connection;
 use self::connections::Connections;
 use self::decide::Verdict;
+pub use self::marker::{ListedPartition, Mark, SendMarks};
+pub use self::partition::OpenTransaction;
+pub use self::producer::Pair;
 pub use self::request::{Description, Reply, Request};
 use self::soft::{SoftState, WaitingRequest};
 use self::state::{Phase, Transaction};
-use crate::effect::{Effect, Mark, Pair, SendMarks};
+pub use self::verification::{Enrol, QuestionId};
+use crate::effect::Effect;
 use crate::group::records::{self, Change};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::view::View;

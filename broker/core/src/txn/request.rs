@@ -7,9 +7,8 @@ use highwater_protocol::ids::{DecisionNumber, Timestamp};
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
-use super::Connection;
 use super::state::Phase;
-use crate::effect::{ListedPartition, Pair};
+use super::{Connection, ListedPartition, Pair};
 
 /// A request to the coordinator of a transactional id.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -9,7 +9,7 @@ use highwater_protocol::ids::{DecisionNumber, EntryId, Timestamp};
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
-use crate::effect::{ListedPartition, Pair};
+use super::{ListedPartition, Pair};
 use crate::group::records::Change;
 
 /// From this epoch on, a producer gets a new id. Clients never get the last epoch, so that there is always one left for

@@ -18,7 +18,7 @@ use crate::base::outbox::Outbox;
 use crate::cluster::leaders::Leader;
 use crate::error::Rejection;
 use crate::node::Node;
-use crate::node::courier::PendingResponse;
+use crate::node::effects::PendingResponse;
 use crate::peer::messages::{self, PeerRequest, PeerResponse, RequestEnvelope, ResponseEnvelope};
 use crate::replica::replies::Reply;
 

@@ -9,8 +9,7 @@ use std::collections::BTreeSet;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
-use highwater_core::effect::OpenTransaction;
-use highwater_core::txn::{self, Description, TRANSACTIONS_TOPIC};
+use highwater_core::txn::{self, Description, OpenTransaction, TRANSACTIONS_TOPIC};
 use highwater_core::view::ReaderView;
 use highwater_core::{data, group};
 use highwater_protocol::ids::{Monotonic, Offset};
@@ -21,7 +20,7 @@ use crate::base::outbox::Outbox;
 use crate::error::Rejection;
 use crate::limits::HANGING_CHECK_MS;
 use crate::node::Node;
-use crate::node::courier::PendingResponse;
+use crate::node::effects::PendingResponse;
 use crate::peer::messages::{KnownRequest, KnownResponse, PeerRequest, PeerResponse};
 use crate::peer::transactions::ProducerInPartition;
 use crate::replica::replies::Reply;

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use highwater_core::effect::{Effect, Pair, QuestionId};
+use highwater_core::effect::Effect;
+use highwater_core::txn::{Pair, QuestionId};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
 use parking_lot::Mutex;

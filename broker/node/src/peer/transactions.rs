@@ -1,6 +1,6 @@
 //! Requests between nodes for transactions.
 
-use highwater_core::effect::{Enrol, ListedPartition, Mark, Pair};
+use highwater_core::txn::{Enrol, ListedPartition, Mark, Pair};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, Index, LeaderEpoch};
 use highwater_protocol::records::marker::Marker;

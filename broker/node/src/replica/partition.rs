@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use highwater_core::config::topic::TopicConfig;
-use highwater_core::effect::OpenTransaction;
 use highwater_core::machine::Machine;
+use highwater_core::txn::OpenTransaction;
 use highwater_core::view::View;
 use highwater_protocol::ids::{EntryId, Index, Offset};
 use highwater_storage::error::StorageError;

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 
-use highwater_core::effect::Pair;
 use highwater_core::group::{OffsetsTransaction, Reply, Request};
+use highwater_core::txn::Pair;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};

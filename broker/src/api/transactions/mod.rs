@@ -12,9 +12,8 @@ pub(crate) mod producers;
 use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
-use highwater_core::effect::{ListedPartition, Pair};
 use highwater_core::group::OFFSETS_TOPIC;
-use highwater_core::txn::{Reply, Request, TRANSACTIONS_TOPIC};
+use highwater_core::txn::{ListedPartition, Pair, Reply, Request, TRANSACTIONS_TOPIC};
 use highwater_node::coordinator_partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;

@@ -11,9 +11,9 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use highwater_core::controller::image::{Image, Topic};
 use highwater_core::data;
-use highwater_core::effect::{Effect, Enrol, ListedPartition, SendMarks};
+use highwater_core::effect::Effect;
 use highwater_core::group::{self, partition_of};
-use highwater_core::txn::{self, TRANSACTIONS_TOPIC, TxnMachine};
+use highwater_core::txn::{self, Enrol, ListedPartition, SendMarks, TRANSACTIONS_TOPIC, TxnMachine};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
 

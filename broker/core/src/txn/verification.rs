@@ -11,8 +11,31 @@ use std::sync::Arc;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, LeaderEpoch, Monotonic};
 
-use crate::effect::{Effect, Enrol, Pair, QuestionId};
+use super::Pair;
+use crate::effect::Effect;
 use crate::machine::Token;
+
+/// Asks whether this partition belongs to an open transaction.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Enrol {
+    /// Names the question in the answer.
+    pub question: QuestionId,
+    /// The transactional id, which decides who the coordinator is.
+    pub transactional_id: Arc<str>,
+    /// The producer.
+    pub producer: Pair,
+    /// Whether the coordinator adds the partition to the transaction. Otherwise the client has done so.
+    pub adds: bool,
+}
+
+/// Identifies a question of one leader.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub struct QuestionId {
+    /// The term of the leader.
+    pub term: LeaderEpoch,
+    /// Number of the question in this term.
+    pub number: u64,
+}
 
 /// A request that waits.
 pub(crate) struct Waiting<T> {

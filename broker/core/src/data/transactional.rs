@@ -5,9 +5,9 @@ use highwater_protocol::ids::DecisionNumber;
 
 use super::admit::ProducedBatch;
 use super::{DataMachine, Reply};
-use crate::effect::{Mark, Pair, QuestionId};
-use crate::enrolments::Waiting;
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
+use crate::txn::verification::Waiting;
+use crate::txn::{Mark, Pair, QuestionId};
 
 impl DataMachine {
     /// Handles the coordinator's answer.

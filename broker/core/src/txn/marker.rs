@@ -1,0 +1,48 @@
+//! What a coordinator sends to the partitions of a transaction to end it.
+
+use std::sync::Arc;
+
+use highwater_protocol::ids::DecisionNumber;
+use highwater_protocol::records::marker::Marker;
+use uuid::Uuid;
+
+use super::Pair;
+
+/// Ends a transaction in other partitions.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SendMarks {
+    /// The transactional id, for the answer.
+    pub transactional_id: Arc<str>,
+    /// What to tell the partitions.
+    pub mark: Mark,
+    /// The partitions that have not answered yet.
+    pub partitions: Vec<ListedPartition>,
+}
+
+/// The end of a transaction in one partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Mark {
+    /// The producer whose transaction ends.
+    pub ends: Pair,
+    /// The producer's epoch from now on.
+    pub epoch: i16,
+    /// The result.
+    pub result: Marker,
+    /// The coordinator's decision.
+    pub decision: DecisionNumber,
+    /// The coordinator's term, for consumers.
+    pub coordinator_epoch: i32,
+}
+
+/// A partition on the list of a transaction.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ListedPartition {
+    /// Topic name, for clients and tools.
+    pub topic: Arc<str>,
+    /// Topic id.
+    pub topic_id: Uuid,
+    /// Partition number.
+    pub partition: i32,
+    /// Index of a controller's image that had the topic. Only an image that is as new can say that it was deleted.
+    pub listed_at: u64,
+}
