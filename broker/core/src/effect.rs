@@ -3,15 +3,15 @@
 
 use std::sync::Arc;
 
-use crate::txn::{Enrol, SendMarks};
+use crate::txn::{Verify, WriteMarkers};
 
 /// An effect.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Effect {
-    /// Asks the coordinator of a transaction for its consent to write here.
-    Enrol(Enrol),
+    /// Asks the coordinator to verify that this partition belongs to a transaction.
+    Verify(Verify),
     /// Ends a transaction in its partitions.
-    SendMarks(SendMarks),
+    WriteMarkers(WriteMarkers),
     /// Logs that the coordinator has aborted the transaction of an id, and why. Its producer learns only that it is fenced.
     LogAbort(Arc<str>, &'static str),
 }

@@ -3,9 +3,9 @@
 //! Only a build for tests has the feature `planted`: elsewhere [`planted!`] is `false`.
 
 highwater_protocol::plantable! {
-    ConsentNotAsked: "a batch begins a transaction without the consent of its coordinator",
-    LateConsentCounts: "the coordinator's consent counts although the transaction has ended here",
-    MarkerLeavesQueue: "batches of a transaction that has ended keep waiting for the coordinator's consent",
+    VerificationSkipped: "a batch begins a transaction that its coordinator has not verified",
+    LateVerificationCounts: "the coordinator's verification counts although the transaction has ended here",
+    MarkerLeavesQueue: "batches of a transaction that has ended keep waiting for the coordinator's verification",
     RepeatedMarkerCounts: "a marker that comes again ends the next transaction",
     OpenTransactionsIgnored: "the last stable offset is the end of the log, whatever is open",
     MarkersNotSentAgain: "a new coordinator sends no markers for what was decided before",

@@ -21,7 +21,7 @@ use crate::cluster::leader_watchers::LeaderWatchers;
 use crate::cluster::leaders::Leaders;
 use crate::cluster::progress::Progress;
 use crate::limits::REPLICA_LAG_MS;
-use crate::peer::effects::Errands;
+use crate::peer::effects::PendingEffects;
 use crate::peer::queue::PeerQueues;
 use crate::peer::requests::PeerRequests;
 use crate::peer::throttle::Throttle;
@@ -61,7 +61,7 @@ pub(crate) struct NodeContext {
     pub(crate) lag_ms: u64,
     pub(crate) requests: PeerRequests,
     /// Effects of the machines on their way to other partitions, and the answers to them.
-    pub(crate) errands: Errands,
+    pub(crate) pending_effects: PendingEffects,
     pub(crate) transfers: Transfers,
     pub(crate) throttle: Throttle,
     /// Commit index of the controller's log when its leader last answered this node.
@@ -93,7 +93,7 @@ impl NodeContext {
             progress,
             lag_ms: lag_ms.unwrap_or(REPLICA_LAG_MS),
             requests: PeerRequests::default(),
-            errands: Errands::default(),
+            pending_effects: PendingEffects::default(),
             transfers: Transfers::default(),
             throttle: Throttle::default(),
             controller_commit: AtomicU64::new(0),

@@ -51,7 +51,7 @@ const OF_STORAGE: [storage::Bug; 10] = [
 const OF_TRANSACTIONS: &[(Bug, &str)] = &[
     (Bug::Node(node::Bug::EffectsBeforeCommit), "s08"),
     (Bug::Core(core::Bug::RepeatedMarkerCounts), "s07"),
-    (Bug::Core(core::Bug::ConsentNotAsked), "s01_a_late"),
+    (Bug::Core(core::Bug::VerificationSkipped), "s01_a_late"),
     (Bug::Core(core::Bug::MarkerLeavesQueue), "s04"),
     (Bug::Node(node::Bug::StableBeforeCommit), "s25"),
     (Bug::Core(core::Bug::OpenTransactionsIgnored), "s25"),
@@ -71,7 +71,7 @@ const OF_TRANSACTIONS: &[(Bug, &str)] = &[
     (Bug::Core(core::Bug::TimeoutKeepsEpoch), "s01_a_batch"),
     (Bug::Core(core::Bug::FenceBumpsOnce), "s18_a_zombie"),
     (Bug::Core(core::Bug::InitRepeatsEnd), "s18_a_restored"),
-    (Bug::Core(core::Bug::LateConsentCounts), "s02"),
+    (Bug::Core(core::Bug::LateVerificationCounts), "s02"),
     (Bug::Core(core::Bug::EmptyMarkerSkipped), "s02"),
     (Bug::Core(core::Bug::EndKeepsEpoch), "s05_a_delayed"),
     (Bug::Core(core::Bug::RepeatedMarkerRejected), "s10"),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures_util::TryFutureExt;
 use highwater_core::data::{self, Acks, BatchTransaction};
 use highwater_core::group::{self, OffsetsTransaction};
-use highwater_core::txn::{self, Connection, ListedPartition, Pair};
+use highwater_core::txn::{self, Connection, ListedPartition, ProducerIdAndEpoch};
 use highwater_node::{Clock, Node};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::validate;
@@ -59,7 +59,7 @@ pub enum Answer {
     /// Success.
     Done,
     /// The producer to use from now on.
-    Producer(Pair),
+    Producer(ProducerIdAndEpoch),
     /// The offset of the record, or of the group.
     Offset(i64),
     /// The coordinator has closed the connection.
@@ -80,7 +80,7 @@ pub struct Session {
     /// `acks`
     pub acks: Acks,
     /// Producer id and epoch.
-    pub producer: Pair,
+    pub producer: ProducerIdAndEpoch,
     /// Its connection to the coordinator, with the host and the process there.
     connection: Option<((usize, u64), Connection)>,
     sequences: BTreeMap<PartitionId, i32>,
@@ -113,7 +113,7 @@ impl Answer {
     fn of_txn(reply: txn::Reply) -> Self {
         match reply {
             txn::Reply::Producer(producer) | txn::Reply::Ended(producer) => Self::Producer(producer),
-            txn::Reply::Enrolled(_) => Self::Done,
+            txn::Reply::Verified(_) => Self::Done,
             txn::Reply::OutdatedConnection => Self::Disconnected,
             txn::Reply::Rejected(code) => Self::Rejected(code),
             other => unreachable!("response to another request: {other:?}"),
@@ -149,7 +149,7 @@ impl Session {
             protocol,
             timeout_ms,
             acks: Acks::All,
-            producer: Pair::default(),
+            producer: ProducerIdAndEpoch::default(),
             connection: None,
             sequences: BTreeMap::new(),
         }
@@ -222,7 +222,8 @@ impl Session {
     }
 
     fn produce(&self, place: PartitionId, record: &Record) -> data::Request {
-        let (Pair { id, epoch }, sequence) = (self.producer, self.sequences.get(&place).copied().unwrap_or(0));
+        let (ProducerIdAndEpoch { id, epoch }, sequence) =
+            (self.producer, self.sequences.get(&place).copied().unwrap_or(0));
         let mut builder = BatchBuilder::new(Compression::None).producer(id, epoch, sequence).transactional();
         builder.push(record);
         let batch = builder.build().expect("a small batch can be built");

@@ -8,7 +8,7 @@ use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_create_time, 
 use super::producers::{self, SequenceCheck};
 use super::{Acks, BatchTransaction, CROWDED_EXPIRATION_MS, DataMachine, RETRY_WINDOW_MS, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
-use crate::txn::Pair;
+use crate::txn::ProducerIdAndEpoch;
 use crate::txn::verification::Waiting;
 
 /// A batch of a producer.
@@ -21,7 +21,7 @@ pub(super) struct ProducedBatch {
 }
 
 impl DataMachine {
-    /// Appends a batch. The first ones of a transaction wait for the consent of its coordinator.
+    /// Appends a batch. The first ones of a transaction wait until its coordinator has verified it.
     pub(super) fn produce(
         &mut self,
         at: &LeaderContext<'_>,
@@ -30,22 +30,23 @@ impl DataMachine {
         out: &mut Outcome<Reply>,
     ) {
         let header = &produced.header;
-        let producer = Pair { id: header.producer_id, epoch: header.producer_epoch };
-        let Some(transaction) = produced.transaction.as_ref().filter(|_| self.needs_consent(header, producer)) else {
+        let producer = ProducerIdAndEpoch { id: header.producer_id, epoch: header.producer_epoch };
+        let Some(transaction) = produced.transaction.as_ref().filter(|_| self.needs_verification(header, producer))
+        else {
             return self.append_batch(at, produced, token, out);
         };
         let (transactional_id, adds) = (transaction.transactional_id.clone(), transaction.adds);
         let until = at.now.after_ms(transaction.timeout_ms);
         let waiting = Waiting { token, request: produced, transactional_id, adds, until };
-        let question = self.enrolments.push(producer, at.epoch, waiting);
-        out.effects.extend(question.map(|effect| (Until::Appended(Wait::LastFolded), effect)));
+        let verification = self.verifications.push(producer, at.epoch, waiting);
+        out.effects.extend(verification.map(|effect| (Until::Appended(Wait::LastFolded), effect)));
     }
 
     /// Whether a batch may begin a transaction here. It does not if it is already in the log, or its epoch is over.
-    fn needs_consent(&self, header: &BatchHeader, producer: Pair) -> bool {
+    fn needs_verification(&self, header: &BatchHeader, producer: ProducerIdAndEpoch) -> bool {
         let begins = header.is_transactional()
-            && (self.enrolments.has(producer) || !self.transactions.is_open(producer))
-            && !planted!(ConsentNotAsked);
+            && (self.verifications.has(producer) || !self.transactions.is_open(producer))
+            && !planted!(VerificationSkipped);
         begins && !matches!(self.producers.check(header), SequenceCheck::Duplicate(_) | SequenceCheck::OldEpoch { .. })
     }
 

@@ -23,8 +23,8 @@ use self::producers::Producers;
 use crate::config::topic::FlushMode;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::txn::partition::Transactions;
-use crate::txn::verification::Enrolments;
-use crate::txn::{Mark, OpenTransaction, Pair, QuestionId};
+use crate::txn::verification::Verifications;
+use crate::txn::{OpenTransaction, ProducerIdAndEpoch, VerificationId, WriteMarker};
 use crate::view::View;
 
 /// How often the leader checks for idle producers.
@@ -76,17 +76,17 @@ pub enum Request {
         /// The transaction that the batch belongs to. Without it, a transactional batch is rejected.
         transaction: Option<BatchTransaction>,
     },
-    /// The coordinator's answer to [`crate::txn::Enrol`].
-    Enrolled {
+    /// The coordinator's answer to [`crate::txn::Verify`].
+    Verified {
         /// The producer.
-        producer: Pair,
-        /// The question.
-        question: QuestionId,
+        producer: ProducerIdAndEpoch,
+        /// The verification that this answers.
+        verification: VerificationId,
         /// The entry with which the transaction began, or an error.
         answer: Result<DecisionNumber, ErrorCode>,
     },
     /// End a transaction here.
-    Mark(Mark),
+    WriteMarker(WriteMarker),
     /// Abort a transaction that no coordinator knows. The reply is [`Reply::Noted`] if it has changed or ended since.
     AbortHanging(OpenTransaction),
     /// Reject a batch, because the disk is full. The text says so.
@@ -139,7 +139,7 @@ pub enum Reply {
     /// The coordinator's answer was noted.
     Noted,
     /// The transaction has ended here.
-    Marked,
+    MarkerWritten,
 }
 
 /// The machine.
@@ -150,7 +150,7 @@ pub struct DataMachine {
     producers: Producers,
     transactions: Transactions,
     flush_mode: FlushMode,
-    enrolments: Enrolments<ProducedBatch>,
+    verifications: Verifications<ProducedBatch>,
     next_expiry: Option<Monotonic>,
     /// When a batch was last rejected temporarily, by this leader or, as of its election, by the previous one.
     rejected_at: Option<Monotonic>,
@@ -166,16 +166,16 @@ impl Machine for DataMachine {
             Request::Produce { batch, header, acks, bad_timestamps, transaction } => {
                 self.produce(at, ProducedBatch { batch, header, acks, bad_timestamps, transaction }, token, out);
             }
-            Request::Enrolled { producer, question, answer } => {
+            Request::Verified { producer, verification, answer } => {
                 out.replies.push((token, Until::Appended(Wait::LastFolded), Reply::Noted));
-                self.enrolled(at, producer, question, answer, out);
+                self.verified(at, producer, verification, answer, out);
             }
-            Request::Mark(mark) => self.mark(at, mark, token, out),
+            Request::WriteMarker(marker) => self.write_marker(at, marker, token, out),
             Request::AbortHanging(hanging) => {
                 out.append =
                     self.transactions.abort_hanging(hanging, at, self.log_start, self.next_offset).map(Append::Batch);
                 let (wait, reply) = if out.append.is_some() {
-                    (Wait::NewEntry, Reply::Marked)
+                    (Wait::NewEntry, Reply::MarkerWritten)
                 } else {
                     (Wait::LastFolded, Reply::Noted)
                 };
@@ -206,7 +206,7 @@ impl Machine for DataMachine {
     }
 
     fn expire(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
-        self.append_enrolled(at, out);
+        self.append_verified(at, out);
         if out.append.is_some() || self.next_expiry.is_none_or(|due| due > at.now) {
             return;
         }
@@ -236,13 +236,13 @@ impl Machine for DataMachine {
 
     fn deposed(&mut self) {
         self.producers.clear_activity();
-        self.enrolments.clear();
+        self.verifications.clear();
         self.next_expiry = None;
     }
 
     fn deadline(&self) -> Option<Monotonic> {
         let expiry = if self.producers.is_empty() { None } else { self.next_expiry };
-        expiry.into_iter().chain(self.enrolments.deadline()).min()
+        expiry.into_iter().chain(self.verifications.deadline()).min()
     }
 
     fn fold(&mut self, at: EntryId, entry: Entry<'_>) -> Option<View> {
@@ -299,7 +299,7 @@ impl Machine for DataMachine {
             producers: Producers::load(snapshot.producers),
             flush_mode: command::flush_mode(snapshot.flush_mode),
             transactions: Transactions::load(snapshot.transactions),
-            enrolments: Enrolments::default(),
+            verifications: Verifications::default(),
             next_expiry: None,
             rejected_at: None,
         })

@@ -1,4 +1,4 @@
-//! Transactions of a partition's leader: the coordinator's consent to begin one here, and the markers that end them.
+//! Transactions of a partition's leader: their verification by the coordinator, and the markers that end them.
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
@@ -7,21 +7,21 @@ use super::admit::ProducedBatch;
 use super::{DataMachine, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
 use crate::txn::verification::Waiting;
-use crate::txn::{Mark, Pair, QuestionId};
+use crate::txn::{ProducerIdAndEpoch, VerificationId, WriteMarker};
 
 impl DataMachine {
     /// Handles the coordinator's answer.
-    pub(super) fn enrolled(
+    pub(super) fn verified(
         &mut self,
         at: &LeaderContext<'_>,
-        producer: Pair,
-        question: QuestionId,
+        producer: ProducerIdAndEpoch,
+        verification: VerificationId,
         answer: Result<DecisionNumber, ErrorCode>,
         out: &mut Outcome<Reply>,
     ) {
         let last_marker = self.transactions.decision(producer.id);
-        let Some((code, rejected)) = self.enrolments.answer(producer, question, answer, last_marker) else {
-            return self.append_enrolled(at, out);
+        let Some((code, rejected)) = self.verifications.answer(producer, verification, answer, last_marker) else {
+            return self.append_verified(at, out);
         };
         if producer_error(code, true) == ErrorCode::NotEnoughReplicas {
             self.rejected_at = Some(at.now);
@@ -37,36 +37,42 @@ impl DataMachine {
     }
 
     /// Appends the next batch whose transaction the coordinator has confirmed, and rejects those that waited too long.
-    pub(super) fn append_enrolled(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
-        for waiting in self.enrolments.expired(at.now) {
+    pub(super) fn append_verified(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
+        for waiting in self.verifications.expired(at.now) {
             self.rejected_at = Some(at.now);
             let message = "the transaction's coordinator did not answer in time; nothing was written".to_owned();
             reject(&waiting, Until::Appended(Wait::LastFolded), (ErrorCode::NotEnoughReplicas, message), out);
         }
         while out.append.is_none()
-            && let Some(Waiting { token, request, .. }) = self.enrolments.next_confirmed()
+            && let Some(Waiting { token, request, .. }) = self.verifications.next_confirmed()
         {
             self.append_batch(at, request, token, out);
         }
     }
 
     /// Ends a transaction.
-    pub(super) fn mark(&mut self, at: &LeaderContext<'_>, mark: Mark, token: Token, out: &mut Outcome<Reply>) {
-        let Some(batch) = self.transactions.marker(&mark, at, self.log_start, self.next_offset) else {
+    pub(super) fn write_marker(
+        &mut self,
+        at: &LeaderContext<'_>,
+        marker: WriteMarker,
+        token: Token,
+        out: &mut Outcome<Reply>,
+    ) {
+        let Some(batch) = self.transactions.marker(&marker, at, self.log_start, self.next_offset) else {
             if !planted!(RepeatedMarkerRejected) {
-                out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::Marked));
+                out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::MarkerWritten));
             }
             return;
         };
-        self.producers.note_active(mark.ends.id, at.now);
+        self.producers.note_active(marker.ends.id, at.now);
         out.append = Some(Append::Batch(batch));
-        out.replies.push((token, Until::Committed(Wait::NewEntry), Reply::Marked));
+        out.replies.push((token, Until::Committed(Wait::NewEntry), Reply::MarkerWritten));
         if planted!(MarkerLeavesQueue) {
             return;
         }
-        for waiting in self.enrolments.end(mark.ends) {
+        for waiting in self.verifications.end(marker.ends) {
             let code = if waiting.adds { ErrorCode::InvalidProducerEpoch } else { ErrorCode::InvalidTxnState };
-            let message = format!("the transaction of producer {} has ended", mark.ends.id);
+            let message = format!("the transaction of producer {} has ended", marker.ends.id);
             reject(&waiting, Until::Committed(Wait::NewEntry), (code, message), out);
         }
     }

@@ -55,8 +55,8 @@ use crate::config::group::{ConsumerSettings, GroupConfig};
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::txn::partition::{SavedTransaction, Transactions};
-use crate::txn::verification::Enrolments;
-use crate::txn::{OpenTransaction, Pair};
+use crate::txn::verification::Verifications;
+use crate::txn::{OpenTransaction, ProducerIdAndEpoch};
 use crate::view::View;
 
 /// Most records in one entry, if they need not be written together.
@@ -73,7 +73,7 @@ const GROUP_ID_NOT_FOUND_VERSION: i16 = 9;
 struct Decision {
     changes: Vec<Change>,
     /// The producer whose transaction the changes are part of.
-    producer: Option<Pair>,
+    producer: Option<ProducerIdAndEpoch>,
     replies: Vec<(Token, Reply)>,
 }
 
@@ -125,7 +125,7 @@ pub struct GroupMachine {
     offsets: Offsets,
     transactions: Transactions,
     pending: PendingOffsets,
-    enrolments: Enrolments<TransactionalCommit>,
+    verifications: Verifications<TransactionalCommit>,
     soft: SoftState,
 }
 
@@ -175,15 +175,15 @@ impl Machine for GroupMachine {
                 let commit = TransactionalCommit { request, version, transaction };
                 self.commit_in_transaction(at, commit, token, &mut decision, out);
             }
-            Request::Enrolled { producer, question, answer } => {
+            Request::Verified { producer, verification, answer } => {
                 decision.reply(token, Reply::Noted);
-                self.enrolled(at, producer, question, answer, &mut decision);
+                self.verified(at, producer, verification, answer, &mut decision);
             }
-            Request::Mark(mark) => self.mark(at, mark, token, &mut decision, out),
+            Request::WriteMarker(marker) => self.write_marker(at, marker, token, &mut decision, out),
             Request::AbortHanging(hanging) => {
                 out.append =
                     self.transactions.abort_hanging(hanging, at, LOG_START, self.next_offset).map(Append::Batch);
-                decision.reply(token, if out.append.is_some() { Reply::Marked } else { Reply::Noted });
+                decision.reply(token, if out.append.is_some() { Reply::MarkerWritten } else { Reply::Noted });
             }
             Request::CommitOffsets { request, version, transaction: None } => {
                 let verdict = self.check_commit(&request, version, at.now);
@@ -228,7 +228,7 @@ impl Machine for GroupMachine {
             self.expire_group(&id, at, &mut decision);
         }
         if decision.changes.is_empty() {
-            self.commit_enrolled(at, &mut decision);
+            self.commit_verified(at, &mut decision);
         }
         if decision.changes.is_empty() {
             self.delete_offsets_of_deleted_topics(&mut decision);
@@ -265,7 +265,7 @@ impl Machine for GroupMachine {
 
     fn deposed(&mut self) {
         self.soft = SoftState::default();
-        self.enrolments.clear();
+        self.verifications.clear();
         self.groups.retain(|_, group| match group {
             Group::Classic(_) => false,
             Group::Consumer(_, soft) => {
@@ -279,7 +279,7 @@ impl Machine for GroupMachine {
         let groups = self.soft.deadlines.first().map(|(due, _)| *due);
         let deleted_topics = (!self.soft.deleted_topics.is_empty()).then_some(Monotonic(0));
         let offset_expiry = self.soft.next_offset_expiry.filter(|_| !self.groups.is_empty());
-        groups.into_iter().chain(deleted_topics).chain(offset_expiry).chain(self.enrolments.deadline()).min()
+        groups.into_iter().chain(deleted_topics).chain(offset_expiry).chain(self.verifications.deadline()).min()
     }
 
     fn fold(&mut self, _: EntryId, entry: Entry<'_>) -> Option<View> {

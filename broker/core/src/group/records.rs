@@ -12,7 +12,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Record, records};
 
 use super::consumer::ConsumerRecord;
-use crate::txn::Pair;
+use crate::txn::ProducerIdAndEpoch;
 
 /// Group records are written in this version, because older readers know it.
 const GROUP_VERSION: i16 = 3;
@@ -94,7 +94,7 @@ pub(super) fn within_limit(changes: impl Iterator<Item = Change>, max_bytes: usi
 /// Builds a batch from records. They may be part of a producer's transaction.
 pub(crate) fn batch(
     changes: Vec<Change>,
-    producer: Option<Pair>,
+    producer: Option<ProducerIdAndEpoch>,
     base: Offset,
     epoch: LeaderEpoch,
     wall: Timestamp,

@@ -16,7 +16,7 @@ use highwater_protocol::message::{
 use super::classic::Join;
 use super::consumer::ConsumerHeartbeat;
 use super::transactional::OffsetsTransaction;
-use crate::txn::{Mark, OpenTransaction, Pair, QuestionId};
+use crate::txn::{OpenTransaction, ProducerIdAndEpoch, VerificationId, WriteMarker};
 
 /// A request to the coordinator of a group. Topics have their name, and their id if it is known.
 pub enum Request {
@@ -41,17 +41,17 @@ pub enum Request {
         /// The transaction that the offsets are part of. The request is then a TxnOffsetCommit.
         transaction: Option<OffsetsTransaction>,
     },
-    /// The answer of a transaction's coordinator to [`crate::txn::Enrol`].
-    Enrolled {
+    /// The answer of a transaction's coordinator to [`crate::txn::Verify`].
+    Verified {
         /// The producer.
-        producer: Pair,
-        /// The question.
-        question: QuestionId,
+        producer: ProducerIdAndEpoch,
+        /// The verification that this answers.
+        verification: VerificationId,
         /// The entry with which the transaction began, or an error.
         answer: Result<DecisionNumber, ErrorCode>,
     },
     /// End a transaction here.
-    Mark(Mark),
+    WriteMarker(WriteMarker),
     /// Abort a transaction that no coordinator knows. The reply is [`Reply::Noted`] if it has changed or ended since.
     AbortHanging(OpenTransaction),
     /// OffsetFetch.
@@ -109,7 +109,7 @@ pub enum Reply {
     /// The answer of a transaction's coordinator was noted.
     Noted,
     /// The transaction has ended here.
-    Marked,
+    MarkerWritten,
 }
 
 /// What metrics show of a group.

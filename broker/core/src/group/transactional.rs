@@ -10,10 +10,10 @@ use super::classic::ClassicGroup;
 use super::{Decision, Group, GroupMachine, Reply, offsets};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
 use crate::txn::verification::Waiting;
-use crate::txn::{Mark, Pair, QuestionId};
+use crate::txn::{ProducerIdAndEpoch, VerificationId, WriteMarker};
 
-/// How long a commit waits for the consent of its transaction's coordinator.
-const CONSENT_MS: u64 = 5_000;
+/// How long a commit waits for the coordinator to verify its transaction.
+const VERIFICATION_TIMEOUT_MS: u64 = 5_000;
 /// From this version of TxnOffsetCommit on, errors name a stale member epoch and a missing group.
 const NEW_ERRORS: i16 = 6;
 
@@ -23,7 +23,7 @@ pub struct OffsetsTransaction {
     /// The transactional id.
     pub transactional_id: Arc<str>,
     /// The producer.
-    pub producer: Pair,
+    pub producer: ProducerIdAndEpoch,
     /// Whether this leader adds its partition to the transaction. Older clients have done so before.
     pub adds: bool,
 }
@@ -36,7 +36,7 @@ pub(super) struct TransactionalCommit {
 }
 
 impl GroupMachine {
-    /// Decides a commit. The first one of a transaction waits for the consent of the transaction's coordinator.
+    /// Decides a commit. The first one of a transaction waits until the coordinator has verified it.
     pub(super) fn commit_in_transaction(
         &mut self,
         at: &LeaderContext<'_>,
@@ -46,14 +46,14 @@ impl GroupMachine {
         out: &mut Outcome<Reply>,
     ) {
         let OffsetsTransaction { transactional_id, producer, adds } = commit.transaction.clone();
-        let is_open = self.transactions.is_open(producer) && !self.enrolments.has(producer);
+        let is_open = self.transactions.is_open(producer) && !self.verifications.has(producer);
         if is_open || self.check_transactional_commit(&commit).is_err() {
             return self.append_pending(at, &commit, token, decision);
         }
-        let until = at.now.after_ms(CONSENT_MS);
+        let until = at.now.after_ms(VERIFICATION_TIMEOUT_MS);
         let waiting = Waiting { token, request: commit, transactional_id, adds, until };
-        let question = self.enrolments.push(producer, at.epoch, waiting);
-        out.effects.extend(question.map(|effect| (Until::Appended(Wait::LastFolded), effect)));
+        let verification = self.verifications.push(producer, at.epoch, waiting);
+        out.effects.extend(verification.map(|effect| (Until::Appended(Wait::LastFolded), effect)));
     }
 
     /// Records the offsets as pending, or rejects them. The group may have changed while the request waited.
@@ -106,17 +106,17 @@ impl GroupMachine {
     }
 
     /// Handles the coordinator's answer.
-    pub(super) fn enrolled(
+    pub(super) fn verified(
         &mut self,
         at: &LeaderContext<'_>,
-        producer: Pair,
-        question: QuestionId,
+        producer: ProducerIdAndEpoch,
+        verification: VerificationId,
         answer: Result<DecisionNumber, ErrorCode>,
         decision: &mut Decision,
     ) {
         let last_marker = self.transactions.decision(producer.id);
-        match self.enrolments.answer(producer, question, answer, last_marker) {
-            None => self.commit_enrolled(at, decision),
+        match self.verifications.answer(producer, verification, answer, last_marker) {
+            None => self.commit_verified(at, decision),
             Some((code, rejected)) => {
                 rejected.into_iter().for_each(|waiting| reject(at, waiting, commit_error(code), decision));
             }
@@ -124,30 +124,30 @@ impl GroupMachine {
     }
 
     /// Carries out the next commit whose transaction is confirmed, and rejects those that waited too long.
-    pub(super) fn commit_enrolled(&mut self, at: &LeaderContext<'_>, decision: &mut Decision) {
-        for waiting in self.enrolments.expired(at.now) {
+    pub(super) fn commit_verified(&mut self, at: &LeaderContext<'_>, decision: &mut Decision) {
+        for waiting in self.verifications.expired(at.now) {
             reject(at, waiting, ErrorCode::CoordinatorNotAvailable, decision);
         }
         while decision.changes.is_empty()
-            && let Some(Waiting { token, request, .. }) = self.enrolments.next_confirmed()
+            && let Some(Waiting { token, request, .. }) = self.verifications.next_confirmed()
         {
             self.append_pending(at, &request, token, decision);
         }
     }
 
     /// Ends a transaction.
-    pub(super) fn mark(
+    pub(super) fn write_marker(
         &mut self,
         at: &LeaderContext<'_>,
-        mark: Mark,
+        marker: WriteMarker,
         token: Token,
         decision: &mut Decision,
         out: &mut Outcome<Reply>,
     ) {
-        decision.reply(token, Reply::Marked);
-        let Some(batch) = self.transactions.marker(&mark, at, super::LOG_START, self.next_offset) else { return };
+        decision.reply(token, Reply::MarkerWritten);
+        let Some(batch) = self.transactions.marker(&marker, at, super::LOG_START, self.next_offset) else { return };
         out.append = Some(Append::Batch(batch));
-        for waiting in self.enrolments.end(mark.ends) {
+        for waiting in self.verifications.end(marker.ends) {
             let code = if waiting.adds { ErrorCode::InvalidProducerEpoch } else { ErrorCode::InvalidTxnState };
             reject(at, waiting, code, decision);
         }

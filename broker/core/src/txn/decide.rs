@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::request::{Description, Reply, Request};
 use super::state::{Phase, Transaction};
-use super::{ListedPartition, MAX_PARTITIONS, Pair, TxnMachine};
+use super::{ListedPartition, MAX_PARTITIONS, ProducerIdAndEpoch, TxnMachine};
 use crate::machine::LeaderContext;
 
 /// The result of looking at a request.
@@ -66,7 +66,7 @@ impl TxnMachine {
                     .filter(|(_, known)| matches!(known.phase, Phase::Ongoing | Phase::Prepared(_)));
                 Verdict::Reply(Reply::Listed(unfinished.map(|(id, known)| self.description(id, known)).collect()))
             }
-            Request::Marked { .. } | Request::OnConnection(..) => unreachable!("`decide` handles these"),
+            Request::MarkersWritten { .. } | Request::OnConnection(..) => unreachable!("`decide` handles these"),
         }
     }
 
@@ -77,12 +77,12 @@ impl TxnMachine {
         at: &LeaderContext<'_>,
         id: &Arc<str>,
         timeout_ms: i32,
-        named: Option<Pair>,
+        named: Option<ProducerIdAndEpoch>,
         unused_id: Option<i64>,
     ) -> Verdict {
         let Some(known) = self.transactions.get(&**id) else {
             let Some(new_id) = unused_id else { return Verdict::Reply(Reply::NeedsProducerId) };
-            let producer = Pair { id: new_id, epoch: 0 };
+            let producer = ProducerIdAndEpoch { id: new_id, epoch: 0 };
             return Verdict::Change(
                 Arc::clone(id),
                 Transaction::new(producer, timeout_ms, at.wall),
@@ -97,7 +97,7 @@ impl TxnMachine {
         match known.phase {
             Phase::Prepared(_) => return Verdict::Wait(Arc::clone(id)),
             Phase::Ongoing => {
-                // Only the producer itself knows its pair, and may go on with it.
+                // Only the producer itself knows its id and epoch, and may go on with it.
                 let last = named.filter(|_| is_current);
                 let fenced = known.prepare(Marker::Abort, true, None, at.wall);
                 if planted!(FenceBumpsOnce) {
@@ -111,9 +111,9 @@ impl TxnMachine {
             Phase::Empty | Phase::Complete(_) => {}
         }
         let producer = match unused_id {
-            _ if !known.is_used_up() => Pair { epoch: known.producer.epoch + 1, ..known.producer },
-            _ if planted!(LastEpochGivenOut) => Pair { epoch: i16::MAX, ..known.producer },
-            Some(new_id) => Pair { id: new_id, epoch: 0 },
+            _ if !known.is_used_up() => ProducerIdAndEpoch { epoch: known.producer.epoch + 1, ..known.producer },
+            _ if planted!(LastEpochGivenOut) => ProducerIdAndEpoch { epoch: i16::MAX, ..known.producer },
+            Some(new_id) => ProducerIdAndEpoch { id: new_id, epoch: 0 },
             None => return Verdict::Reply(Reply::NeedsProducerId),
         };
         let new = Transaction { last: named, ..Transaction::new(producer, timeout_ms, at.wall) };
@@ -125,7 +125,7 @@ impl TxnMachine {
         &self,
         at: &LeaderContext<'_>,
         id: &Arc<str>,
-        producer: Pair,
+        producer: ProducerIdAndEpoch,
         partitions: &[ListedPartition],
         renews_epoch: bool,
     ) -> Verdict {
@@ -145,7 +145,7 @@ impl TxnMachine {
             known.partitions.values().any(|old| old.topic == one.topic && old.partition == one.partition)
         };
         if is_open && (new.is_empty() || planted!(TopicsMatchedByName) && new.iter().all(has_name)) {
-            return Verdict::Reply(Reply::Enrolled(known.began.into()));
+            return Verdict::Reply(Reply::Verified(known.began.into()));
         }
         let mut state = if is_open {
             known.clone()
@@ -166,18 +166,18 @@ impl TxnMachine {
         }
         let entry = EntryId { index: at.folded.index.next(), term: at.epoch };
         let began = if is_open { known.began } else { entry };
-        Verdict::Change(Arc::clone(id), state, Reply::Enrolled(began.into()))
+        Verdict::Change(Arc::clone(id), state, Reply::Verified(began.into()))
     }
 
     /// Checks for a partition's leader that the client has added the partition.
-    fn verify(&self, id: &str, producer: Pair, partition: &(Uuid, i32)) -> Reply {
+    fn verify(&self, id: &str, producer: ProducerIdAndEpoch, partition: &(Uuid, i32)) -> Reply {
         let code = match self.transactions.get(id) {
             None => ErrorCode::InvalidProducerIdMapping,
             Some(known) if matches!(known.phase, Phase::Prepared(_)) => ErrorCode::ConcurrentTransactions,
             Some(known) => match check(known, producer) {
                 Err(code) => code,
                 Ok(()) if known.phase == Phase::Ongoing && known.partitions.contains_key(partition) => {
-                    return Reply::Enrolled(DecisionNumber::from(known.began));
+                    return Reply::Verified(DecisionNumber::from(known.began));
                 }
                 Ok(()) => ErrorCode::TransactionAbortable,
             },
@@ -186,7 +186,7 @@ impl TxnMachine {
     }
 
     fn description(&self, id: &str, known: &Transaction) -> Description {
-        let is_left = |partition: &(Uuid, i32)| !self.soft.is_marked(id, partition);
+        let is_left = |partition: &(Uuid, i32)| !self.soft.has_marker(id, partition);
         let left = known.partitions.iter().filter(|(partition, _)| is_left(partition));
         Description {
             id: id.to_owned(),
@@ -200,7 +200,7 @@ impl TxnMachine {
 }
 
 /// Checks that a producer is the one in force.
-fn check(known: &Transaction, producer: Pair) -> Result<(), ErrorCode> {
+fn check(known: &Transaction, producer: ProducerIdAndEpoch) -> Result<(), ErrorCode> {
     match known.producer {
         current if current == producer => Ok(()),
         current if current.id != producer.id => Err(ErrorCode::InvalidProducerIdMapping),
@@ -209,7 +209,13 @@ fn check(known: &Transaction, producer: Pair) -> Result<(), ErrorCode> {
 }
 
 /// EndTxn of a client that keeps its epoch (up to version 4).
-fn end_with_same_epoch(id: &Arc<str>, known: &Transaction, producer: Pair, result: Marker, now: Timestamp) -> Verdict {
+fn end_with_same_epoch(
+    id: &Arc<str>,
+    known: &Transaction,
+    producer: ProducerIdAndEpoch,
+    result: Marker,
+    now: Timestamp,
+) -> Verdict {
     let ended = Verdict::Reply(Reply::Ended(producer));
     // A client that was restored from a checkpoint may end a transaction that has ended with a new epoch.
     if known.last == Some(producer)
@@ -235,7 +241,7 @@ fn end_with_same_epoch(id: &Arc<str>, known: &Transaction, producer: Pair, resul
 fn end_with_new_epoch(
     id: &Arc<str>,
     known: &Transaction,
-    producer: Pair,
+    producer: ProducerIdAndEpoch,
     result: Marker,
     unused_id: Option<i64>,
     now: Timestamp,
@@ -278,7 +284,7 @@ fn announce(id: &Arc<str>, known: &Transaction, unused_id: Option<i64>, now: Tim
     let Some(next) = unused_id else { return Verdict::Reply(Reply::NeedsProducerId) };
     let renewed = Transaction { next: Some(next), ..known.clone() };
     let new = if matches!(known.phase, Phase::Prepared(_)) { renewed } else { renewed.complete(now) };
-    Verdict::Change(Arc::clone(id), new, Reply::Ended(Pair { id: next, epoch: 0 }))
+    Verdict::Change(Arc::clone(id), new, Reply::Ended(ProducerIdAndEpoch { id: next, epoch: 0 }))
 }
 
 impl Transaction {

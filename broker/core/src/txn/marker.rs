@@ -6,24 +6,24 @@ use highwater_protocol::ids::DecisionNumber;
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
-use super::Pair;
+use super::ProducerIdAndEpoch;
 
 /// Ends a transaction in other partitions.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SendMarks {
+pub struct WriteMarkers {
     /// The transactional id, for the answer.
     pub transactional_id: Arc<str>,
     /// What to tell the partitions.
-    pub mark: Mark,
+    pub marker: WriteMarker,
     /// The partitions that have not answered yet.
     pub partitions: Vec<ListedPartition>,
 }
 
 /// The end of a transaction in one partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Mark {
+pub struct WriteMarker {
     /// The producer whose transaction ends.
-    pub ends: Pair,
+    pub ends: ProducerIdAndEpoch,
     /// The producer's epoch from now on.
     pub epoch: i16,
     /// The result.

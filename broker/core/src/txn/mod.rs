@@ -32,13 +32,13 @@ use prost::Message;
 pub use self::connections::Connection;
 use self::connections::Connections;
 use self::decide::Verdict;
-pub use self::marker::{ListedPartition, Mark, SendMarks};
+pub use self::marker::{ListedPartition, WriteMarker, WriteMarkers};
 pub use self::partition::OpenTransaction;
-pub use self::producer::Pair;
+pub use self::producer::ProducerIdAndEpoch;
 pub use self::request::{Description, Reply, Request};
 use self::soft::{SoftState, WaitingRequest};
 use self::state::{Phase, Transaction};
-pub use self::verification::{Enrol, QuestionId};
+pub use self::verification::{VerificationId, Verify};
 use crate::effect::Effect;
 use crate::group::records::{self, Change};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
@@ -75,12 +75,12 @@ impl Machine for TxnMachine {
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
         match request {
-            Request::Marked { id, decision, partitions } => {
+            Request::MarkersWritten { id, decision, partitions } => {
                 out.replies.push((token, Until::Appended(Wait::LastFolded), Reply::Noted));
                 let is_current =
                     |known: &Transaction| known.decision() == decision && matches!(known.phase, Phase::Prepared(_));
                 if self.transactions.get(&*id).is_some_and(is_current) {
-                    self.soft.marked(&id, &partitions);
+                    self.soft.note_markers(&id, &partitions);
                 }
                 self.complete_transactions(at, out);
             }
@@ -109,7 +109,7 @@ impl Machine for TxnMachine {
             self.abort_timed_out(at, &id, out);
         }
         for id in self.soft.due_markers(at.now) {
-            self.send_marks(at, &id, Wait::LastFolded, out);
+            self.send_markers(at, &id, Wait::LastFolded, out);
         }
         if out.append.is_none() && self.soft.next_expiry.is_some_and(|due| due <= at.now) {
             self.forget_unused(at, out);
@@ -138,7 +138,7 @@ impl Machine for TxnMachine {
             }
         }
         for id in prepared.iter().filter(|_| !planted!(MarkersNotSentAgain)) {
-            self.send_marks(at, id, Wait::LastFolded, out);
+            self.send_markers(at, id, Wait::LastFolded, out);
         }
     }
 
@@ -273,7 +273,7 @@ impl TxnMachine {
     }
 
     /// Sends the markers of a transaction to the partitions that have not confirmed theirs.
-    fn send_marks(&mut self, at: &LeaderContext<'_>, id: &str, wait: Wait, out: &mut Outcome<Reply>) {
+    fn send_markers(&mut self, at: &LeaderContext<'_>, id: &str, wait: Wait, out: &mut Outcome<Reply>) {
         if let Some(known) = self.transactions.get(id).cloned()
             && matches!(known.phase, Phase::Prepared(_))
         {
@@ -284,21 +284,21 @@ impl TxnMachine {
     fn send(&mut self, at: &LeaderContext<'_>, id: &str, known: &Transaction, wait: Wait, out: &mut Outcome<Reply>) {
         let Phase::Prepared(result) = known.phase else { return };
         self.soft.resend.set(id, Some(at.now.after_ms(RESEND_MS)));
-        let mark = Mark {
-            ends: Pair { epoch: known.ended_epoch, ..known.producer },
+        let marker = WriteMarker {
+            ends: ProducerIdAndEpoch { epoch: known.ended_epoch, ..known.producer },
             epoch: known.producer.epoch,
             result,
             decision: known.decision(),
             coordinator_epoch: at.epoch.0,
         };
-        let is_missing = |partition: &(uuid::Uuid, i32)| !self.soft.is_marked(id, partition);
+        let is_missing = |partition: &(uuid::Uuid, i32)| !self.soft.has_marker(id, partition);
         let partitions = known.partitions.iter().filter(|(partition, _)| is_missing(partition));
         let partitions: Vec<_> = partitions.map(|(_, listed)| listed.clone()).collect();
         if partitions.is_empty() {
             return;
         }
-        let effect = SendMarks { transactional_id: Arc::from(id), mark, partitions };
-        out.effects.push((Until::Committed(wait), Effect::SendMarks(effect)));
+        let effect = WriteMarkers { transactional_id: Arc::from(id), marker, partitions };
+        out.effects.push((Until::Committed(wait), Effect::WriteMarkers(effect)));
     }
 
     /// Records, in one entry, that all transactions are complete whose partitions have their markers.
@@ -307,11 +307,11 @@ impl TxnMachine {
             return;
         }
         let mut changes = Vec::new();
-        for id in self.soft.fully_marked(&self.transactions, MAX_RECORDS) {
+        for id in self.soft.with_all_markers(&self.transactions, MAX_RECORDS) {
             if let Some(known) = self.transactions.get(&id) {
                 changes.push(known.complete(at.wall).to_change(&id));
             }
-            self.soft.forget_marks(&id);
+            self.soft.forget_markers(&id);
         }
         if !changes.is_empty() {
             self.append(at, changes, out);

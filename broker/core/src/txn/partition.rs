@@ -11,14 +11,14 @@ use highwater_protocol::records::batch::{BatchHeader, stamp};
 use highwater_protocol::records::marker::{EndedTransaction, Marker, TransactionMarker};
 use prost::Message;
 
-use super::{Mark, Pair};
+use super::{ProducerIdAndEpoch, WriteMarker};
 use crate::machine::LeaderContext;
 
 /// A transaction that is open in a partition, as its leader saw it at one moment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OpenTransaction {
     /// The producer.
-    pub producer: Pair,
+    pub producer: ProducerIdAndEpoch,
     /// The offset of its first batch.
     pub first_offset: Offset,
     /// The leader's term.
@@ -41,7 +41,7 @@ pub(crate) struct ProducerInLog {
     /// The coordinator's term in its last marker; -1 if there was none.
     pub(crate) coordinator_epoch: i32,
     /// The offset of that marker.
-    marked_at: Offset,
+    marker_offset: Offset,
     /// The newest timestamp of its open transaction. Its marker gets the same: with the time of the broker, each transaction with
     /// old records would begin a new segment.
     timestamp: i64,
@@ -71,7 +71,7 @@ pub(crate) struct SavedTransaction {
     #[prost(int32, tag = "6")]
     coordinator_epoch: i32,
     #[prost(int64, tag = "7")]
-    marked_at: i64,
+    marker_offset: i64,
     #[prost(int64, tag = "8")]
     timestamp: i64,
 }
@@ -90,27 +90,32 @@ impl Transactions {
     /// written even if the producer has nothing here, because its commit proves that this replica leads.
     pub(crate) fn marker(
         &self,
-        mark: &Mark,
+        marker: &WriteMarker,
         at: &LeaderContext<'_>,
         log_start: Offset,
         next_offset: Offset,
     ) -> Option<BytesMut> {
-        if mark.decision <= self.decision(mark.ends.id) && !planted!(RepeatedMarkerCounts) {
+        if marker.decision <= self.decision(marker.ends.id) && !planted!(RepeatedMarkerCounts) {
             return None;
         }
-        if planted!(EmptyMarkerSkipped) && !self.has_open(mark.ends.id)
+        if planted!(EmptyMarkerSkipped) && !self.has_open(marker.ends.id)
             || planted!(CoordinatorEpochDecides)
-                && self.iter().any(|(_, known)| known.coordinator_epoch > mark.coordinator_epoch)
+                && self.iter().any(|(_, known)| known.coordinator_epoch > marker.coordinator_epoch)
         {
             return None;
         }
-        Some(self.build_marker(mark, at, log_start, next_offset))
+        Some(self.build_marker(marker, at, log_start, next_offset))
     }
 
     /// Returns the open transactions, oldest first.
     pub(crate) fn all_open(&self, term: LeaderEpoch, log_end: Offset) -> Vec<OpenTransaction> {
         let open = |&(first_offset, id): &(Offset, i64)| {
-            Some(OpenTransaction { producer: Pair { id, epoch: self.get(id)?.epoch }, first_offset, term, log_end })
+            Some(OpenTransaction {
+                producer: ProducerIdAndEpoch { id, epoch: self.get(id)?.epoch },
+                first_offset,
+                term,
+                log_end,
+            })
         };
         self.open.iter().filter_map(open).collect()
     }
@@ -129,29 +134,36 @@ impl Transactions {
         let is_unchanged = hanging.term == at.epoch
             && known.first_offset == Some(hanging.first_offset)
             && known.last_offset.is_none_or(|last| last < hanging.log_end);
-        let mark = Mark {
+        let marker = WriteMarker {
             ends: hanging.producer,
             epoch: known.epoch,
             result: Marker::Abort,
             decision: known.decision,
             coordinator_epoch: known.coordinator_epoch,
         };
-        (is_unchanged || planted!(HangingNotCheckedAgain)).then(|| self.build_marker(&mark, at, log_start, next_offset))
+        (is_unchanged || planted!(HangingNotCheckedAgain))
+            .then(|| self.build_marker(&marker, at, log_start, next_offset))
     }
 
-    fn build_marker(&self, mark: &Mark, at: &LeaderContext<'_>, log_start: Offset, next_offset: Offset) -> BytesMut {
-        let open = self.get(mark.ends.id).filter(|known| known.first_offset.is_some());
+    fn build_marker(
+        &self,
+        marker: &WriteMarker,
+        at: &LeaderContext<'_>,
+        log_start: Offset,
+        next_offset: Offset,
+    ) -> BytesMut {
+        let open = self.get(marker.ends.id).filter(|known| known.first_offset.is_some());
         let first_offset = open.and_then(|known| known.first_offset);
         let timestamp = open.map(|known| known.timestamp).filter(|timestamp| *timestamp >= 0);
-        let last_stable_offset = self.last_stable_offset_without(mark.ends.id, log_start, Offset(next_offset.0 + 1));
-        let marker = TransactionMarker {
-            producer_id: mark.ends.id,
-            producer_epoch: mark.epoch,
-            result: mark.result,
-            coordinator_epoch: mark.coordinator_epoch,
-            ended: Some(EndedTransaction { decision: mark.decision, first_offset, last_stable_offset }),
+        let last_stable_offset = self.last_stable_offset_without(marker.ends.id, log_start, Offset(next_offset.0 + 1));
+        let record = TransactionMarker {
+            producer_id: marker.ends.id,
+            producer_epoch: marker.epoch,
+            result: marker.result,
+            coordinator_epoch: marker.coordinator_epoch,
+            ended: Some(EndedTransaction { decision: marker.decision, first_offset, last_stable_offset }),
         };
-        let mut batch = marker.to_batch(timestamp.unwrap_or(at.wall.0)).expect("an uncompressed batch can be built");
+        let mut batch = record.to_batch(timestamp.unwrap_or(at.wall.0)).expect("an uncompressed batch can be built");
         stamp(&mut batch, next_offset, at.epoch);
         batch
     }
@@ -173,7 +185,7 @@ impl Transactions {
     }
 
     /// Whether a transaction of this very epoch is open here.
-    pub(crate) fn is_open(&self, producer: Pair) -> bool {
+    pub(crate) fn is_open(&self, producer: ProducerIdAndEpoch) -> bool {
         self.get(producer.id).is_some_and(|known| known.first_offset.is_some() && known.epoch == producer.epoch)
     }
 
@@ -205,7 +217,7 @@ impl Transactions {
         let known = self.entry(marker.producer_id, marker.producer_epoch);
         known.epoch = known.epoch.max(marker.producer_epoch);
         known.coordinator_epoch = marker.coordinator_epoch;
-        known.marked_at = offset;
+        known.marker_offset = offset;
         known.timestamp = -1;
         if let Some(ended) = marker.ended {
             known.decision = known.decision.max(ended.decision);
@@ -229,7 +241,7 @@ impl Transactions {
             return;
         }
         let idle = self.producers.iter().filter(|(_, known)| known.first_offset.is_none());
-        let mut idle: Vec<(Offset, i64)> = idle.map(|(id, known)| (known.marked_at, *id)).collect();
+        let mut idle: Vec<(Offset, i64)> = idle.map(|(id, known)| (known.marker_offset, *id)).collect();
         idle.sort_unstable();
         let surplus = idle.len().saturating_sub(kept);
         for (_, id) in idle.iter().take(surplus) {
@@ -244,7 +256,7 @@ impl Transactions {
             last_offset: None,
             decision: DecisionNumber::default(),
             coordinator_epoch: -1,
-            marked_at: Offset(-1),
+            marker_offset: Offset(-1),
             timestamp: -1,
         };
         self.producers.entry(producer).or_insert(new)
@@ -261,7 +273,7 @@ impl Transactions {
             decision_term: known.decision.term.0,
             decision_index: known.decision.index.0,
             coordinator_epoch: known.coordinator_epoch,
-            marked_at: known.marked_at.0,
+            marker_offset: known.marker_offset.0,
             timestamp: known.timestamp,
         };
         self.iter().map(save).collect()
@@ -275,7 +287,7 @@ impl Transactions {
                 last_offset: None,
                 decision: DecisionNumber { term: LeaderEpoch(saved.decision_term), index: Index(saved.decision_index) },
                 coordinator_epoch: saved.coordinator_epoch,
-                marked_at: Offset(saved.marked_at),
+                marker_offset: Offset(saved.marker_offset),
                 timestamp: saved.timestamp,
             };
             (saved.id, known)

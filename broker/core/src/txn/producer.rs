@@ -2,7 +2,7 @@
 
 /// A producer id with an epoch.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Pair {
+pub struct ProducerIdAndEpoch {
     /// Producer id.
     pub id: i64,
     /// Producer epoch.

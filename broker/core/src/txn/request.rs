@@ -8,7 +8,7 @@ use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
 use super::state::Phase;
-use super::{Connection, ListedPartition, Pair};
+use super::{Connection, ListedPartition, ProducerIdAndEpoch};
 
 /// A request to the coordinator of a transactional id.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,7 +20,7 @@ pub enum Request {
         /// `transaction.timeout.ms` of the producer.
         timeout_ms: i32,
         /// The producer that the client had before, if it names it.
-        producer: Option<Pair>,
+        producer: Option<ProducerIdAndEpoch>,
         /// An unused producer id. Without it, the reply may be [`Reply::NeedsProducerId`].
         unused_id: Option<i64>,
     },
@@ -29,7 +29,7 @@ pub enum Request {
         /// The transactional id.
         id: Arc<str>,
         /// The producer.
-        producer: Pair,
+        producer: ProducerIdAndEpoch,
         /// The partitions.
         partitions: Vec<ListedPartition>,
         /// Whether the client gets a new epoch with every transaction.
@@ -40,7 +40,7 @@ pub enum Request {
         /// The transactional id.
         id: Arc<str>,
         /// The producer.
-        producer: Pair,
+        producer: ProducerIdAndEpoch,
         /// Topic id and partition number.
         partition: (Uuid, i32),
     },
@@ -49,7 +49,7 @@ pub enum Request {
         /// The transactional id.
         id: Arc<str>,
         /// The producer.
-        producer: Pair,
+        producer: ProducerIdAndEpoch,
         /// The result.
         result: Marker,
         /// Whether the client gets a new epoch with the reply.
@@ -58,7 +58,7 @@ pub enum Request {
         unused_id: Option<i64>,
     },
     /// Partitions have the marker of a transaction, or no longer exist.
-    Marked {
+    MarkersWritten {
         /// The transactional id.
         id: Arc<str>,
         /// The decision that the marker belongs to.
@@ -80,13 +80,13 @@ pub enum Request {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Reply {
     /// The producer to use from now on.
-    Producer(Pair),
+    Producer(ProducerIdAndEpoch),
     /// Nothing was done: repeat the request with an unused producer id.
     NeedsProducerId,
     /// The partitions belong to the open transaction. The number is that of the entry with which it began.
-    Enrolled(DecisionNumber),
+    Verified(DecisionNumber),
     /// The result is final. The producer to use from now on.
-    Ended(Pair),
+    Ended(ProducerIdAndEpoch),
     /// Nothing was done, because the request may be a delayed one: close its connection.
     OutdatedConnection,
     /// The answer was noted.
@@ -107,7 +107,7 @@ pub struct Description {
     /// Kafka's name of its state.
     pub state: &'static str,
     /// The producer.
-    pub producer: Pair,
+    pub producer: ProducerIdAndEpoch,
     /// The timeout of its transactions.
     pub timeout_ms: i32,
     /// When the open transaction began.

@@ -80,27 +80,27 @@ impl SoftState {
     }
 
     /// Notes partitions that have the marker of an id's current decision.
-    pub(super) fn marked(&mut self, id: &str, partitions: &[(Uuid, i32)]) {
+    pub(super) fn note_markers(&mut self, id: &str, partitions: &[(Uuid, i32)]) {
         self.marked.entry(id.to_owned()).or_default().extend(partitions);
     }
 
-    pub(super) fn is_marked(&self, id: &str, partition: &(Uuid, i32)) -> bool {
+    pub(super) fn has_marker(&self, id: &str, partition: &(Uuid, i32)) -> bool {
         self.marked.get(id).is_some_and(|marked| marked.contains(partition))
     }
 
     /// Returns ids whose partitions all have their markers.
-    pub(super) fn fully_marked(&self, transactions: &BTreeMap<String, Transaction>, most: usize) -> Vec<String> {
-        let is_full = |id: &&String| self.is_fully_marked(id, transactions);
+    pub(super) fn with_all_markers(&self, transactions: &BTreeMap<String, Transaction>, most: usize) -> Vec<String> {
+        let is_full = |id: &&String| self.has_all_markers(id, transactions);
         self.marked.keys().filter(is_full).take(most).cloned().collect()
     }
 
-    fn is_fully_marked(&self, id: &str, transactions: &BTreeMap<String, Transaction>) -> bool {
+    fn has_all_markers(&self, id: &str, transactions: &BTreeMap<String, Transaction>) -> bool {
         let known = transactions.get(id);
         is_prepared(known)
-            && known.is_some_and(|known| known.partitions.keys().all(|partition| self.is_marked(id, partition)))
+            && known.is_some_and(|known| known.partitions.keys().all(|partition| self.has_marker(id, partition)))
     }
 
-    pub(super) fn forget_marks(&mut self, id: &str) {
+    pub(super) fn forget_markers(&mut self, id: &str) {
         self.marked.remove(id);
         self.resend.set(id, None);
     }
@@ -125,7 +125,7 @@ impl SoftState {
     /// When [`super::TxnMachine`] has something to do.
     pub(super) fn deadline(&self, transactions: &BTreeMap<String, Transaction>) -> Option<Monotonic> {
         let has_ready = self.waiting.keys().any(|id| !is_prepared(transactions.get(id)))
-            || self.marked.keys().any(|id| self.is_fully_marked(id, transactions));
+            || self.marked.keys().any(|id| self.has_all_markers(id, transactions));
         let waiting = self.waiting.values().flatten().filter_map(|waiting| waiting.until).min();
         let timers = [&self.timeouts, &self.resend].into_iter().filter_map(|timers| timers.first());
         let timers = timers.map(|(due, _)| *due);

@@ -9,7 +9,7 @@ use highwater_protocol::ids::{DecisionNumber, EntryId, Timestamp};
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
-use super::{ListedPartition, Pair};
+use super::{ListedPartition, ProducerIdAndEpoch};
 use crate::group::records::Change;
 
 /// From this epoch on, a producer gets a new id. Clients never get the last epoch, so that there is always one left for
@@ -36,12 +36,12 @@ pub(super) enum Phase {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Transaction {
     /// The producer in force. In phase Prepared, its epoch is that of the markers.
-    pub(super) producer: Pair,
+    pub(super) producer: ProducerIdAndEpoch,
     /// The producer id that takes over once the transaction is complete, because the epochs are used up.
     pub(super) next: Option<i64>,
     /// What a repeated request would name: the producer before InitProducerId in phase Empty, and the producer whose
     /// transaction has ended in the later phases.
-    pub(super) last: Option<Pair>,
+    pub(super) last: Option<ProducerIdAndEpoch>,
     pub(super) phase: Phase,
     /// The epoch of the transaction that the markers end.
     pub(super) ended_epoch: i16,
@@ -62,7 +62,7 @@ pub(super) struct Transaction {
 
 impl Transaction {
     /// The state of a new id.
-    pub(super) fn new(producer: Pair, timeout_ms: i32, now: Timestamp) -> Self {
+    pub(super) fn new(producer: ProducerIdAndEpoch, timeout_ms: i32, now: Timestamp) -> Self {
         Self {
             producer,
             next: None,
@@ -81,8 +81,8 @@ impl Transaction {
 
     /// The producer that a client uses from now on. While the markers of its last transaction are on their way, it may not
     /// be in force yet.
-    pub(super) fn announced(&self) -> Pair {
-        self.next.map_or(self.producer, |id| Pair { id, epoch: 0 })
+    pub(super) fn announced(&self) -> ProducerIdAndEpoch {
+        self.next.map_or(self.producer, |id| ProducerIdAndEpoch { id, epoch: 0 })
     }
 
     /// Whether the producer needs a new id, because no client may get its next epoch.
@@ -96,7 +96,7 @@ impl Transaction {
         let ended_epoch = self.producer.epoch;
         let epoch = if renews { ended_epoch.saturating_add(1) } else { ended_epoch };
         let prepared = Self {
-            producer: Pair { epoch, ..self.producer },
+            producer: ProducerIdAndEpoch { epoch, ..self.producer },
             next,
             last: renews.then_some(self.producer),
             phase: Phase::Prepared(result),
@@ -170,10 +170,10 @@ impl Transaction {
         let is_ongoing = |phase: &Phase| *phase == Phase::Ongoing;
         let is_prepared = |phase: &Phase| matches!(phase, Phase::Prepared(_));
         Self {
-            producer: Pair { id: value.producer_id, epoch: value.producer_epoch },
+            producer: ProducerIdAndEpoch { id: value.producer_id, epoch: value.producer_epoch },
             next: (value.next_producer_id >= 0).then_some(value.next_producer_id),
             last: (value.last_producer_epoch >= 0)
-                .then_some(Pair { id: value.previous_producer_id, epoch: value.last_producer_epoch }),
+                .then_some(ProducerIdAndEpoch { id: value.previous_producer_id, epoch: value.last_producer_epoch }),
             phase,
             ended_epoch: value.ended_epoch,
             renews_epoch: value.client_transaction_version >= 2,

@@ -1,9 +1,9 @@
 //! Requests that wait until a coordinator has confirmed that this partition belongs to their transaction: batches in the data
 //! machine, offsets in the group machine.
 //!
-//! The requests of a producer's epoch wait in one queue, in the order in which they came. The answer to the first one's
-//! question counts for all of them. A marker rejects the queue of the transaction that it ends, so that an answer which
-//! arrives after the marker has no effect. Nothing of this is replicated: a leader that steps down forgets it.
+//! The requests of a producer's epoch wait in one queue, in the order in which they came. One verification counts for
+//! all of them. A marker rejects the queue of the transaction that it ends, so that an answer which arrives after the
+//! marker has no effect (transaction rules 7 and 8). None of this is replicated: a leader that steps down forgets it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -11,29 +11,29 @@ use std::sync::Arc;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, LeaderEpoch, Monotonic};
 
-use super::Pair;
+use super::ProducerIdAndEpoch;
 use crate::effect::Effect;
 use crate::machine::Token;
 
 /// Asks whether this partition belongs to an open transaction.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Enrol {
-    /// Names the question in the answer.
-    pub question: QuestionId,
+pub struct Verify {
+    /// Names the verification in the answer.
+    pub verification: VerificationId,
     /// The transactional id, which decides who the coordinator is.
     pub transactional_id: Arc<str>,
     /// The producer.
-    pub producer: Pair,
+    pub producer: ProducerIdAndEpoch,
     /// Whether the coordinator adds the partition to the transaction. Otherwise the client has done so.
     pub adds: bool,
 }
 
-/// Identifies a question of one leader.
+/// Identifies a verification of one leader.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub struct QuestionId {
+pub struct VerificationId {
     /// The term of the leader.
     pub term: LeaderEpoch,
-    /// Number of the question in this term.
+    /// Number of the verification in this term.
     pub number: u64,
 }
 
@@ -50,41 +50,46 @@ pub(crate) struct Waiting<T> {
 }
 
 struct Queue<T> {
-    question: QuestionId,
+    verification: VerificationId,
     /// Whether the coordinator has agreed. The requests are then carried out one by one.
     is_confirmed: bool,
     requests: VecDeque<Waiting<T>>,
 }
 
 /// The queues of all producers.
-pub(crate) struct Enrolments<T> {
-    queues: BTreeMap<Pair, Queue<T>>,
-    questions: u64,
+pub(crate) struct Verifications<T> {
+    queues: BTreeMap<ProducerIdAndEpoch, Queue<T>>,
+    verifications: u64,
 }
 
-impl<T> Default for Enrolments<T> {
+impl<T> Default for Verifications<T> {
     fn default() -> Self {
-        Self { queues: BTreeMap::new(), questions: 0 }
+        Self { queues: BTreeMap::new(), verifications: 0 }
     }
 }
 
-impl<T> Enrolments<T> {
+impl<T> Verifications<T> {
     /// Whether requests of this producer and epoch wait.
-    pub(crate) fn has(&self, producer: Pair) -> bool {
+    pub(crate) fn has(&self, producer: ProducerIdAndEpoch) -> bool {
         self.queues.contains_key(&producer)
     }
 
-    /// Adds a request. Returns the question to ask if it is the first one.
-    pub(crate) fn push(&mut self, producer: Pair, term: LeaderEpoch, waiting: Waiting<T>) -> Option<Effect> {
+    /// Adds a request. If it is the first one, returns the effect that asks the coordinator.
+    pub(crate) fn push(
+        &mut self,
+        producer: ProducerIdAndEpoch,
+        term: LeaderEpoch,
+        waiting: Waiting<T>,
+    ) -> Option<Effect> {
         if let Some(queue) = self.queues.get_mut(&producer) {
             queue.requests.push_back(waiting);
             return None;
         }
-        self.questions += 1;
-        let question = QuestionId { term, number: self.questions };
+        self.verifications += 1;
+        let verification = VerificationId { term, number: self.verifications };
         let (transactional_id, adds) = (Arc::clone(&waiting.transactional_id), waiting.adds);
-        self.queues.insert(producer, Queue { question, is_confirmed: false, requests: [waiting].into() });
-        Some(Effect::Enrol(Enrol { question, transactional_id, producer, adds }))
+        self.queues.insert(producer, Queue { verification, is_confirmed: false, requests: [waiting].into() });
+        Some(Effect::Verify(Verify { verification, transactional_id, producer, adds }))
     }
 
     /// Notes the coordinator's answer. It counts only if the transaction began after the last marker here. Otherwise the
@@ -92,14 +97,14 @@ impl<T> Enrolments<T> {
     /// rejected, and why.
     pub(crate) fn answer(
         &mut self,
-        producer: Pair,
-        question: QuestionId,
+        producer: ProducerIdAndEpoch,
+        verification: VerificationId,
         answer: Result<DecisionNumber, ErrorCode>,
         last_marker: DecisionNumber,
     ) -> Option<(ErrorCode, VecDeque<Waiting<T>>)> {
-        let queue = self.queues.get_mut(&producer).filter(|queue| queue.question == question)?;
+        let queue = self.queues.get_mut(&producer).filter(|queue| queue.verification == verification)?;
         let code = match answer {
-            Ok(began) if began > last_marker || planted!(LateConsentCounts) => {
+            Ok(began) if began > last_marker || planted!(LateVerificationCounts) => {
                 queue.is_confirmed = true;
                 return None;
             }
@@ -110,9 +115,10 @@ impl<T> Enrolments<T> {
     }
 
     /// Removes the queues of a producer up to an epoch.
-    pub(crate) fn end(&mut self, ends: Pair) -> Vec<Waiting<T>> {
-        let ended =
-            self.queues.extract_if(Pair { id: ends.id, epoch: i16::MIN }..=ends, |_, _| !planted!(LateConsentCounts));
+    pub(crate) fn end(&mut self, ends: ProducerIdAndEpoch) -> Vec<Waiting<T>> {
+        let ended = self.queues.extract_if(ProducerIdAndEpoch { id: ends.id, epoch: i16::MIN }..=ends, |_, _| {
+            !planted!(LateVerificationCounts)
+        });
         ended.flat_map(|(_, queue)| queue.requests).collect()
     }
 

@@ -10,7 +10,7 @@ use highwater_core::config::{find, table};
 use highwater_core::data::{Acks, BatchTransaction, DataMachine, Reply, Request};
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use highwater_core::txn::{Enrol, Mark, Pair, QuestionId};
+use highwater_core::txn::{ProducerIdAndEpoch, VerificationId, Verify, WriteMarker};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, EntryId, Index, LeaderEpoch, Monotonic, Offset, Timestamp};
 use highwater_protocol::records::batch::{BatchHeader, stamp_crc, validate, verify_crc};
@@ -45,8 +45,8 @@ struct TestPartition {
     expiration_ms: u64,
     /// The request that was decided last.
     token: Token,
-    /// The last question about each producer.
-    questions: BTreeMap<Pair, QuestionId>,
+    /// The last verification of each producer.
+    verifications: BTreeMap<ProducerIdAndEpoch, VerificationId>,
 }
 
 impl TestPartition {
@@ -62,7 +62,7 @@ impl TestPartition {
             settings: BTreeMap::new(),
             expiration_ms: 86_400_000,
             token: Token(0),
-            questions: BTreeMap::new(),
+            verifications: BTreeMap::new(),
         };
         bench.elect();
         bench
@@ -132,13 +132,13 @@ impl TestPartition {
             writeln!(out, "{name}{}: {}", until_text(until, before), reply_text(&reply)).expect("prints");
         }
         for (until, effect) in outcome.effects {
-            let Effect::Enrol(enrol) = effect else { panic!("only questions: {effect:?}") };
-            assert_eq!(until, Until::Appended(Wait::LastFolded), "a question changes nothing");
-            let Enrol { question, transactional_id, producer: Pair { id, epoch }, adds } = enrol;
+            let Effect::Verify(verify) = effect else { panic!("only verifications: {effect:?}") };
+            assert_eq!(until, Until::Appended(Wait::LastFolded), "a verification changes nothing");
+            let Verify { verification, transactional_id, producer: ProducerIdAndEpoch { id, epoch }, adds } = verify;
             let wish = if adds { "to add this partition" } else { "whether it knows this partition" };
             writeln!(out, "asks the coordinator of {transactional_id} {wish}, for producer {id} epoch {epoch}")
                 .expect("prints");
-            self.questions.insert(Pair { id, epoch }, question);
+            self.verifications.insert(ProducerIdAndEpoch { id, epoch }, verification);
         }
         out
     }
@@ -179,9 +179,9 @@ impl TestPartition {
         assert_eq!(loaded.view(), self.machine.view());
     }
 
-    fn pair(command: &Command<'_>, epoch: &str) -> Pair {
+    fn pair(command: &Command<'_>, epoch: &str) -> ProducerIdAndEpoch {
         let epoch = i16::try_from(command.number(epoch).unwrap_or(0)).expect("an epoch");
-        Pair { id: command.number("producer").expect("a producer"), epoch }
+        ProducerIdAndEpoch { id: command.number("producer").expect("a producer"), epoch }
     }
 
     /// Reads a term and an index, such as 1.20.
@@ -272,21 +272,28 @@ impl Script for TestPartition {
                 );
                 self.append(Logged::Batch(BatchHeader::decode(&bytes).expect("decodes"), bytes.freeze()))
             }
-            "enrolled" => {
+            "verified" => {
                 let producer = Self::pair(command, "epoch");
                 let answer = match command.value("error") {
                     Some(code) => Err(ErrorCode::from_number(code.parse().expect("an error code"))),
                     None => Ok(Self::decision(command, "began")),
                 };
-                let question = if command.has("unasked") { QuestionId::default() } else { self.questions[&producer] };
-                self.decide(Request::Enrolled { producer, question, answer })
+                let verification =
+                    if command.has("unasked") { VerificationId::default() } else { self.verifications[&producer] };
+                self.decide(Request::Verified { producer, verification, answer })
             }
-            "mark" => {
+            "write-marker" => {
                 let ends = Self::pair(command, "ends");
                 let epoch = i16::try_from(number("epoch", ends.epoch.into())).expect("an epoch");
                 let result = if command.has("abort") { Marker::Abort } else { Marker::Commit };
                 let decision = Self::decision(command, "decision");
-                self.decide(Request::Mark(Mark { ends, epoch, result, decision, coordinator_epoch: decision.term.0 }))
+                self.decide(Request::WriteMarker(WriteMarker {
+                    ends,
+                    epoch,
+                    result,
+                    decision,
+                    coordinator_epoch: decision.term.0,
+                }))
             }
             "reload" => {
                 self.machine = DataMachine::load(&saved(&self.machine)).expect("loads");
@@ -354,7 +361,7 @@ fn reply_text(reply: &Reply) -> String {
         Reply::Rejected { code, message, .. } => format!("{code:?}: {message}"),
         Reply::ConfigUpdated => "settings updated".to_owned(),
         Reply::Noted => "noted".to_owned(),
-        Reply::Marked => "marked".to_owned(),
+        Reply::MarkerWritten => "marker written".to_owned(),
         Reply::LogStart(offset) => format!("log starts at {}", offset.0),
         Reply::Producers(producers) if producers.is_empty() => "no producers".to_owned(),
         Reply::Producers(producers) => producers

@@ -14,7 +14,7 @@ use highwater_core::controller::{self, ControllerMachine};
 use highwater_core::effect::Effect;
 use highwater_core::group::{ConsumerHeartbeat, GroupMachine, Join, OffsetsTransaction, Reply, Request};
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use highwater_core::txn::{Mark, Pair, QuestionId};
+use highwater_core::txn::{ProducerIdAndEpoch, VerificationId, WriteMarker};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, EntryId, Index, LeaderEpoch, Monotonic, Timestamp};
 use highwater_protocol::message::consumer_group_describe_response::{self, DescribedGroup as DescribedConsumerGroup};
@@ -56,8 +56,8 @@ struct TestGroup {
     ids: u128,
     /// Whether entries are lost, as during a leadership transfer.
     loses_entries: bool,
-    /// The last question to the coordinator of each transaction.
-    questions: BTreeMap<Pair, QuestionId>,
+    /// The last verification of each producer.
+    verifications: BTreeMap<ProducerIdAndEpoch, VerificationId>,
 }
 
 impl TestGroup {
@@ -72,7 +72,7 @@ impl TestGroup {
             tokens: 0,
             ids: 0,
             loses_entries: false,
-            questions: BTreeMap::new(),
+            verifications: BTreeMap::new(),
         };
         let broker = Registration { node_id: 1, cluster_id: Uuid::from_u128(7), ..Registration::default() };
         bench.control(controller::Request::RegisterBroker(broker));
@@ -160,11 +160,11 @@ impl TestGroup {
             }
         }
         for (until, effect) in outcome.effects {
-            assert_eq!(until, Until::Appended(Wait::LastFolded), "a question changes nothing");
-            let Effect::Enrol(enrol) = effect else { panic!("only questions: {effect:?}") };
-            let wish = if enrol.adds { "to add this partition" } else { "whether it knows this partition" };
-            writeln!(printed, "asks the coordinator of {} {wish}", enrol.transactional_id).expect("prints");
-            self.questions.insert(enrol.producer, enrol.question);
+            assert_eq!(until, Until::Appended(Wait::LastFolded), "a verification changes nothing");
+            let Effect::Verify(verify) = effect else { panic!("only verifications: {effect:?}") };
+            let wish = if verify.adds { "to add this partition" } else { "whether it knows this partition" };
+            writeln!(printed, "asks the coordinator of {} {wish}", verify.transactional_id).expect("prints");
+            self.verifications.insert(verify.producer, verify.verification);
         }
         for (Token(token), until, reply) in outcome.replies {
             let at = match until {
@@ -309,9 +309,9 @@ fn text(text: Option<&str>) -> String {
 }
 
 /// The producer of a command. Its epoch has this name there.
-fn producer(command: &Command<'_>, epoch: &str) -> Pair {
+fn producer(command: &Command<'_>, epoch: &str) -> ProducerIdAndEpoch {
     let epoch = i16::try_from(command.number(epoch).unwrap_or(0)).expect("an epoch");
-    Pair { id: command.number("producer").unwrap_or(7), epoch }
+    ProducerIdAndEpoch { id: command.number("producer").unwrap_or(7), epoch }
 }
 
 /// An entry of a coordinator, as in `1.10`: term and index.
@@ -464,16 +464,16 @@ impl Script for TestGroup {
                 let version = i16::try_from(number("v", 8)).expect("a version");
                 self.decide(Request::CommitOffsets { request, version, transaction })
             }
-            "enrolled" => {
+            "verified" => {
                 let producer = producer(command, "pe");
-                let question = self.questions.get(&producer).copied().unwrap_or_default();
+                let verification = self.verifications.get(&producer).copied().unwrap_or_default();
                 let answer = match command.value("began") {
                     Some(_) => Ok(decision(command, "began")),
                     None => Err(ErrorCode::from_number(i16::try_from(number("error", 0)).expect("a code"))),
                 };
-                self.decide(Request::Enrolled { producer, question, answer })
+                self.decide(Request::Verified { producer, verification, answer })
             }
-            "mark" => self.decide(Request::Mark(Mark {
+            "write-marker" => self.decide(Request::WriteMarker(WriteMarker {
                 ends: producer(command, "ends"),
                 epoch: producer(command, "pe").epoch,
                 result: if command.has("abort") { Marker::Abort } else { Marker::Commit },
@@ -614,7 +614,7 @@ fn reply_text(reply: &Reply, image: &Image) -> String {
             let all = all.collect::<Vec<_>>().join(", ");
             if all.is_empty() { "no offsets".to_owned() } else { all }
         }
-        Reply::Noted | Reply::Marked => "done".to_owned(),
+        Reply::Noted | Reply::MarkerWritten => "done".to_owned(),
         Reply::Describe(group) if group.error_code != 0 => format!("{:?}", code(group.error_code)),
         Reply::Describe(group) => {
             let member = |member: &highwater_protocol::message::describe_groups_response::DescribedGroupMember| {

@@ -8,7 +8,7 @@ use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use highwater_core::txn::{ListedPartition, Pair, Reply, Request, SendMarks, TxnMachine};
+use highwater_core::txn::{ListedPartition, ProducerIdAndEpoch, Reply, Request, TxnMachine, WriteMarkers};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, EntryId, Index, LeaderEpoch, Monotonic, Timestamp};
 use highwater_protocol::records::batch::BatchHeader;
@@ -30,7 +30,7 @@ struct Coordinator {
     next_token: u64,
     replies: BTreeMap<Token, Reply>,
     /// Markers that have left, oldest first.
-    sent: Vec<SendMarks>,
+    sent: Vec<WriteMarkers>,
 }
 
 impl Coordinator {
@@ -93,9 +93,9 @@ impl Coordinator {
                 "no marker before the commit"
             );
             match effect {
-                Effect::SendMarks(marks) => self.sent.push(marks),
+                Effect::WriteMarkers(markers) => self.sent.push(markers),
                 Effect::LogAbort(..) => {}
-                Effect::Enrol(_) => panic!("a coordinator asks nobody"),
+                Effect::Verify(_) => panic!("a coordinator asks nobody"),
             }
         }
         appended
@@ -135,18 +135,18 @@ impl Coordinator {
         }
     }
 
-    fn init(&mut self, producer: Option<Pair>) -> Option<Reply> {
+    fn init(&mut self, producer: Option<ProducerIdAndEpoch>) -> Option<Reply> {
         self.ask(&init(producer))
     }
 
     /// Starts a producer, and returns it.
-    fn producer(&mut self) -> Pair {
+    fn producer(&mut self) -> ProducerIdAndEpoch {
         let Some(Reply::Producer(producer)) = self.init(None) else { panic!("a producer id") };
         producer
     }
 
     /// Starts a producer whose epoch is this one.
-    fn producer_at(&mut self, epoch: i16) -> Pair {
+    fn producer_at(&mut self, epoch: i16) -> ProducerIdAndEpoch {
         let mut producer = self.producer();
         while producer.epoch < epoch {
             producer = self.producer();
@@ -156,14 +156,14 @@ impl Coordinator {
 
     /// All partitions confirm the newest markers.
     fn confirm(&mut self) {
-        let marks = self.sent.last().expect("markers have left").clone();
-        self.answer(&marks);
+        let markers = self.sent.last().expect("markers have left").clone();
+        self.answer(&markers);
     }
 
-    fn answer(&mut self, marks: &SendMarks) {
-        let partitions = marks.partitions.iter().map(|one| (one.topic_id, one.partition)).collect();
-        let decision = marks.mark.decision;
-        self.submit(Request::Marked { id: ID.into(), decision, partitions });
+    fn answer(&mut self, markers: &WriteMarkers) {
+        let partitions = markers.partitions.iter().map(|one| (one.topic_id, one.partition)).collect();
+        let decision = markers.marker.decision;
+        self.submit(Request::MarkersWritten { id: ID.into(), decision, partitions });
     }
 
     fn state(&mut self) -> &'static str {
@@ -174,7 +174,7 @@ impl Coordinator {
     }
 }
 
-fn init(producer: Option<Pair>) -> Request {
+fn init(producer: Option<ProducerIdAndEpoch>) -> Request {
     Request::Init { id: ID.into(), timeout_ms: TIMEOUT_MS, producer, unused_id: None }
 }
 
@@ -182,12 +182,12 @@ fn partition(number: i32) -> ListedPartition {
     ListedPartition { topic: "topic".into(), topic_id: Uuid::from_u128(1), partition: number, listed_at: 5 }
 }
 
-fn add(producer: Pair, numbers: &[i32], renews_epoch: bool) -> Request {
+fn add(producer: ProducerIdAndEpoch, numbers: &[i32], renews_epoch: bool) -> Request {
     let partitions = numbers.iter().map(|number| partition(*number)).collect();
     Request::Add { id: ID.into(), producer, partitions, renews_epoch }
 }
 
-fn end(producer: Pair, result: Marker, renews_epoch: bool) -> Request {
+fn end(producer: ProducerIdAndEpoch, result: Marker, renews_epoch: bool) -> Request {
     Request::End { id: ID.into(), producer, result, renews_epoch, unused_id: None }
 }
 
@@ -196,16 +196,16 @@ fn rejected(code: ErrorCode) -> Option<Reply> {
 }
 
 /// Brings an id into a state. Returns the producer to use, and the one that a repeated EndTxn would name.
-fn in_state(state: &str, renews_epoch: bool) -> (Coordinator, Pair, Pair) {
+fn in_state(state: &str, renews_epoch: bool) -> (Coordinator, ProducerIdAndEpoch, ProducerIdAndEpoch) {
     let mut coordinator = Coordinator::new();
     let last = coordinator.producer_at(3);
     if state == "Empty" {
         let current = coordinator.producer();
         return (coordinator, current, last);
     }
-    assert!(matches!(coordinator.ask(&add(last, &[0, 1], renews_epoch)), Some(Reply::Enrolled(_))));
+    assert!(matches!(coordinator.ask(&add(last, &[0, 1], renews_epoch)), Some(Reply::Verified(_))));
     if state == "Ongoing" {
-        return (coordinator, last, Pair { epoch: last.epoch - 1, ..last });
+        return (coordinator, last, ProducerIdAndEpoch { epoch: last.epoch - 1, ..last });
     }
     let result = if state.ends_with("Commit") { Marker::Commit } else { Marker::Abort };
     let Some(Reply::Ended(current)) = coordinator.ask(&end(last, result, renews_epoch)) else { panic!("it ends") };
@@ -217,12 +217,12 @@ fn in_state(state: &str, renews_epoch: bool) -> (Coordinator, Pair, Pair) {
 }
 
 /// Describes an answer: `next` is a new epoch, `again` the producer to use that was known before.
-fn told(reply: Option<Reply>, current: Pair) -> String {
+fn told(reply: Option<Reply>, current: ProducerIdAndEpoch) -> String {
     match reply {
         None => "waits".to_owned(),
         Some(Reply::Ended(producer) | Reply::Producer(producer)) if producer == current => "again".to_owned(),
         Some(Reply::Ended(producer) | Reply::Producer(producer)) => {
-            let next = Pair { epoch: current.epoch + 1, ..current };
+            let next = ProducerIdAndEpoch { epoch: current.epoch + 1, ..current };
             if producer == next { "next".to_owned() } else { format!("{producer:?} after {current:?}") }
         }
         Some(Reply::Rejected(code)) => code.number().to_string(),
@@ -291,9 +291,9 @@ fn every_end_of_a_transaction_with_the_same_epoch() {
                 assert_eq!(told(coordinator.ask(&request), current), wanted, "{state}, {result:?}, time {again}");
                 coordinator.change_leader();
             }
-            let old = Pair { epoch: current.epoch - 1, ..current };
+            let old = ProducerIdAndEpoch { epoch: current.epoch - 1, ..current };
             assert_eq!(coordinator.ask(&end(old, result, false)), rejected(ErrorCode::ProducerFenced), "{state}");
-            let other = Pair { id: 1, ..current };
+            let other = ProducerIdAndEpoch { id: 1, ..current };
             let wanted = rejected(ErrorCode::InvalidProducerIdMapping);
             assert_eq!(coordinator.ask(&end(other, result, false)), wanted, "{state}");
         }
@@ -316,7 +316,7 @@ fn every_start_of_a_producer() {
     for (state, answers) in INIT {
         for (column, wanted) in answers.into_iter().enumerate() {
             let (mut coordinator, current, last) = in_state(state, true);
-            let named = [None, Some(current), Some(last), Some(Pair { epoch: 0, ..current })][column];
+            let named = [None, Some(current), Some(last), Some(ProducerIdAndEpoch { epoch: 0, ..current })][column];
             coordinator.change_leader();
             let reply = coordinator.init(named);
             assert_eq!(told(reply.clone(), current), wanted, "{state} with {named:?}");
@@ -347,14 +347,14 @@ fn every_start_of_a_producer() {
 fn the_epoch_of_a_fence_belongs_to_nobody() {
     let (mut coordinator, old, _) = in_state("Ongoing", true);
     assert_eq!(coordinator.init(None), None, "waits for the markers of the aborted transaction");
-    let fence = coordinator.sent.last().expect("the transaction is aborted").mark;
+    let fence = coordinator.sent.last().expect("the transaction is aborted").marker;
     assert_eq!((fence.ends, fence.epoch, fence.result), (old, old.epoch + 1, Marker::Abort));
     for result in [Marker::Abort, Marker::Commit] {
         assert_eq!(coordinator.ask(&end(old, result, true)), rejected(ErrorCode::ProducerFenced));
     }
     coordinator.confirm();
     let (_, answer) = coordinator.replies.pop_last().expect("the new instance has its answer");
-    assert_eq!(answer, Reply::Producer(Pair { epoch: old.epoch + 2, ..old }));
+    assert_eq!(answer, Reply::Producer(ProducerIdAndEpoch { epoch: old.epoch + 2, ..old }));
     assert_eq!(coordinator.ask(&end(old, Marker::Abort, true)), rejected(ErrorCode::ProducerFenced));
 }
 
@@ -364,18 +364,18 @@ fn the_last_epoch_is_followed_by_a_new_producer_id() {
     for leader_changes in [false, true] {
         let mut coordinator = Coordinator::new();
         let producer = coordinator.producer_at(LAST_EPOCH);
-        assert!(matches!(coordinator.ask(&add(producer, &[0], true)), Some(Reply::Enrolled(_))));
+        assert!(matches!(coordinator.ask(&add(producer, &[0], true)), Some(Reply::Verified(_))));
         let request = end(producer, Marker::Commit, true);
         let Some(Reply::Ended(next)) = coordinator.ask(&request) else { panic!("it commits") };
-        assert_eq!(next, Pair { id: producer.id + 1, epoch: 0 });
-        assert_eq!(coordinator.sent.last().expect("a marker").mark.epoch, i16::MAX, "only markers have this epoch");
+        assert_eq!(next, ProducerIdAndEpoch { id: producer.id + 1, epoch: 0 });
+        assert_eq!(coordinator.sent.last().expect("a marker").marker.epoch, i16::MAX, "only markers have this epoch");
         if leader_changes {
             coordinator.change_leader();
         }
         assert_eq!(coordinator.ask(&request), Some(Reply::Ended(next)), "repeated before the markers are there");
         let waiting = coordinator.submit(add(next, &[3], true));
         coordinator.confirm();
-        assert!(matches!(coordinator.replies[&waiting], Reply::Enrolled(_)), "the new producer id is in force");
+        assert!(matches!(coordinator.replies[&waiting], Reply::Verified(_)), "the new producer id is in force");
     }
     // An instance that asks at the last epoch gets a new id as well, and no client ever gets the epoch of the fence.
     let mut coordinator = Coordinator::new();
@@ -400,7 +400,7 @@ fn a_timeout_at_the_last_epoch_leaves_the_producer_alive() {
     let Some(Reply::Ended(next)) = coordinator.ask(&request) else { panic!("the abort is known") };
     assert_eq!((next.id > producer.id, next.epoch), (true, 0));
     assert_eq!(coordinator.ask(&request), Some(Reply::Ended(next)), "repeated");
-    assert!(matches!(coordinator.ask(&add(next, &[0], true)), Some(Reply::Enrolled(_))));
+    assert!(matches!(coordinator.ask(&add(next, &[0], true)), Some(Reply::Verified(_))));
 }
 
 /// A timer had listed a transaction as overdue and aborted the next one.
@@ -410,14 +410,14 @@ fn each_transaction_has_its_own_timeout() {
     coordinator.now += 59_000;
     assert!(matches!(coordinator.ask(&end(first, Marker::Commit, false)), Some(Reply::Ended(_))));
     coordinator.confirm();
-    assert!(matches!(coordinator.ask(&add(first, &[0], false)), Some(Reply::Enrolled(_))));
+    assert!(matches!(coordinator.ask(&add(first, &[0], false)), Some(Reply::Verified(_))));
     coordinator.now += 59_000;
     coordinator.settle();
     assert_eq!(coordinator.state(), "Ongoing");
     coordinator.now += 1_001;
     coordinator.settle();
     assert_eq!(coordinator.state(), "PrepareAbort");
-    let marker = coordinator.sent.last().expect("it is aborted").mark;
+    let marker = coordinator.sent.last().expect("it is aborted").marker;
     assert_eq!((marker.ends, marker.epoch), (first, first.epoch + 1), "an abort by the server fences");
     assert_eq!(coordinator.ask(&end(first, Marker::Abort, false)), rejected(ErrorCode::ProducerFenced));
 }
@@ -444,9 +444,13 @@ fn a_new_coordinator_sends_the_markers_again() {
     coordinator.sent.clear();
     coordinator.change_leader();
     let again = coordinator.sent.last().expect("markers leave again").clone();
-    assert_eq!((again.mark.decision, &again.partitions), (first.mark.decision, &first.partitions), "the same decision");
+    assert_eq!(
+        (again.marker.decision, &again.partitions),
+        (first.marker.decision, &first.partitions),
+        "the same decision"
+    );
     // One partition answers, the other one is sent its marker again each second.
-    coordinator.answer(&SendMarks { partitions: vec![partition(0)], ..again });
+    coordinator.answer(&WriteMarkers { partitions: vec![partition(0)], ..again });
     coordinator.now += 1_000;
     coordinator.settle();
     assert_eq!(coordinator.sent.last().expect("again").partitions, [partition(1)]);
@@ -478,8 +482,8 @@ fn the_next_transaction_waits_for_the_markers() {
     coordinator.settle();
     assert!(coordinator.replies.is_empty(), "{:?}", coordinator.replies);
     coordinator.confirm();
-    let Reply::Enrolled(began) = coordinator.replies[&next] else { panic!("{:?}", coordinator.replies) };
-    let decision = coordinator.sent.last().expect("markers").mark.decision;
+    let Reply::Verified(began) = coordinator.replies[&next] else { panic!("{:?}", coordinator.replies) };
+    let decision = coordinator.sent.last().expect("markers").marker.decision;
     assert!(began > decision, "a partition's leader can tell that this transaction is not over");
     assert_eq!(coordinator.replies[&late], Reply::Rejected(ErrorCode::ProducerFenced));
 
@@ -500,24 +504,24 @@ fn partitions_belong_to_the_open_transaction_of_the_current_producer() {
     let verify =
         |producer, number| Request::Verify { id: ID.into(), producer, partition: (Uuid::from_u128(1), number) };
     let mut coordinator = Coordinator::new();
-    let stranger = Pair { id: 99, epoch: 0 };
+    let stranger = ProducerIdAndEpoch { id: 99, epoch: 0 };
     let unknown = rejected(ErrorCode::InvalidProducerIdMapping);
     assert_eq!(coordinator.ask(&add(stranger, &[0], false)), unknown);
     assert_eq!(coordinator.ask(&verify(stranger, 0)), unknown);
     assert_eq!(coordinator.ask(&end(stranger, Marker::Abort, false)), unknown);
     let producer = coordinator.producer_at(1);
-    let old = Pair { epoch: 0, ..producer };
+    let old = ProducerIdAndEpoch { epoch: 0, ..producer };
     assert_eq!(coordinator.ask(&add(stranger, &[0], false)), unknown);
     assert_eq!(coordinator.ask(&add(old, &[0], false)), rejected(ErrorCode::ProducerFenced));
     assert_eq!(coordinator.ask(&verify(producer, 0)), rejected(ErrorCode::TransactionAbortable));
-    let Some(Reply::Enrolled(began)) = coordinator.ask(&add(producer, &[0], false)) else { panic!("begins") };
-    let Some(Reply::Enrolled(same)) = coordinator.ask(&add(producer, &[1], false)) else { panic!("goes on") };
+    let Some(Reply::Verified(began)) = coordinator.ask(&add(producer, &[0], false)) else { panic!("begins") };
+    let Some(Reply::Verified(same)) = coordinator.ask(&add(producer, &[1], false)) else { panic!("goes on") };
     assert_eq!(began, same, "the entry with which it began");
     let entries = coordinator.last;
-    assert_eq!(coordinator.ask(&add(producer, &[0, 1], false)), Some(Reply::Enrolled(began)), "repeated");
+    assert_eq!(coordinator.ask(&add(producer, &[0, 1], false)), Some(Reply::Verified(began)), "repeated");
     assert_eq!(coordinator.last, entries, "nothing new to record");
     coordinator.change_leader();
-    assert_eq!(coordinator.ask(&verify(producer, 1)), Some(Reply::Enrolled(began)));
+    assert_eq!(coordinator.ask(&verify(producer, 1)), Some(Reply::Verified(began)));
     assert_eq!(coordinator.ask(&verify(producer, 2)), rejected(ErrorCode::TransactionAbortable));
     assert_eq!(coordinator.ask(&verify(old, 1)), rejected(ErrorCode::ProducerFenced));
     coordinator.ask(&end(producer, Marker::Commit, false));
@@ -558,7 +562,7 @@ fn decisions_have_growing_numbers() {
     for round in 0..10 {
         coordinator.ask(&add(producer, &[0], true));
         let Some(Reply::Ended(next)) = coordinator.ask(&end(producer, Marker::Commit, true)) else { panic!("ends") };
-        let decision = coordinator.sent.last().expect("markers").mark.decision;
+        let decision = coordinator.sent.last().expect("markers").marker.decision;
         assert!(decision > before, "round {round}");
         (producer, before) = (next, decision);
         coordinator.confirm();

@@ -1,6 +1,6 @@
 //! Carries the effects of machines to other partitions, on this node or another, and brings back the answers.
 //!
-//! The courier remembers nothing. An effect that gets lost is repeated by the machine that wants it: a producer sends its
+//! The node does not remember what it has sent. The machine repeats an effect that gets lost: a producer sends its
 //! batch again, and a coordinator sends its markers again every second.
 
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use highwater_core::controller::image::{Image, Topic};
 use highwater_core::data;
 use highwater_core::effect::Effect;
 use highwater_core::group::{self, partition_of};
-use highwater_core::txn::{self, Enrol, ListedPartition, SendMarks, TRANSACTIONS_TOPIC, TxnMachine};
+use highwater_core::txn::{self, ListedPartition, TRANSACTIONS_TOPIC, TxnMachine, Verify, WriteMarkers};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
 
@@ -21,8 +21,10 @@ use crate::base::clock::Clock;
 use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 use crate::node::Node;
-use crate::peer::effects::Errand;
-use crate::peer::messages::{EnrolRequest, EnrolResponse, MarkRequest, MarkResponse, PeerRequest, PeerResponse};
+use crate::peer::effects::PendingEffect;
+use crate::peer::messages::{
+    PeerRequest, PeerResponse, VerifyRequest, VerifyResponse, WriteMarkersRequest, WriteMarkersResponse,
+};
 use crate::peer::requests::OutgoingRequest;
 use crate::replica::Replica;
 
@@ -47,59 +49,59 @@ pub fn coordinator_partition(topic: &Topic, transactional_id: &str) -> i32 {
 impl Node {
     /// Returns the requests to send to nodes, of which this one may be one.
     pub fn take_requests(&self, clock: Clock, outbox: &mut dyn Outbox) -> Vec<OutgoingRequest> {
-        let mut errands = self.context.errands.take();
-        while !errands.is_empty() {
-            for errand in errands {
-                self.run_errand(errand, clock, outbox);
+        let mut pending_effects = self.context.pending_effects.take();
+        while !pending_effects.is_empty() {
+            for effect in pending_effects {
+                self.deliver_effect(effect, clock, outbox);
             }
-            errands = self.context.errands.take();
+            pending_effects = self.context.pending_effects.take();
         }
         self.context.requests.take()
     }
 
-    fn run_errand(&self, errand: Errand, clock: Clock, outbox: &mut dyn Outbox) {
-        match errand {
-            Errand::Effect(from, Effect::Enrol(enrol)) => self.ask_coordinator(from, &enrol, outbox),
-            Errand::Effect(from, Effect::SendMarks(marks)) => self.send_marks(from, marks, outbox),
-            Errand::Effect(_, Effect::LogAbort(id, reason)) => {
+    fn deliver_effect(&self, effect: PendingEffect, clock: Clock, outbox: &mut dyn Outbox) {
+        match effect {
+            PendingEffect::Effect(from, Effect::Verify(verify)) => self.ask_coordinator(from, &verify, outbox),
+            PendingEffect::Effect(from, Effect::WriteMarkers(markers)) => self.send_markers(from, markers, outbox),
+            PendingEffect::Effect(_, Effect::LogAbort(id, reason)) => {
                 tracing::info!(transactional_id = &*id, reason, "aborted a transaction")
             }
             // If these replicas no longer lead, their successors ask again.
-            Errand::Enrolled(to, producer, question, answer) => {
+            PendingEffect::Verified(to, producer, verification, answer) => {
                 if let Some(replica) = self.data(to.0, to.1) {
-                    drop(replica.submit(data::Request::Enrolled { producer, question, answer }, clock, outbox));
+                    drop(replica.submit(data::Request::Verified { producer, verification, answer }, clock, outbox));
                 } else if let Some(replica) = self.group(to.0, to.1) {
-                    drop(replica.submit(group::Request::Enrolled { producer, question, answer }, clock, outbox));
+                    drop(replica.submit(group::Request::Verified { producer, verification, answer }, clock, outbox));
                 }
             }
-            Errand::Marked(to, id, decision, partitions) => {
+            PendingEffect::MarkersWritten(to, id, decision, partitions) => {
                 if let Some(replica) = self.txn(to.0, to.1) {
-                    drop(replica.submit(txn::Request::Marked { id, decision, partitions }, clock, outbox));
+                    drop(replica.submit(txn::Request::MarkersWritten { id, decision, partitions }, clock, outbox));
                 }
             }
         }
     }
 
-    fn ask_coordinator(&self, from: PartitionId, enrol: &Enrol, outbox: &mut dyn Outbox) {
+    fn ask_coordinator(&self, from: PartitionId, verify: &Verify, outbox: &mut dyn Outbox) {
         let Some(replica) = self.partition(from.0, from.1) else { return };
         // The replica exists, so its topic was created at this index or before.
         let listed_at = self.image_index();
         let image = self.image();
         let coordinator = image
             .topic(TRANSACTIONS_TOPIC)
-            .and_then(|topic| self.leader(topic.id, coordinator_partition(topic, &enrol.transactional_id)));
+            .and_then(|topic| self.leader(topic.id, coordinator_partition(topic, &verify.transactional_id)));
         let context = Arc::clone(&self.context);
-        let (producer, question) = (enrol.producer, enrol.question);
+        let (producer, verification) = (verify.producer, verify.verification);
         let answered = move |answer, outbox: &mut dyn Outbox| {
-            context.errands.push(Errand::Enrolled(from, producer, question, answer), outbox);
+            context.pending_effects.push(PendingEffect::Verified(from, producer, verification, answer), outbox);
         };
         let Some(coordinator) = coordinator else {
             return answered(Err(ErrorCode::CoordinatorNotAvailable), outbox);
         };
-        let request = PeerRequest::Enrol(EnrolRequest::new(replica.key(), enrol, listed_at));
+        let request = PeerRequest::Verify(VerifyRequest::new(replica.key(), verify, listed_at));
         let handler = move |response: Option<PeerResponse>, outbox: &mut dyn Outbox| {
             let answer = match response {
-                Some(PeerResponse::Enrolled(response)) => response.answer(),
+                Some(PeerResponse::Verified(response)) => response.answer(),
                 _ => Err(ErrorCode::CoordinatorNotAvailable),
             };
             answered(answer, outbox);
@@ -108,8 +110,8 @@ impl Node {
     }
 
     /// Sends one request to each node that leads some of the partitions. Those without a known leader are asked later.
-    fn send_marks(&self, from: PartitionId, marks: SendMarks, outbox: &mut dyn Outbox) {
-        let SendMarks { transactional_id, mark, partitions } = marks;
+    fn send_markers(&self, from: PartitionId, markers: WriteMarkers, outbox: &mut dyn Outbox) {
+        let WriteMarkers { transactional_id, marker, partitions } = markers;
         let known_index = self.controller().published_index().map_or(0, |index| index.0);
         let image = self.image();
         let mut by_node: BTreeMap<i32, Vec<PartitionId>> = BTreeMap::new();
@@ -123,17 +125,19 @@ impl Node {
             }
         }
         if !deleted.is_empty() {
-            let errand = Errand::Marked(from, Arc::clone(&transactional_id), mark.decision, deleted);
-            self.context.errands.push(errand, outbox);
+            let effect = PendingEffect::MarkersWritten(from, Arc::clone(&transactional_id), marker.decision, deleted);
+            self.context.pending_effects.push(effect, outbox);
         }
         for (node_id, partitions) in by_node {
             let (context, id) = (Arc::clone(&self.context), Arc::clone(&transactional_id));
             let handler = move |response: Option<PeerResponse>, outbox: &mut dyn Outbox| {
-                if let Some(PeerResponse::Marked(response)) = response {
-                    context.errands.push(Errand::Marked(from, id, mark.decision, response.done()), outbox);
+                if let Some(PeerResponse::MarkersWritten(response)) = response {
+                    context
+                        .pending_effects
+                        .push(PendingEffect::MarkersWritten(from, id, marker.decision, response.done()), outbox);
                 }
             };
-            let request = PeerRequest::Mark(MarkRequest::new(&mark, partitions.into_iter()));
+            let request = PeerRequest::WriteMarkers(WriteMarkersRequest::new(&marker, partitions.into_iter()));
             self.context.requests.send(node_id, request, Box::new(handler), outbox);
         }
     }
@@ -152,7 +156,7 @@ impl Node {
     }
 
     /// Asks the coordinator on this node about a partition of another one.
-    pub(crate) fn enrol(&self, request: &EnrolRequest, clock: Clock, outbox: &mut dyn Outbox) -> PendingResponse {
+    pub(crate) fn verify(&self, request: &VerifyRequest, clock: Clock, outbox: &mut dyn Outbox) -> PendingResponse {
         let image = self.image();
         let coordinator = image
             .topic(TRANSACTIONS_TOPIC)
@@ -171,32 +175,37 @@ impl Node {
             let answer: Result<DecisionNumber, ErrorCode> = match pending {
                 None => Err(ErrorCode::NotCoordinator),
                 Some(pending) => match pending.await {
-                    Ok(txn::Reply::Enrolled(began)) => Ok(began),
+                    Ok(txn::Reply::Verified(began)) => Ok(began),
                     Ok(txn::Reply::Rejected(code)) => Err(code),
                     Ok(other) => unreachable!("unexpected reply to a question about a partition: {other:?}"),
                     Err(_) => Err(ErrorCode::NotCoordinator),
                 },
             };
-            PeerResponse::Enrolled(EnrolResponse::new(answer))
+            PeerResponse::Verified(VerifyResponse::new(answer))
         })
     }
 
     /// Ends a transaction in partitions that are led here.
-    pub(crate) fn mark(&self, request: &MarkRequest, clock: Clock, outbox: &mut dyn Outbox) -> PendingResponse {
-        let mark = request.mark();
+    pub(crate) fn write_markers(
+        &self,
+        request: &WriteMarkersRequest,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> PendingResponse {
+        let marker = request.marker();
         let mut pending: Vec<Pin<Box<dyn Future<Output = Option<PartitionId>> + Send>>> = Vec::new();
         for partition in request.partitions() {
             if let Some(replica) = self.data(partition.0, partition.1) {
-                let reply = replica.submit(data::Request::Mark(mark), clock, outbox);
+                let reply = replica.submit(data::Request::WriteMarker(marker), clock, outbox);
                 pending.push(Box::pin(async move { reply.await.is_ok().then_some(partition) }));
             } else if let Some(replica) = self.group(partition.0, partition.1) {
-                let reply = replica.submit(group::Request::Mark(mark), clock, outbox);
+                let reply = replica.submit(group::Request::WriteMarker(marker), clock, outbox);
                 pending.push(Box::pin(async move { reply.await.is_ok().then_some(partition) }));
             }
         }
         Box::pin(async move {
             let done = join_all(pending).await.into_iter().flatten().collect();
-            PeerResponse::Marked(MarkResponse::new(done))
+            PeerResponse::MarkersWritten(WriteMarkersResponse::new(done))
         })
     }
 }

@@ -107,10 +107,10 @@ impl Node {
     ) -> BoxFuture<'static, Result<bool, Rejection>> {
         let (key, result) = if let Some(replica) = self.data(topic_id, partition) {
             let reply = replica.submit(data::Request::AbortHanging(hanging), clock, outbox);
-            (replica.key().clone(), async { Ok(reply.await? == data::Reply::Marked) }.boxed())
+            (replica.key().clone(), async { Ok(reply.await? == data::Reply::MarkerWritten) }.boxed())
         } else if let Some(replica) = self.group(topic_id, partition) {
             let reply = replica.submit(group::Request::AbortHanging(hanging), clock, outbox);
-            (replica.key().clone(), async { Ok(reply.await? == group::Reply::Marked) }.boxed())
+            (replica.key().clone(), async { Ok(reply.await? == group::Reply::MarkerWritten) }.boxed())
         } else {
             return Reply::rejected(Rejection::Closing).boxed();
         };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use highwater_core::effect::Effect;
-use highwater_core::txn::{Pair, QuestionId};
+use highwater_core::txn::{ProducerIdAndEpoch, VerificationId};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
 use parking_lot::Mutex;
@@ -11,28 +11,28 @@ use parking_lot::Mutex;
 use crate::base::ids::PartitionId;
 use crate::base::outbox::Outbox;
 
-/// What the courier has to deliver next.
+/// An effect, or the answer to one, that the node has yet to deliver.
 #[derive(Debug)]
-pub(crate) enum Errand {
+pub(crate) enum PendingEffect {
     /// An effect. The partition whose machine wants it comes first.
     Effect(PartitionId, Effect),
-    /// The answer of a coordinator to a question of this partition.
-    Enrolled(PartitionId, Pair, QuestionId, Result<DecisionNumber, ErrorCode>),
+    /// A coordinator's answer to a verification that this partition requested.
+    Verified(PartitionId, ProducerIdAndEpoch, VerificationId, Result<DecisionNumber, ErrorCode>),
     /// Partitions that have ended a transaction, for this partition of the coordinator's topic.
-    Marked(PartitionId, Arc<str>, DecisionNumber, Vec<PartitionId>),
+    MarkersWritten(PartitionId, Arc<str>, DecisionNumber, Vec<PartitionId>),
 }
 
-/// All errands of a node.
+/// All pending effects of a node.
 #[derive(Default)]
-pub(crate) struct Errands(Mutex<Vec<Errand>>);
+pub(crate) struct PendingEffects(Mutex<Vec<PendingEffect>>);
 
-impl Errands {
-    pub(crate) fn push(&self, errand: Errand, outbox: &mut dyn Outbox) {
-        self.0.lock().push(errand);
+impl PendingEffects {
+    pub(crate) fn push(&self, effect: PendingEffect, outbox: &mut dyn Outbox) {
+        self.0.lock().push(effect);
         outbox.notify_requests();
     }
 
-    pub(crate) fn take(&self) -> Vec<Errand> {
+    pub(crate) fn take(&self) -> Vec<PendingEffect> {
         std::mem::take(&mut self.0.lock())
     }
 }

@@ -7,7 +7,9 @@ use highwater_storage::log::Snapshot;
 use highwater_storage::transfer::{Manifest, TransferFile};
 use prost::{Message, Oneof};
 
-pub use super::transactions::{EnrolRequest, EnrolResponse, KnownRequest, KnownResponse, MarkRequest, MarkResponse};
+pub use super::transactions::{
+    KnownRequest, KnownResponse, VerifyRequest, VerifyResponse, WriteMarkersRequest, WriteMarkersResponse,
+};
 
 /// A request to another node, as it is encoded.
 #[derive(Clone, PartialEq, Message)]
@@ -40,10 +42,10 @@ pub enum PeerRequest {
     Lags(PartitionOffsets),
     /// Does this partition belong to a transaction that you coordinate?
     #[prost(message, tag = "7")]
-    Enrol(EnrolRequest),
+    Verify(VerifyRequest),
     /// End a transaction in these partitions.
     #[prost(message, tag = "8")]
-    Mark(MarkRequest),
+    WriteMarkers(WriteMarkersRequest),
     /// Which of these open transactions do your coordinators know?
     #[prost(message, tag = "9")]
     Known(KnownRequest),
@@ -117,10 +119,10 @@ pub enum PeerResponse {
     Lags(Lags),
     /// The coordinator's answer.
     #[prost(message, tag = "7")]
-    Enrolled(EnrolResponse),
+    Verified(VerifyResponse),
     /// Where the transaction has ended.
     #[prost(message, tag = "8")]
-    Marked(MarkResponse),
+    MarkersWritten(WriteMarkersResponse),
     /// The open transactions that coordinators know.
     #[prost(message, tag = "9")]
     Known(KnownResponse),

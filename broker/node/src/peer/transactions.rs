@@ -1,6 +1,6 @@
 //! Requests between nodes for transactions.
 
-use highwater_core::txn::{Enrol, ListedPartition, Mark, Pair};
+use highwater_core::txn::{ListedPartition, ProducerIdAndEpoch, Verify, WriteMarker};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{DecisionNumber, Index, LeaderEpoch};
 use highwater_protocol::records::marker::Marker;
@@ -9,9 +9,9 @@ use uuid::Uuid;
 
 use crate::base::ids::{PartitionId, ReplicaKey};
 
-/// Asks a coordinator for its consent to write to a partition.
+/// Asks a coordinator to verify that a partition belongs to a transaction.
 #[derive(Clone, PartialEq, Message)]
-pub struct EnrolRequest {
+pub struct VerifyRequest {
     #[prost(string, tag = "1")]
     pub(crate) transactional_id: String,
     #[prost(int64, tag = "2")]
@@ -32,7 +32,7 @@ pub struct EnrolRequest {
 
 /// A coordinator's answer.
 #[derive(Clone, Copy, PartialEq, Message)]
-pub struct EnrolResponse {
+pub struct VerifyResponse {
     /// Kafka's error code.
     #[prost(int32, tag = "1")]
     error: i32,
@@ -43,7 +43,7 @@ pub struct EnrolResponse {
 
 /// Ends a transaction in some partitions.
 #[derive(Clone, PartialEq, Message)]
-pub struct MarkRequest {
+pub struct WriteMarkersRequest {
     #[prost(int64, tag = "1")]
     producer_id: i64,
     #[prost(int32, tag = "2")]
@@ -62,7 +62,7 @@ pub struct MarkRequest {
 
 /// The partitions in which the transaction has ended. The others have to be asked again.
 #[derive(Clone, PartialEq, Message)]
-pub struct MarkResponse {
+pub struct WriteMarkersResponse {
     #[prost(message, repeated, tag = "1")]
     done: Vec<PartitionName>,
 }
@@ -94,7 +94,7 @@ pub(crate) struct ProducerInPartition {
 }
 
 impl ProducerInPartition {
-    pub(crate) fn new(producer: Pair, partition: PartitionId) -> Self {
+    pub(crate) fn new(producer: ProducerIdAndEpoch, partition: PartitionId) -> Self {
         Self { producer_id: producer.id, partition: Some(partition.into()) }
     }
 }
@@ -143,21 +143,21 @@ fn epoch(number: i32) -> i16 {
     i16::try_from(number).unwrap_or(i16::MAX)
 }
 
-impl EnrolRequest {
-    pub(crate) fn new(from: &ReplicaKey, enrol: &Enrol, listed_at: u64) -> Self {
+impl VerifyRequest {
+    pub(crate) fn new(from: &ReplicaKey, verify: &Verify, listed_at: u64) -> Self {
         Self {
-            transactional_id: enrol.transactional_id.to_string(),
-            producer_id: enrol.producer.id,
-            producer_epoch: i32::from(enrol.producer.epoch),
-            adds: enrol.adds,
+            transactional_id: verify.transactional_id.to_string(),
+            producer_id: verify.producer.id,
+            producer_epoch: i32::from(verify.producer.epoch),
+            adds: verify.adds,
             topic: from.topic.clone(),
             partition: Some(from.partition_id().into()),
             listed_at,
         }
     }
 
-    pub(crate) fn producer(&self) -> Pair {
-        Pair { id: self.producer_id, epoch: epoch(self.producer_epoch) }
+    pub(crate) fn producer(&self) -> ProducerIdAndEpoch {
+        ProducerIdAndEpoch { id: self.producer_id, epoch: epoch(self.producer_epoch) }
     }
 
     pub(crate) fn listed_partition(&self) -> ListedPartition {
@@ -166,7 +166,7 @@ impl EnrolRequest {
     }
 }
 
-impl EnrolResponse {
+impl VerifyResponse {
     pub(crate) fn new(answer: Result<DecisionNumber, ErrorCode>) -> Self {
         match answer {
             Ok(began) => Self { error: 0, began: Some(began.into()) },
@@ -180,22 +180,22 @@ impl EnrolResponse {
     }
 }
 
-impl MarkRequest {
-    pub(crate) fn new(mark: &Mark, partitions: impl Iterator<Item = PartitionId>) -> Self {
+impl WriteMarkersRequest {
+    pub(crate) fn new(marker: &WriteMarker, partitions: impl Iterator<Item = PartitionId>) -> Self {
         Self {
-            producer_id: mark.ends.id,
-            ended_epoch: i32::from(mark.ends.epoch),
-            epoch: i32::from(mark.epoch),
-            is_committed: mark.result == Marker::Commit,
-            decision: Some(mark.decision.into()),
-            coordinator_epoch: mark.coordinator_epoch,
+            producer_id: marker.ends.id,
+            ended_epoch: i32::from(marker.ends.epoch),
+            epoch: i32::from(marker.epoch),
+            is_committed: marker.result == Marker::Commit,
+            decision: Some(marker.decision.into()),
+            coordinator_epoch: marker.coordinator_epoch,
             partitions: partitions.map(PartitionName::from).collect(),
         }
     }
 
-    pub(crate) fn mark(&self) -> Mark {
-        Mark {
-            ends: Pair { id: self.producer_id, epoch: epoch(self.ended_epoch) },
+    pub(crate) fn marker(&self) -> WriteMarker {
+        WriteMarker {
+            ends: ProducerIdAndEpoch { id: self.producer_id, epoch: epoch(self.ended_epoch) },
             epoch: epoch(self.epoch),
             result: if self.is_committed { Marker::Commit } else { Marker::Abort },
             decision: self.decision.map(DecisionNumber::from).unwrap_or_default(),
@@ -208,7 +208,7 @@ impl MarkRequest {
     }
 }
 
-impl MarkResponse {
+impl WriteMarkersResponse {
     pub(crate) fn new(done: Vec<PartitionId>) -> Self {
         Self { done: done.into_iter().map(PartitionName::from).collect() }
     }

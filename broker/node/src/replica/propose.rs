@@ -15,7 +15,7 @@ use raft::eraftpb::{Entry as RaftEntry, Message, MessageType};
 use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::error::Rejection;
-use crate::peer::effects::Errand;
+use crate::peer::effects::PendingEffect;
 use crate::replica::raft_storage::RaftStorage;
 use crate::replica::replies::{Condition, Reply};
 use crate::replica::{Inner, Replica};
@@ -152,7 +152,7 @@ impl<M: Machine> Replica<M> {
     }
 
     fn release_effect(&self, effect: Effect, outbox: &mut dyn Outbox) {
-        self.context().errands.push(Errand::Effect(self.key().partition_id(), effect), outbox);
+        self.context().pending_effects.push(PendingEffect::Effect(self.key().partition_id(), effect), outbox);
     }
 
     /// Releases the effects whose entries are committed. Those of an entry that was replaced are dropped.

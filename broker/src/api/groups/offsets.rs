@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 
 use highwater_core::group::{OffsetsTransaction, Reply, Request};
-use highwater_core::txn::Pair;
+use highwater_core::txn::ProducerIdAndEpoch;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -60,7 +60,7 @@ pub(crate) fn commit_in_transaction(
     let version = context.version;
     let transaction = OffsetsTransaction {
         transactional_id: request.transactional_id.as_str().into(),
-        producer: Pair { id: request.producer_id, epoch: request.producer_epoch },
+        producer: ProducerIdAndEpoch { id: request.producer_id, epoch: request.producer_epoch },
         adds: version >= ADDS_PARTITION,
     };
     let topic = |topic: TxnOffsetCommitRequestTopic| {

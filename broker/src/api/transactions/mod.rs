@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
 use highwater_core::group::OFFSETS_TOPIC;
-use highwater_core::txn::{ListedPartition, Pair, Reply, Request, TRANSACTIONS_TOPIC};
+use highwater_core::txn::{ListedPartition, ProducerIdAndEpoch, Reply, Request, TRANSACTIONS_TOPIC};
 use highwater_node::coordinator_partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -86,8 +86,8 @@ async fn ask(context: &RequestContext, id: &str, mut request: Request) -> Result
 
 /// InitProducerId with a transactional id that the client may use.
 pub(super) fn init(context: &RequestContext, id: String, request: &InitProducerIdRequest) -> Answer {
-    let producer =
-        (request.producer_id >= 0).then_some(Pair { id: request.producer_id, epoch: request.producer_epoch });
+    let producer = (request.producer_id >= 0)
+        .then_some(ProducerIdAndEpoch { id: request.producer_id, epoch: request.producer_epoch });
     let timeout_ms = request.transaction_timeout_ms;
     let context_later = context.clone();
     context.respond_later(async move {
@@ -98,7 +98,7 @@ pub(super) fn init(context: &RequestContext, id: String, request: &InitProducerI
             abort.finish(reply.as_ref().err().copied().unwrap_or(ErrorCode::None));
         }
         match reply {
-            Ok(Reply::Producer(Pair { id, epoch })) => {
+            Ok(Reply::Producer(ProducerIdAndEpoch { id, epoch })) => {
                 InitProducerIdResponse { producer_id: id, producer_epoch: epoch, ..Default::default() }
             }
             Ok(other) => unreachable!("unexpected reply to InitProducerId: {other:?}"),
@@ -119,7 +119,7 @@ pub(crate) fn end(context: &RequestContext, request: EndTxnRequest) -> Answer {
     let renews_epoch = context.version >= END_RENEWS_EPOCH;
     let end = Request::End {
         id: id.as_str().into(),
-        producer: Pair { id: request.producer_id, epoch: request.producer_epoch },
+        producer: ProducerIdAndEpoch { id: request.producer_id, epoch: request.producer_epoch },
         result: if request.committed { Marker::Commit } else { Marker::Abort },
         renews_epoch,
         unused_id: None,
@@ -127,7 +127,7 @@ pub(crate) fn end(context: &RequestContext, request: EndTxnRequest) -> Answer {
     let context_later = context.clone();
     context.respond_or_reconnect(async move {
         Some(match ask(&context_later, &id, end).await {
-            Ok(Reply::Ended(Pair { id, epoch })) if renews_epoch => {
+            Ok(Reply::Ended(ProducerIdAndEpoch { id, epoch })) if renews_epoch => {
                 EndTxnResponse { producer_id: id, producer_epoch: epoch, ..EndTxnResponse::default() }
             }
             Ok(Reply::Ended(_)) => EndTxnResponse::default(),
@@ -224,7 +224,7 @@ async fn decide(
     if id.is_empty() {
         return Err(ErrorCode::InvalidRequest);
     }
-    let producer = Pair { id: transaction.producer_id, epoch: transaction.producer_epoch };
+    let producer = ProducerIdAndEpoch { id: transaction.producer_id, epoch: transaction.producer_epoch };
     let shared: Arc<str> = id.as_str().into();
     if !transaction.verify_only {
         let request = Request::Add { id: shared, producer, partitions, renews_epoch: false };

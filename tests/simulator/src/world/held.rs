@@ -14,9 +14,9 @@ pub const MOMENT_MS: u64 = 50;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Traffic {
     /// A leader asks a coordinator whether a transaction may begin.
-    Questions,
+    VerifyRequests,
     /// The coordinator answers.
-    Consents,
+    VerifyResponses,
     /// A coordinator sends markers.
     Markers,
     /// The partitions confirm them.
@@ -53,14 +53,14 @@ impl Traffic {
         match event {
             Event::Request { request, .. } => matches!(
                 (self, RequestEnvelope::decode(request.clone()).unwrap_or_default().request),
-                (Self::Questions, Some(PeerRequest::Enrol(_)))
-                    | (Self::Markers, Some(PeerRequest::Mark(_)))
+                (Self::VerifyRequests, Some(PeerRequest::Verify(_)))
+                    | (Self::Markers, Some(PeerRequest::WriteMarkers(_)))
                     | (Self::Searches, Some(PeerRequest::Known(_)))
             ),
             Event::Of(_, _, ProcessEvent::Response { response: Some(response), .. }) => matches!(
                 (self, ResponseEnvelope::decode(response.clone()).unwrap_or_default().response),
-                (Self::Consents, Some(PeerResponse::Enrolled(_)))
-                    | (Self::Confirmations, Some(PeerResponse::Marked(_)))
+                (Self::VerifyResponses, Some(PeerResponse::Verified(_)))
+                    | (Self::Confirmations, Some(PeerResponse::MarkersWritten(_)))
                     | (Self::SearchResults, Some(PeerResponse::Known(_)))
             ),
             Event::Of(host, _, ProcessEvent::Frame { frame, .. }) => match PeerMessage::decode(frame.clone()) {

@@ -103,7 +103,7 @@ impl World {
         let is_open = self.network.is_open(own, node_id) && self.network.is_open(node_id, own);
         // Requests about transactions are repeated while earlier copies may still be under way.
         let arrivals = match decoded {
-            Some(PeerRequest::Enrol(_) | PeerRequest::Mark(_) | PeerRequest::Known(_)) => {
+            Some(PeerRequest::Verify(_) | PeerRequest::WriteMarkers(_) | PeerRequest::Known(_)) => {
                 self.network.arrivals(own, node_id, &mut self.chance)
             }
             _ => vec![CALL_US],

@@ -14,7 +14,7 @@ fn wait_for_the_question(world: &mut World) -> Verdict {
 #[test]
 fn a_hanging_transaction_is_aborted_and_counted() {
     check(3, Older, &[(Node::HangingIgnored.into(), "stable offset is stuck")], |world, producer, x| {
-        core::plant(Some(Core::ConsentNotAsked));
+        core::plant(Some(Core::VerificationSkipped));
         world.succeed(producer, record(x, "hanging"))?;
         core::plant(None);
         let mut other = start(world, "q")?;

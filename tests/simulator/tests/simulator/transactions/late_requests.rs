@@ -5,7 +5,7 @@ use super::*;
 /// A batch arrives after the abort, and opens a transaction that no coordinator knows (KAFKA-14402).
 #[test]
 fn s01_a_late_batch_opens_no_transaction() {
-    check(3, Older, &[(Core::ConsentNotAsked.into(), "stable offset is stuck")], |world, producer, x| {
+    check(3, Older, &[(Core::VerificationSkipped.into(), "stable offset is stuck")], |world, producer, x| {
         world.succeed(producer, Call::Add(x))?;
         world.succeed(producer, ABORT)?;
         world.live(MOMENT_MS)?;
@@ -32,19 +32,19 @@ fn s01_a_batch_after_the_timeout_is_fenced() {
     }
 }
 
-/// The coordinator's consent is overtaken by the marker of the same transaction.
+/// The coordinator's verification is overtaken by the marker of the same transaction.
 #[test]
-fn s02_a_consent_that_crossed_the_marker_does_not_count() {
+fn s02_a_verification_that_crossed_the_marker_does_not_count() {
     let mistakes =
-        [Core::LateConsentCounts, Core::EmptyMarkerSkipped].map(|bug| (bug.into(), "stable offset is stuck"));
+        [Core::LateVerificationCounts, Core::EmptyMarkerSkipped].map(|bug| (bug.into(), "stable offset is stuck"));
     check(3, Older, &mistakes, |world, producer, x| {
         world.succeed(producer, Call::Add(x))?;
-        world.hold(Traffic::Consents);
+        world.hold(Traffic::VerifyResponses);
         world.submit(producer, &record(x, "late"))?;
-        let consent = world.take_held(Traffic::Consents)?;
+        let verification = world.take_held(Traffic::VerifyResponses)?;
         world.succeed(producer, ABORT)?;
         world.live(MOMENT_MS)?;
-        world.deliver(consent)?;
+        world.deliver(verification)?;
         world.ends_with(x, &[])
     });
 }
@@ -52,36 +52,36 @@ fn s02_a_consent_that_crossed_the_marker_does_not_count() {
 /// A coordinator was paused while its successor aborted the transaction, and is then asked about a late batch. It would
 /// confirm its leadership before it answers. The schedule switches that off, so that the partition's own check has to hold.
 #[test]
-fn s03_the_consent_of_a_replaced_coordinator_does_not_count() {
-    check(3, Older, &[(Core::LateConsentCounts.into(), "stable offset is stuck")], |world, producer, x| {
+fn s03_the_verification_of_a_replaced_coordinator_does_not_count() {
+    check(3, Older, &[(Core::LateVerificationCounts.into(), "stable offset is stuck")], |world, producer, x| {
         world.succeed(producer, Call::Add(x))?;
         world.cut_off(&[COORDINATOR]);
         world.stand_still(COORDINATOR, ELECTION_MS);
         world.wait_for_another(COORDINATOR, world.coordinator_of(producer), ELECTION_MS)?;
         world.succeed(producer, ABORT)?;
         world.wait_until_awake(COORDINATOR)?;
-        world.hold(Traffic::Questions);
+        world.hold(Traffic::VerifyRequests);
         world.submit(producer, &record(x, "late"))?;
-        let question = world.take_held(Traffic::Questions)?;
+        let request = world.take_held(Traffic::VerifyRequests)?;
         highwater_node::planted::plant(Some(Node::AnswersUnconfirmed));
-        world.deliver(question.redirect(COORDINATOR))?;
+        world.deliver(request.redirect(COORDINATOR))?;
         highwater_node::planted::plant(None);
         world.mend();
         world.ends_with(x, &[])
     });
 }
 
-/// The question about a batch reaches the coordinator when the next transaction of the same epoch has added the partition.
+/// The verification of a batch reaches the coordinator when the next transaction of the same epoch has added the partition.
 #[test]
 fn s04_a_waiting_batch_does_not_join_the_next_transaction() {
     check(3, Older, &[(Core::MarkerLeavesQueue.into(), "reads [aborted]")], |world, producer, x| {
         world.succeed(producer, Call::Add(x))?;
-        world.hold(Traffic::Questions);
+        world.hold(Traffic::VerifyRequests);
         world.submit(producer, &record(x, "aborted"))?;
-        let question = world.take_held(Traffic::Questions)?;
+        let request = world.take_held(Traffic::VerifyRequests)?;
         world.succeed(producer, ABORT)?;
         world.succeed(producer, Call::Add(x))?;
-        world.deliver(question)?;
+        world.deliver(request)?;
         write_and(world, producer, x, "next", COMMIT)?;
         world.ends_with(x, &["next"])
     });
