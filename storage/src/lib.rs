@@ -9,24 +9,8 @@
 //! - Bytes below a log's checkpoint are durable. Recovery checks and rewrites everything above it before using it.
 //! - Every flushed entry is in the journal or below a checkpoint.
 
-/// Whether this thread should make that planted mistake. Always `false` outside this crate's tests.
-#[cfg(feature = "planted")]
-macro_rules! planted {
-    ($bug:ident) => {
-        crate::planted::current() == Some(crate::planted::Bug::$bug)
-    };
-}
-#[cfg(not(feature = "planted"))]
-macro_rules! planted {
-    ($bug:ident) => {
-        crate::never()
-    };
-}
-
-#[cfg(not(feature = "planted"))]
-const fn never() -> bool {
-    false
-}
+#[macro_use(planted)]
+extern crate highwater_protocol;
 
 mod ages;
 pub mod atomic_file;

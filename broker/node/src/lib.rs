@@ -14,24 +14,8 @@
 //! Invariant: everything that readers see and every reply comes from committed entries, except replies to `acks=0` and
 //! `acks=1`.
 
-/// Whether this thread makes the named mistake. Always false, except in the simulator.
-#[cfg(feature = "planted")]
-macro_rules! planted {
-    ($bug:ident) => {
-        crate::planted::current() == Some(crate::planted::Bug::$bug)
-    };
-}
-#[cfg(not(feature = "planted"))]
-macro_rules! planted {
-    ($bug:ident) => {
-        crate::never()
-    };
-}
-
-#[cfg(not(feature = "planted"))]
-const fn never() -> bool {
-    false
-}
+#[macro_use(planted)]
+extern crate highwater_protocol;
 
 mod base;
 mod cluster;
