@@ -1,6 +1,6 @@
-//! Planted mistakes: tests switch them on, one at a time, to see whether the tests notice them.
+//! The planted bugs of storage. Tests switch them on, one at a time, to prove that the tests notice them.
 //!
-//! Only test builds have the feature `planted`. In all others, [`planted!`] is `false`.
+//! Only test builds have the feature `planted`. In all others, `planted!` is `false`.
 
 highwater_protocol::plantable! {
     RecordNotSynced: "a journal record is not synced",
@@ -8,7 +8,7 @@ highwater_protocol::plantable! {
     RecordNotChecked: "the CRC of a journal record is not checked",
     OldLapBelieved: "records from an earlier use of a file count",
     GapsNotSeen: "missing sequence numbers are ignored",
-    VoidRecordsCount: "records before a fresh start count",
+    VoidRecordsCount: "records from before the journal's last restart count",
     NextLapNotSearched: "a file whose first record is damaged counts as unused",
     NewestRecordNotWrittenAnew: "recovery acts on a record that is only in the page cache",
     WrongRecordProven: "a record lists its own entries as durable instead of those of the previous record",
