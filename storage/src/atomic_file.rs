@@ -30,15 +30,21 @@ pub fn write(disk: &dyn Disk, dir: &Path, name: &str, content: &[u8]) -> Result<
         Err(error) => return Err(error).context("remove", &temporary),
     }
     let file = create(disk, &temporary, content)?;
-    if !planted!(RenamedBeforeSync) {
-        file.sync_data().context("sync", &temporary)?;
-    }
+    sync_content(file.as_ref(), &temporary)?;
     let path = dir.join(name);
     disk.rename(&temporary, &path).context("rename", &temporary)?;
     if planted!(RenameNotSynced) {
         return Ok(());
     }
     disk.sync_dir(dir).context("sync the directory", dir)
+}
+
+/// Syncs a file before it is renamed. Otherwise a power loss could keep the new name without the content.
+fn sync_content(file: &dyn DiskFile, path: &Path) -> Result<(), StorageError> {
+    if planted!(RenamedBeforeSync) {
+        return Ok(());
+    }
+    file.sync_data().context("sync", path)
 }
 
 /// Creates such a file, which must not exist yet. Does not sync it.

@@ -472,9 +472,10 @@ impl SharedLog {
 
     /// Takes the log offline after a failed write or sync, which is never retried.
     pub(crate) fn note_failure<T>(&self, done: Result<T, StorageError>) -> Result<T, StorageError> {
-        if let Err(error @ StorageError::Io { .. }) = &done
-            && !planted!(FailedSyncForgotten)
-        {
+        if planted!(FailedSyncForgotten) {
+            return done;
+        }
+        if let Err(error @ StorageError::Io { .. }) = &done {
             drop(self.poison.set(error.to_string()));
         }
         done
@@ -505,15 +506,21 @@ impl SharedLog {
         loop {
             let (segments, checkpoint) = self.unsynced_segments();
             for (segment, end) in &segments {
-                let is_older = segment.content.read().is_sealed;
-                if planted!(SegmentNotSynced) || (planted!(OlderSegmentsNotSynced) && is_older) {
+                if planted!(SegmentNotSynced) {
+                    continue;
+                }
+                if planted!(OlderSegmentsNotSynced) && segment.content.read().is_sealed {
                     continue;
                 }
                 if segment.content.read().synced < *end {
                     segment.file()?.sync_data().context("sync", &segment.path)?;
                 }
             }
-            if self.has_new_names.swap(false, Ordering::AcqRel) && !planted!(NamesNotSynced) {
+            let mut has_new_names = self.has_new_names.swap(false, Ordering::AcqRel);
+            if planted!(NamesNotSynced) {
+                has_new_names = false;
+            }
+            if has_new_names {
                 self.sync_names()?;
             }
             let state = self.state.read();
@@ -547,11 +554,15 @@ impl SharedLog {
         let journalled = self.checkpointed_index.load(Ordering::Acquire);
         let goes = |segment: &Segment| {
             let content = segment.content.read();
+            let mut is_checkpointed = content.next_index.0 <= journalled + 1;
+            if planted!(TrimmedTooEarly) {
+                is_checkpointed = true;
+            }
             content.is_sealed
                 && content.synced == content.end
                 && content.next_offset <= log_start
                 && content.next_index <= keep_from
-                && (content.next_index.0 <= journalled + 1 || planted!(TrimmedTooEarly))
+                && is_checkpointed
         };
         let removed: Vec<Arc<Segment>> = {
             let mut state = self.state.write();
@@ -570,10 +581,11 @@ impl SharedLog {
                 segment.detach_name()?;
             }
             segment.remove()?;
-            // Sync after each one: if a power cut kept an older segment and lost a newer one, the log would have a gap.
-            if !planted!(TrimsNotSynced) {
-                self.sync_names()?;
+            if planted!(TrimsNotSynced) {
+                continue;
             }
+            // Sync after each one: if a power cut kept an older segment and lost a newer one, the log would have a gap.
+            self.sync_names()?;
         }
         Ok(infos)
     }

@@ -77,17 +77,31 @@ pub(crate) fn create(
     first: &Snapshot,
 ) -> Result<(), StorageError> {
     let (temporary, files) = write_aside(disk, logs, name, id, first)?;
-    if !planted!(RenamedBeforeSync) {
-        files.iter().try_for_each(|file| file.sync_data()).context("sync the files in", &temporary)?;
-    }
-    if !planted!(RenameNotSynced) {
-        disk.sync_dir(&temporary).context("sync the directory", &temporary)?;
-    }
+    sync_aside(disk, &temporary, &files)?;
     disk.rename(&temporary, &logs.join(name)).context("rename", &temporary)?;
+    sync_new_logs(disk, logs).context("sync the directory", logs)
+}
+
+/// Makes the files of a new directory and their names durable, before the directory gets its real name.
+fn sync_aside(disk: &dyn Disk, temporary: &Path, files: &[Arc<dyn DiskFile>]) -> Result<(), StorageError> {
+    for file in files {
+        if planted!(RenamedBeforeSync) {
+            break;
+        }
+        file.sync_data().context("sync the files in", temporary)?;
+    }
+    if planted!(RenameNotSynced) {
+        return Ok(());
+    }
+    disk.sync_dir(temporary).context("sync the directory", temporary)
+}
+
+/// Makes the names of new logs durable.
+fn sync_new_logs(disk: &dyn Disk, logs: &Path) -> io::Result<()> {
     if planted!(LogNameNotSynced) {
         return Ok(());
     }
-    disk.sync_dir(logs).context("sync the directory", logs)
+    disk.sync_dir(logs)
 }
 
 /// A directory to create: its name, the log's id, and the first snapshot.
@@ -102,7 +116,7 @@ pub(crate) fn create_all(disk: &dyn Disk, logs: &Path, new: &[NewLogDir<'_>]) ->
     };
     let rename = |(temporary, (name, ..)): (&PathBuf, &NewLogDir<'_>)| disk.rename(temporary, &logs.join(name));
     let renamed: Vec<io::Result<()>> = written.iter().zip(new).map(rename).collect();
-    let synced = if planted!(LogNameNotSynced) { Ok(()) } else { disk.sync_dir(logs) };
+    let synced = sync_new_logs(disk, logs);
     let failed = |error: &io::Error| io::Error::new(error.kind(), error.to_string());
     let is_durable = || synced.as_ref().copied().map_err(failed).context("sync the directory", logs);
     let done = |(renamed, temporary): (io::Result<()>, &PathBuf)| {
@@ -120,9 +134,10 @@ fn write_all_aside(disk: &dyn Disk, logs: &Path, new: &[NewLogDir<'_>]) -> Resul
     // Close all other files at once.
     let others = map_in_parallel(disk.parallel_syncs(), others, |one| write(one).map(|(temporary, _)| temporary));
     let all = std::iter::once(Ok(temporary)).chain(others).collect::<Result<Vec<PathBuf>, _>>()?;
-    if !planted!(RenamedBeforeSync) {
-        witness.sync_file_system().context("sync the file system of", logs)?;
+    if planted!(RenamedBeforeSync) {
+        return Ok(all);
     }
+    witness.sync_file_system().context("sync the file system of", logs)?;
     Ok(all)
 }
 
@@ -177,9 +192,10 @@ fn rename_aside(disk: &dyn Disk, logs: &Path, name: &str) -> Result<Option<PathB
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         renamed => renamed.context("rename", &dir)?,
     }
-    if !planted!(AsideNotSynced) {
-        disk.sync_dir(logs).context("sync the directory", logs)?;
+    if planted!(AsideNotSynced) {
+        return Ok(Some(temporary));
     }
+    disk.sync_dir(logs).context("sync the directory", logs)?;
     Ok(Some(temporary))
 }
 

@@ -232,15 +232,24 @@ impl<T: ?Sized> Slot<T> {
     /// Begins a write. The file stays open until [`Self::end_writing`].
     pub(crate) fn begin_writing(&self) {
         self.writes.fetch_or(1, Ordering::AcqRel);
-        self.is_dirty.store(!planted!(ClosedUnsynced), Ordering::Release);
+        self.mark_dirty();
     }
 
     /// Ends a write, once the segment knows the bytes. They are unsynced, even if a sync finished during the write.
     pub(crate) fn end_writing(&self) {
-        self.is_dirty.store(!planted!(ClosedUnsynced), Ordering::Release);
+        self.mark_dirty();
         if self.is_being_written() {
             self.writes.fetch_add(1, Ordering::AcqRel);
         }
+    }
+
+    /// Notes unsynced bytes, so that the file is not closed before a sync (safety rule 5).
+    fn mark_dirty(&self) {
+        let mut is_dirty = true;
+        if planted!(ClosedUnsynced) {
+            is_dirty = false;
+        }
+        self.is_dirty.store(is_dirty, Ordering::Release);
     }
 
     /// Marks all bytes that the segment knows as synced.

@@ -87,11 +87,13 @@ impl LogReader {
         }
         // Compaction removes the records of an aborted transaction and later its marker. So both are read from the same
         // segments, even if it replaces them in the meantime.
-        let segments = self.segments_from(from);
+        let mut segments = self.segments_from(from);
         let segment_of = |offset| segment_with(&segments, offset).cloned();
         let slice = read_with(&segment_of, from, below, max_bytes, at_least_one)?;
         let Some(slice) = slice else { return Ok(None) };
-        let segments = if planted!(AbortedListReadLater) { self.segments_from(from) } else { segments };
+        if planted!(AbortedListReadLater) {
+            segments = self.segments_from(from);
+        }
         let mut aborted = Vec::new();
         visit_aborted(&segments, slice.first, slice.next, &mut |one| aborted.push(one))?;
         aborted.sort_by_key(|one| one.first_offset);

@@ -286,14 +286,13 @@ impl Segment {
             return Ok(());
         }
         let file = self.file()?;
-        let mut position = from;
-        while position < end {
+        for position in (from..end).step_by(REWRITE_BYTES) {
             let piece = usize::try_from(end - position).unwrap_or(REWRITE_BYTES).min(REWRITE_BYTES);
             let kept = self.read(position, piece)?;
-            if !planted!(TailNotWrittenAnew) {
-                file.write_at(&[&kept], position).context("write", &self.path)?;
+            if planted!(TailNotWrittenAnew) {
+                continue;
             }
-            position += piece as u64;
+            file.write_at(&[&kept], position).context("write", &self.path)?;
         }
         Ok(())
     }
@@ -379,23 +378,35 @@ impl Segment {
         Err(StorageError::corrupt(&self.path, found.position, reason))
     }
 
+    /// Deletes the index before a truncation, because it describes bytes that are about to change.
+    fn delete_outdated_index(&self) -> Result<(), StorageError> {
+        if planted!(IndexOutlivesCut) {
+            return Ok(());
+        }
+        remove_if_there(self.files.disk().as_ref(), &index_path(&self.path))
+    }
+
+    /// Shortens the file, and syncs it before anything is written there again. If both the truncation and the next
+    /// write were unsynced, a power cut could keep parts of either.
+    fn shorten_durably(&self, file: &dyn DiskFile, length: u64) -> Result<(), StorageError> {
+        file.set_len(length).context("truncate", &self.path)?;
+        if planted!(CutNotSynced) {
+            return Ok(());
+        }
+        file.sync_data().context("sync", &self.path)
+    }
+
     /// Truncates the file and forgets everything about the removed bytes.
     pub(crate) fn truncate(&self, end: &Checkpoint) -> Result<(), StorageError> {
         let position = end.end.position.0;
         // Held throughout, so that nobody writes an index of the old bytes.
         let mut content = self.content.write();
         self.load_index(&mut content)?;
-        // Delete the index first: it describes bytes that are about to change.
-        if !planted!(IndexOutlivesCut) {
-            remove_if_there(self.files.disk().as_ref(), &index_path(&self.path))?;
-        }
+
+        self.delete_outdated_index()?;
         let file = self.file()?;
-        file.set_len(position).context("truncate", &self.path)?;
-        // Sync before anything is written here again. If both the truncation and the next write were unsynced, a power
-        // cut could keep parts of either.
-        if !planted!(CutNotSynced) {
-            file.sync_data().context("sync", &self.path)?;
-        }
+        self.shorten_durably(file.as_ref(), position)?;
+
         content.end = position;
         content.synced = position;
         content.next_index = end.last.index.next();

@@ -55,8 +55,11 @@ impl Log {
         let last = EntryId { index: last, term: state.terms.at_index(last).unwrap_or_default() };
         // After a whole segment is removed, the next entries go into the segment before it. If the journal still held
         // the removed segment, a replay would bring it back, behind entries of another history.
-        let is_whole_segment = position.position == Position(0) && !planted!(CutBeforeItsRecord);
-        let waits_for_record = is_whole_segment || state.is_synced_beyond(&end);
+        let is_whole_segment = position.position == Position(0);
+        let mut waits_for_record = is_whole_segment || state.is_synced_beyond(&end);
+        if planted!(CutBeforeItsRecord) {
+            waits_for_record = false;
+        }
         let end = Checkpoint { end, last, next_offset, truncations: state.truncations + 1 };
         Ok(Truncation { from: index, end, waits_for_record })
     }
@@ -72,7 +75,10 @@ impl Log {
     fn apply_truncation(&mut self, plan: &Truncation) -> Result<bool, StorageError> {
         let mut state = self.shared.state.write();
         let is_below = state.is_synced_beyond(&plan.end.end);
-        let is_overtaken = is_below && !plan.waits_for_record && !planted!(OvertakenPlanCarriedOut);
+        let mut is_overtaken = is_below && !plan.waits_for_record;
+        if planted!(OvertakenPlanCarriedOut) {
+            is_overtaken = false;
+        }
         if plan.end.truncations != state.truncations + 1 || is_overtaken {
             return Ok(false);
         }
@@ -84,7 +90,10 @@ impl Log {
         // Journal records about the removed entries must stay until a later checkpoint is journalled.
         self.shared.checkpointed_index.store(0, Ordering::Release);
         drop(state);
-        if !plan.waits_for_record && !planted!(CutNotJournalled) {
+        if planted!(CutNotJournalled) {
+            return Ok(true);
+        }
+        if !plan.waits_for_record {
             self.changes.push(plan.change());
         }
         Ok(true)
@@ -102,12 +111,14 @@ impl LogHandle {
 impl State {
     /// Whether any bytes after that position are synced.
     fn is_synced_beyond(&self, position: &SegmentPosition) -> bool {
-        !planted!(CutBeforeItsRecord)
-            && self.segments.iter().any(|segment| match segment.first_index.cmp(&position.segment) {
-                std::cmp::Ordering::Less => false,
-                std::cmp::Ordering::Equal => segment.is_synced_beyond(position.position.0),
-                std::cmp::Ordering::Greater => segment.is_synced_beyond(0),
-            })
+        if planted!(CutBeforeItsRecord) {
+            return false;
+        }
+        self.segments.iter().any(|segment| match segment.first_index.cmp(&position.segment) {
+            std::cmp::Ordering::Less => false,
+            std::cmp::Ordering::Equal => segment.is_synced_beyond(position.position.0),
+            std::cmp::Ordering::Greater => segment.is_synced_beyond(0),
+        })
     }
 
     /// Deletes whole segments, newest first, then truncates the last remaining one.

@@ -184,7 +184,11 @@ fn rewrite(
             continue;
         }
         let progress = shared.compaction_progress();
-        if progress.rewritten < rules.until && !planted!(RewrittenInSilence) {
+        let mut must_save_progress = progress.rewritten < rules.until;
+        if planted!(RewrittenInSilence) {
+            must_save_progress = false;
+        }
+        if must_save_progress {
             shared.save_compaction_progress(Progress { rewritten: rules.until, ..progress })?;
         }
         let after = rewriting.length();
@@ -201,7 +205,10 @@ fn rewrite(
 fn eligible(shared: &SharedLog, compacted_up_to: Offset, options: &CompactionOptions) -> Vec<Arc<Segment>> {
     // At startup, the segment that contains the newest checkpoint must be at least as long as the checkpoint says. So
     // the checkpoint has to be in a later segment.
-    let journalled = shared.checkpointed_index.load(Ordering::Acquire) + u64::from(planted!(CheckpointCleaned));
+    let mut journalled = shared.checkpointed_index.load(Ordering::Acquire);
+    if planted!(CheckpointCleaned) {
+        journalled += 1;
+    }
     let may = |segment: &&Arc<Segment>| {
         let content = segment.content.read();
         let is_young = options.min_lag_ms > 0
@@ -239,10 +246,15 @@ fn read_keys(
             if let Frame::Batch(header, _) = found.frame
                 && !header.is_control()
                 && header.next_offset() > compacted_up_to
-                && (!aborted.contain(&header) || planted!(AbortedKeysCount))
             {
-                let batch = Batch { header, bytes: Bytes::copy_from_slice(shown) };
-                has_room = note_keys(&batch, newest, options);
+                let mut is_aborted = aborted.contain(&header);
+                if planted!(AbortedKeysCount) {
+                    is_aborted = false;
+                }
+                if !is_aborted {
+                    let batch = Batch { header, bytes: Bytes::copy_from_slice(shown) };
+                    has_room = note_keys(&batch, newest, options);
+                }
             }
             if has_room {
                 until = until.max(found.next.offset);

@@ -60,22 +60,30 @@ impl Rules<'_> {
             Frame::Internal { .. } => Filtered::Nothing,
             Frame::Batch(header, _) if Offset(header.base_offset) >= self.until => Filtered::Unchanged,
             Frame::Batch(header, _) if header.is_control() => Filtered::Nothing,
-            Frame::Batch(header, _) if aborted.contain(&header) && !planted!(AbortedRecordsStay) => Filtered::Nothing,
-            Frame::Batch(header, _) => self.filter_batch(&Batch { header, bytes: bytes.clone() }),
+            Frame::Batch(header, _) => {
+                let mut is_aborted = aborted.contain(&header);
+                if planted!(AbortedRecordsStay) {
+                    is_aborted = false;
+                }
+                if is_aborted { Filtered::Nothing } else { self.filter_batch(&Batch { header, bytes: bytes.clone() }) }
+            }
         }
     }
 
     /// An unreadable batch stays as the producer sent it.
     fn filter_batch(&self, batch: &Batch) -> Filtered {
         let options = self.options;
-        let is_over = delete_horizon(batch).is_some_and(|horizon| horizon <= options.now.0);
+        let mut is_over = delete_horizon(batch).is_some_and(|horizon| horizon <= options.now.0);
+        if planted!(TombstoneGoesAtOnce) {
+            is_over = true;
+        }
         let horizon = options.now.0.saturating_add(options.delete_retention_ms);
         let mut kept = |record: &Record| {
             if record.offset >= self.until.0 {
                 return true;
             }
             let Some(key) = &record.key else { return false };
-            let is_gone = record.value.is_none() && (is_over || planted!(TombstoneGoesAtOnce));
+            let is_gone = record.value.is_none() && is_over;
             !self.newest.supersedes(key, record.offset) && !is_gone
         };
         filtered(batch, options.inflated_bytes, horizon, &mut kept).unwrap_or(Filtered::Unchanged)
@@ -152,9 +160,7 @@ impl SegmentRewrite {
         self.close_gap().and_then(|()| self.write()).context("write", &self.temporary)?;
         let bytes = self.length();
         throttle(bytes)?;
-        if !planted!(CleanedNotSynced) {
-            self.file.sync_data().context("sync", &self.temporary)?;
-        }
+        self.sync_new_file()?;
         let mut content = self.segment.content.write();
         // Keep terms whose entries were all removed.
         content.terms = Terms::default();
@@ -199,15 +205,20 @@ impl SegmentRewrite {
         Ok(Some((self.old_segments.len(), bytes)))
     }
 
+    /// Syncs the new file before it takes the old one's name. Otherwise a power loss could keep the name without the
+    /// bytes.
+    fn sync_new_file(&self) -> Result<(), StorageError> {
+        if planted!(CleanedNotSynced) {
+            return Ok(());
+        }
+        self.file.sync_data().context("sync", &self.temporary)
+    }
+
     /// Renames the new file to the first old one. Current readers keep the old files.
     fn rename_over(&self, shared: &SharedLog, first: &Segment) -> Result<(), StorageError> {
         let disk = shared.files.disk().as_ref();
         self.old_segments.iter().try_for_each(|old| old.detach_name())?;
-        if !planted!(OldIndexBelieved) {
-            remove_if_there(disk, &index_path(&first.path))?;
-            // The index must not come back beside the new file.
-            shared.sync_names()?;
-        }
+        remove_old_index(shared, first)?;
         disk.rename(&self.temporary, &first.path).context("rename", &self.temporary)
     }
 
@@ -244,11 +255,22 @@ impl SegmentRewrite {
     }
 }
 
+/// Deletes the index of a segment durably, so that it cannot come back beside the new file.
+fn remove_old_index(shared: &SharedLog, old: &Segment) -> Result<(), StorageError> {
+    if planted!(OldIndexBelieved) {
+        return Ok(());
+    }
+    remove_if_there(shared.files.disk().as_ref(), &index_path(&old.path))?;
+    shared.sync_names()
+}
+
 /// Makes the new name durable, then deletes the other merged segments.
 fn remove_merged(shared: &SharedLog, merged: &[Arc<Segment>]) -> Result<(), StorageError> {
-    if merged.is_empty() || !planted!(MergedTooEarly) {
-        shared.sync_names()?;
+    if planted!(MergedTooEarly) && !merged.is_empty() {
+        merged.iter().try_for_each(|segment| segment.remove())?;
+        return shared.sync_names();
     }
+    shared.sync_names()?;
     if merged.is_empty() {
         return Ok(());
     }

@@ -36,7 +36,11 @@ impl Pages {
             return Err(StorageError::corrupt(path, position as u64, "the last page is incomplete"));
         }
         let (content, crc) = page.split_at(PAGE - 4);
-        if crc != crc32fast::hash(content).to_be_bytes() && !planted!(IndexNotChecked) {
+        let mut is_intact = crc == crc32fast::hash(content).to_be_bytes();
+        if planted!(IndexNotChecked) {
+            is_intact = true;
+        }
+        if !is_intact {
             return Err(StorageError::corrupt(path, position as u64, "the CRC of the page does not match"));
         }
         Ok(page)

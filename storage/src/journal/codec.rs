@@ -134,12 +134,12 @@ pub(super) fn decode(bytes: &Bytes, lap: Option<u64>) -> Option<DecodedRecord> {
     };
     let length = usize::try_from(head.get_u32()).ok()?;
     let version = head.get_u8();
-    if lap.is_some_and(|lap| lap != header.lap) && !planted!(OldLapBelieved) {
+    if is_other_lap(header.lap, lap) {
         return None;
     }
     let end = HEADER.checked_add(length)?;
     let checked = bytes.get(8..end)?;
-    if version != VERSION || (crc32fast::hash(checked) != stored && !planted!(RecordNotChecked)) {
+    if version != VERSION || !has_crc(checked, stored) {
         return None;
     }
     let mut body = bytes.slice(HEADER..end);
@@ -170,10 +170,25 @@ pub(super) fn decode_changes(mut bytes: Bytes) -> Option<Vec<Change>> {
 /// The length without padding, if the block may begin a record of that lap.
 pub(super) fn length_of(block: &[u8], lap: Option<u64>) -> Option<usize> {
     let found = lap_of(block)?;
-    if lap.is_some_and(|lap| lap != found) && !planted!(OldLapBelieved) {
+    if is_other_lap(found, lap) {
         return None;
     }
     HEADER.checked_add(usize::try_from(block.get(48..52)?.get_u32()).ok()?)
+}
+
+/// Whether a record is left over from another use of its file, if the lap of this use is known.
+fn is_other_lap(found: u64, expected: Option<u64>) -> bool {
+    if planted!(OldLapBelieved) {
+        return false;
+    }
+    expected.is_some_and(|expected| expected != found)
+}
+
+fn has_crc(bytes: &[u8], crc: u32) -> bool {
+    if planted!(RecordNotChecked) {
+        return true;
+    }
+    crc32fast::hash(bytes) == crc
 }
 
 /// The lap, if the block may begin a record.

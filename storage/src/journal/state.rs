@@ -44,7 +44,10 @@ impl LogState {
                 }
                 self.truncations = end.truncations;
                 // The entry before the truncation need not be durable: with `flush.mode=os` entries are not journalled.
-                if end.last.index < self.last.index || planted!(CutCountsAsProof) {
+                if end.last.index < self.last.index {
+                    self.last = end.last;
+                }
+                if planted!(CutCountsAsProof) {
                     self.last = end.last;
                 }
                 if self.checkpoint.last.index > end.last.index {
@@ -52,10 +55,13 @@ impl LogState {
                 }
             }
             Change::Checkpoint(checkpoint) => {
-                let is_old = checkpoint.truncations < self.truncations
+                let mut is_old = checkpoint.truncations < self.truncations
                     || (checkpoint.truncations == self.checkpoint.truncations
                         && checkpoint.last.index < self.checkpoint.last.index);
-                if is_old && !planted!(LateCheckpointCounts) {
+                if planted!(LateCheckpointCounts) {
+                    is_old = false;
+                }
+                if is_old {
                     return false;
                 }
                 if checkpoint.truncations > self.truncations || checkpoint.last.index > self.last.index {
@@ -80,7 +86,10 @@ impl LogState {
 
     /// Returns the changes that restore this state from nothing.
     pub(crate) fn changes(&self) -> Vec<Change> {
-        let hard_state = if planted!(HardStateNotRepeated) { HardState::default() } else { self.hard_state };
+        let mut hard_state = self.hard_state;
+        if planted!(HardStateNotRepeated) {
+            hard_state = HardState::default();
+        }
         let mut changes = vec![
             Change::Checkpoint(self.checkpoint),
             Change::HardState(hard_state),

@@ -148,7 +148,11 @@ impl IncomingTransfer {
         }
         part.write_at(&[bytes], position).context("write", &path)?;
         let is_last = end == file.bytes;
-        if (is_last || position / SYNC_BYTES < end / SYNC_BYTES) && !planted!(ReceivedNotSynced) {
+        let mut needs_sync = is_last || position / SYNC_BYTES < end / SYNC_BYTES;
+        if planted!(ReceivedNotSynced) {
+            needs_sync = false;
+        }
+        if needs_sync {
             part.sync_data().context("sync", &path)?;
         }
         if is_last {
@@ -216,16 +220,22 @@ impl IncomingTransfer {
         Ok(segment)
     }
 
+    /// Makes the name of the received directory durable, before a journal record refers to it.
+    fn sync_dir_name(&self) -> Result<(), StorageError> {
+        if planted!(ReceivedNameNotSynced) {
+            return Ok(());
+        }
+        let logs = self.dir.parent().unwrap_or(&self.dir);
+        self.files.disk().sync_dir(logs).context("sync the directory", logs)
+    }
+
     /// Completes the log with its snapshot and id, then opens it as a start would.
     fn finish(&mut self) -> Result<(), StorageError> {
         let (disk, snapshot) = (self.files.disk().as_ref(), &self.manifest.snapshot);
         snapshots::save(disk, &self.dir, snapshot, usize::MAX)?;
         Progress { clean: Offset(0), rewritten: self.manifest.compacted_below }.write(disk, &self.dir)?;
         log_dir::write_id(disk, &self.dir, self.id)?;
-        let logs = self.dir.parent().unwrap_or(&self.dir);
-        if !planted!(ReceivedNameNotSynced) {
-            disk.sync_dir(logs).context("sync the directory", logs)?;
-        }
+        self.sync_dir_name()?;
         let replayed = ReplayedLog { state: self.end(), ..ReplayedLog::default() };
         let found = recovery::recover(&self.files, &self.dir, self.id, &self.name, &replayed, false, &Arc::default())?;
         if let Some(damage) = found.damage {

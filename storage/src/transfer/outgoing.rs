@@ -55,7 +55,10 @@ impl OutgoingTransfer {
         let is_in_front = |(of, cursor): &(usize, Cursor)| *of == file && cursor.position <= position;
         let from = reached.filter(is_in_front).map_or(segment.start(), |(_, cursor)| cursor);
         let end = segment.content.read().end;
-        let checked_from = if planted!(DamageShipped) { u64::MAX } else { position };
+        let mut checked_from = position;
+        if planted!(DamageShipped) {
+            checked_from = u64::MAX;
+        }
         segment.walk(from, end, checked_from, &mut |found, shown| {
             if found.position < position {
                 return Ok(true);
@@ -91,6 +94,16 @@ fn pin_files(log: &SharedLog, dir: &Path) -> Result<(Manifest, Vec<Segment>), St
     Ok((Manifest { snapshot, files, compacted_below }, segments))
 }
 
+/// Links a segment's file in a directory, where retention and compaction leave it alone. Returns the path of the link.
+fn link_segment(log: &SharedLog, segment: &Segment, dir: &Path) -> Result<PathBuf, StorageError> {
+    if planted!(NotPinned) {
+        return Ok(segment.path.clone());
+    }
+    let path = dir.join(file_name(segment.base_offset));
+    log.files.disk().link(&segment.path, &path).context("link", &segment.path)?;
+    Ok(path)
+}
+
 /// Links the segments before a roll, and the roll itself, in a directory.
 fn link_segments(log: &SharedLog, roll: Index, dir: &Path) -> Result<Vec<Segment>, StorageError> {
     let mut segments = log.state.read().segments.clone();
@@ -99,10 +112,7 @@ fn link_segments(log: &SharedLog, roll: Index, dir: &Path) -> Result<Vec<Segment
         return Err(log.misuse(format!("its newest snapshot ends at {roll:?}, where no segment begins")));
     }
     let linked = segments.iter().map(|segment| {
-        let path = if planted!(NotPinned) { segment.path.clone() } else { dir.join(file_name(segment.base_offset)) };
-        if !planted!(NotPinned) {
-            log.files.disk().link(&segment.path, &path).context("link", &segment.path)?;
-        }
+        let path = link_segment(log, segment, dir)?;
         let opening = if segment.first_index == roll { segment.internal_frames(1)?.pop() } else { None };
         let end = opening.map_or_else(|| segment.content.read().end, |frame| frame.end());
         Ok(segment.linked_copy(path, end))

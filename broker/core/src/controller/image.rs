@@ -333,8 +333,10 @@ impl Image {
 
     /// Whether all brokers know transactions.
     pub fn has_transactions(&self) -> bool {
+        if planted!(TransactionsBeforeUpgrade) {
+            return true;
+        }
         self.features.get(FORMATS).is_some_and(|level| *level >= TRANSACTIONS_LEVEL)
-            || planted!(TransactionsBeforeUpgrade)
     }
 
     /// Whether all brokers know the list of nodes, planned moves and `delete.protection`.

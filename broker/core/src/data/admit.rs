@@ -44,9 +44,11 @@ impl DataMachine {
 
     /// Whether a batch may begin a transaction here. It does not if it is already in the log, or its epoch is over.
     fn needs_verification(&self, header: &BatchHeader, producer: ProducerIdAndEpoch) -> bool {
-        let begins = header.is_transactional()
-            && (self.verifications.has(producer) || !self.transactions.is_open(producer))
-            && !planted!(VerificationSkipped);
+        if planted!(VerificationSkipped) {
+            return false;
+        }
+        let begins =
+            header.is_transactional() && (self.verifications.has(producer) || !self.transactions.is_open(producer));
         begins && !matches!(self.producers.check(header), SequenceCheck::Duplicate(_) | SequenceCheck::OldEpoch { .. })
     }
 
@@ -61,11 +63,13 @@ impl DataMachine {
         let ProducedBatch { mut batch, header, acks, bad_timestamps, transaction } = produced;
         let header = &header;
         let required = required_replicas(at);
+        // The end of a transaction relies on what its producer was told (transaction rule 9).
+        let mut waits_for_commit = header.is_transactional();
+        if planted!(TransactionAcknowledgedEarly) {
+            waits_for_commit = false;
+        }
         let until = |wait| match acks {
-            // The end of a transaction relies on what its producer was told.
-            Acks::Leader if header.is_transactional() && !planted!(TransactionAcknowledgedEarly) => {
-                Until::Committed(wait)
-            }
+            Acks::Leader if waits_for_commit => Until::Committed(wait),
             Acks::Leader => Until::Appended(wait),
             Acks::All => Until::Replicated(wait, required),
         };

@@ -194,11 +194,15 @@ impl Producers {
         most: usize,
     ) -> Vec<i64> {
         let is_idle = |id: &&i64| {
-            let expiration_ms = match transactions.get(**id) {
-                Some(known) if known.first_offset.is_some() && !planted!(OpenProducerExpires) => return false,
-                Some(_) => expiration_ms.max(KEPT_AFTER_MARKER_MS),
-                None => expiration_ms,
-            };
+            let known = transactions.get(**id);
+            let mut has_open_transaction = known.is_some_and(|known| known.first_offset.is_some());
+            if planted!(OpenProducerExpires) {
+                has_open_transaction = false;
+            }
+            if has_open_transaction {
+                return false;
+            }
+            let expiration_ms = if known.is_some() { expiration_ms.max(KEPT_AFTER_MARKER_MS) } else { expiration_ms };
             self.last_active.get(id).is_some_and(|active| active.after_ms(expiration_ms) <= now)
         };
         self.known.keys().filter(is_idle).take(most).copied().collect()

@@ -59,9 +59,11 @@ impl DataMachine {
         out: &mut Outcome<Reply>,
     ) {
         let Some(batch) = self.transactions.marker(&marker, at, self.log_start, self.next_offset) else {
-            if !planted!(RepeatedMarkerRejected) {
-                out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::MarkerWritten));
+            if planted!(RepeatedMarkerRejected) {
+                return;
             }
+            // The log has this marker, but it may not be committed yet (transaction rule 3, safety rule 8).
+            out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::MarkerWritten));
             return;
         };
         self.producers.note_active(marker.ends.id, at.now);

@@ -87,10 +87,13 @@ impl GroupMachine {
 
     /// Replaces the offsets that a transaction is about to change by an error, after which clients ask again.
     fn reject_unstable(&self, found: &mut OffsetFetchResponseGroup) {
+        if planted!(PendingOffsetsUnseen) {
+            return;
+        }
         for topic in &mut found.topics {
             for partition in &mut topic.partitions {
                 let index = partition.partition_index;
-                if self.pending.has(&found.group_id, &topic.name, index) && !planted!(PendingOffsetsUnseen) {
+                if self.pending.has(&found.group_id, &topic.name, index) {
                     *partition = OffsetFetchResponsePartitions {
                         partition_index: index,
                         committed_offset: -1,

@@ -53,9 +53,12 @@ impl PendingOffsets {
 
     /// Removes the pending offsets of a partition before this position, because a younger one is in force.
     pub(super) fn replace(&mut self, key: &OffsetCommitKey, position: Offset) {
+        if planted!(PendingOffsetsWin) {
+            return;
+        }
         let Some(partitions) = self.groups.get_mut(&key.group) else { return };
         let partition = (key.topic.clone(), key.partition);
-        let Some(offsets) = partitions.get_mut(&partition).filter(|_| !planted!(PendingOffsetsWin)) else { return };
+        let Some(offsets) = partitions.get_mut(&partition) else { return };
         offsets.retain(|_, pending| pending.position > position);
         if offsets.is_empty() {
             partitions.remove(&partition);
@@ -81,7 +84,11 @@ impl PendingOffsets {
                 self.groups.remove(&group);
             }
         }
-        if result == Marker::Abort && !planted!(AbortedOffsetsCount) {
+        let mut is_aborted = result == Marker::Abort;
+        if planted!(AbortedOffsetsCount) {
+            is_aborted = false;
+        }
+        if is_aborted {
             return Vec::new();
         }
         for (key, _, position) in &committed {

@@ -91,10 +91,13 @@ impl FetchWaiters {
     /// Counts new readable bytes for every waiter, and removes those that have enough. `stable` bytes became readable for
     /// consumers of committed records.
     pub(crate) fn add_bytes(&self, bytes: usize, stable: usize, outbox: &mut dyn Outbox) {
-        let [bytes, stable] = [bytes, stable].map(|bytes| i64::try_from(bytes).unwrap_or(i64::MAX));
+        let [bytes, mut stable] = [bytes, stable].map(|bytes| i64::try_from(bytes).unwrap_or(i64::MAX));
+        if planted!(UnstableBytesWake) {
+            stable = bytes;
+        }
         self.0.lock().waiters.retain(|waiter| {
             let Some(waiter) = waiter.upgrade() else { return false };
-            if waiter.count(if waiter.reads_committed && !planted!(UnstableBytesWake) { stable } else { bytes }) {
+            if waiter.count(if waiter.reads_committed { stable } else { bytes }) {
                 outbox.wake(Arc::clone(&waiter));
             }
             !waiter.is_done()

@@ -160,8 +160,10 @@ impl Formation {
         }
         self.introductions.insert(said.node_id, said);
         let is_lowest = self.nodes.keys().min() == Some(&self.identity.node_id);
-        let has_heard_all =
-            self.others().all(|other| self.introductions.contains_key(&other)) || planted!(FormedTooEarly);
+        let mut has_heard_all = self.others().all(|other| self.introductions.contains_key(&other));
+        if planted!(FormedTooEarly) {
+            has_heard_all = true;
+        }
         if !is_lowest || !has_heard_all {
             return Ok(false);
         }

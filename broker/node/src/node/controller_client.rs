@@ -198,12 +198,15 @@ impl Node {
     /// Whether the cluster knows that this process is alive. A broker that was fenced has to register again.
     fn is_registered(&self) -> bool {
         let image = self.image();
-        let is_fenced = image.brokers.get(&self.identity.node_id).is_some_and(|broker| broker.is_fenced);
+        let mut is_fenced = image.brokers.get(&self.identity.node_id).is_some_and(|broker| broker.is_fenced);
+        if planted!(FencedForGood) {
+            is_fenced = false;
+        }
         // A registration from before the upgrade has no address.
         let listed = image.operations.nodes.get(&self.identity.node_id).map(|own| &own.address);
         let lacks_address = image.has_operations()
             && self.options.nodes.get(&self.identity.node_id).is_some_and(|address| Some(address) != listed);
-        self.is_removed() || self.is_registered_in(&image) && !lacks_address && (!is_fenced || planted!(FencedForGood))
+        self.is_removed() || self.is_registered_in(&image) && !lacks_address && !is_fenced
     }
 
     /// Whether the image contains this process's registration, and so is not from before this start.

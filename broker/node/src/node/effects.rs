@@ -145,14 +145,25 @@ impl Node {
     /// Finds a partition by its topic's id. Only an image that is as new as the one that had the topic can tell that it was
     /// deleted. A topic of the same name does not count.
     fn whereabouts(&self, listed: &ListedPartition, image: &Image, known_index: u64) -> Whereabouts {
-        let is_new_enough = known_index >= listed.listed_at || planted!(OldImageBelieved);
-        let is_deleted = is_new_enough && image.topic_by_id(listed.topic_id).is_none();
-        match self.leader(listed.topic_id, listed.partition) {
-            // A leader's announcement may arrive after its topic was deleted.
-            Some(leader) if !is_deleted || planted!(DeletedTopicAwaited) => Whereabouts::LedBy(leader.node_id),
-            _ if is_deleted || planted!(LeaderlessCountsAsDeleted) => Whereabouts::Deleted,
-            _ => Whereabouts::Unknown,
+        let mut is_new_enough = known_index >= listed.listed_at;
+        if planted!(OldImageBelieved) {
+            is_new_enough = true;
         }
+
+        let leader = self.leader(listed.topic_id, listed.partition);
+        let mut is_deleted = is_new_enough && image.topic_by_id(listed.topic_id).is_none();
+        if planted!(DeletedTopicAwaited) && leader.is_some() {
+            is_deleted = false;
+        }
+        if planted!(LeaderlessCountsAsDeleted) && leader.is_none() {
+            is_deleted = true;
+        }
+
+        // Deletion counts first, because a leader's announcement may arrive after it (transaction rule 16).
+        if is_deleted {
+            return Whereabouts::Deleted;
+        }
+        leader.map_or(Whereabouts::Unknown, |leader| Whereabouts::LedBy(leader.node_id))
     }
 
     /// Asks the coordinator on this node about a partition of another one.

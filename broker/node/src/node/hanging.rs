@@ -90,11 +90,12 @@ impl Node {
                 known.extend(response.known);
             }
             candidates.retain(|candidate| !known.contains(&name(candidate)));
-            topic?
-                .partitions
-                .iter()
-                .all(|one| coordinators.contains(&one.index) || planted!(SilentCoordinatorIgnored))
-                .then_some(candidates)
+            let mut have_all_answered =
+                topic?.partitions.iter().all(|partition| coordinators.contains(&partition.index));
+            if planted!(SilentCoordinatorIgnored) {
+                have_all_answered = true;
+            }
+            have_all_answered.then_some(candidates)
         }
     }
 
@@ -163,7 +164,10 @@ impl Node {
         let mut open = self.open_transactions();
         let before = std::mem::replace(open_before, open.iter().map(start).collect());
         open.retain(|candidate| before.contains(&start(candidate)));
-        *search = (!open.is_empty() && !planted!(HangingIgnored)).then(|| self.find_hanging(open, outbox).boxed());
+        if planted!(HangingIgnored) {
+            open.clear();
+        }
+        *search = (!open.is_empty()).then(|| self.find_hanging(open, outbox).boxed());
     }
 
     /// Returns the transactions that block consumers of the partitions that are led here.

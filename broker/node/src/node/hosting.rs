@@ -270,12 +270,19 @@ impl Hosting {
     pub(crate) fn reconcile(&self, node: &Node, clock: Clock, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
         let mut reconciled = self.reconciled.lock();
         let Some(image) = self.controller.committed() else { return Ok(()) };
-        let is_of_this_start = node.is_registered_in(&image) || planted!(GoneMadeAnew);
+        let mut is_of_this_start = node.is_registered_in(&image);
+        if planted!(GoneMadeAnew) {
+            is_of_this_start = true;
+        }
         let is_applied = reconciled.image.as_ref().is_some_and(|done| Arc::ptr_eq(done, &image));
         if !is_of_this_start || is_applied && !reconciled.missing.is_retry_due(clock.now) {
             return Ok(());
         }
-        if !node.context.progress.begin_serving() && !planted!(GoneMadeAnew) {
+        let mut may_serve = node.context.progress.begin_serving();
+        if planted!(GoneMadeAnew) {
+            may_serve = true;
+        }
+        if !may_serve {
             return Ok(());
         }
         node.update_peers(clock.now, outbox);
@@ -292,15 +299,20 @@ impl Hosting {
         }
         let new = self.update_replicas(node, &image, &changed.topics, clock, outbox);
         missing.update(&self.create_replicas(node, new, before.is_none(), found, clock, outbox), clock.now);
-        if changed.removes || planted!(LeaderForgotten) {
+        if changed.removes {
             // A leader announces itself once, possibly before the image with its partition arrives here. So only
             // partitions that the previous image had are removed.
             let is_gone = |topic, partition| {
                 let was_there = changed.may_remove(topic)
                     && before.as_ref().is_some_and(|before| before.partition(topic, partition).is_some());
-                (was_there || planted!(LeaderForgotten)) && image.partition(topic, partition).is_none()
+                was_there && image.partition(topic, partition).is_none()
             };
             node.context.leaders.retain(|topic, partition| topic.is_nil() || !is_gone(topic, partition));
+        }
+        if planted!(LeaderForgotten) {
+            node.context
+                .leaders
+                .retain(|topic, partition| topic.is_nil() || image.partition(topic, partition).is_some());
         }
         if let Some(before) = &before {
             log_topic_changes(before, &image);

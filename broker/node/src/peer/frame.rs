@@ -404,6 +404,9 @@ fn peer_message_type(kind: i32) -> Option<MessageType> {
         MsgAppend, MsgAppendResponse, MsgHeartbeat, MsgHeartbeatResponse, MsgRequestPreVote, MsgRequestPreVoteResponse,
         MsgRequestVote, MsgRequestVoteResponse, MsgTimeoutNow,
     };
+    if planted!(ProposalsPassedOn) && kind == MessageType::MsgPropose as i32 {
+        return Some(MessageType::MsgPropose);
+    }
     [
         MsgAppend,
         MsgAppendResponse,
@@ -416,7 +419,6 @@ fn peer_message_type(kind: i32) -> Option<MessageType> {
         MsgTimeoutNow,
     ]
     .into_iter()
-    .chain(planted!(ProposalsPassedOn).then_some(MessageType::MsgPropose))
     .find(|one| *one as i32 == kind)
 }
 

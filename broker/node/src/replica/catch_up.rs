@@ -61,7 +61,10 @@ impl<M: Machine> Replica<M> {
         }
         // Within its term a leader replaces no entries, and removes only those up to the base. Otherwise the read may have seen
         // other entries, or failed because they went away.
-        let is_same_term = term == inner.raw.raft.term || planted!(OldReadSent);
+        let mut is_same_term = term == inner.raw.raft.term;
+        if planted!(OldReadSent) {
+            is_same_term = true;
+        }
         if is_same_term && range.low > inner.raw.store().base().index {
             match result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
                 Ok(entries) => inner.raw.mut_store().set_cold_entries(entries),

@@ -61,9 +61,11 @@ fn next_step(now: &Membership, wanted: &WantedMembers, own: u64, is_close: &dyn 
     let votes_then = |id: &&u64| **id == own || wanted.voters.contains(*id);
     let then: Vec<u64> = known.iter().filter(votes_then).copied().collect();
     // If most of the new voters were away, nothing could be committed after the change, not even another change.
-    let could_go_on = then == now.voters || then.iter().filter(|id| is_close(**id)).count() * 2 > then.len();
-    let may_change = could_go_on || planted!(MovesToTheAbsent);
-    if may_change && join.iter().all(|id| is_close(*id)) {
+    let mut could_go_on = then == now.voters || then.iter().filter(|id| is_close(**id)).count() * 2 > then.len();
+    if planted!(MovesToTheAbsent) {
+        could_go_on = true;
+    }
+    if could_go_on && join.iter().all(|id| is_close(*id)) {
         Step::ChangeVoters { join, demote, leave }
     } else {
         Step::Wait

@@ -276,8 +276,11 @@ impl<M: Machine> Replica<M> {
     /// truncation.
     pub(crate) fn published_index(self: &Arc<Self>) -> Option<Index> {
         self.with_lock(|inner| {
-            let publishes = inner.offline.is_none() && inner.stalled.is_none();
-            (publishes || planted!(CommitCountsAsImage)).then(|| inner.committed())
+            let mut publishes = inner.offline.is_none() && inner.stalled.is_none();
+            if planted!(CommitCountsAsImage) {
+                publishes = true;
+            }
+            publishes.then(|| inner.committed())
         })
     }
 
@@ -356,8 +359,11 @@ impl<M: Machine> Replica<M> {
         let given = self.locked_step(outbox, |replica, inner, outbox| {
             let raft = &inner.raw.raft;
             let has_it = inner.raw.store().log.term_at(to.index) == Some(to.term);
-            let is_needed = raft.state != StateRole::Leader && to.index.0 > raft.raft_log.committed && !has_it;
-            if !(is_needed || planted!(FilesTakenAnyway)) || !inner.takes_input() {
+            let mut is_needed = raft.state != StateRole::Leader && to.index.0 > raft.raft_log.committed && !has_it;
+            if planted!(FilesTakenAnyway) {
+                is_needed = true;
+            }
+            if !is_needed || !inner.takes_input() {
                 return None;
             }
             let state = journal_hard_state(&raft.hard_state());

@@ -78,10 +78,14 @@ impl<M: Machine> StartState<M> {
         let mut state = raft::eraftpb::HardState::default();
         let last_term = crate::replica::raft_storage::term_number(last);
         state.term = hard_state.term.max(last_term);
-        let is_voted = state.term == hard_state.term && !planted!(VoteForgotten);
-        state.vote = if is_voted { hard_state.vote } else { 0 };
-        let committed = if planted!(CommitForgotten) { 0 } else { hard_state.commit };
-        state.commit = committed.max(snapshot.id.index.0).min(last.index.0);
+        state.vote = if state.term == hard_state.term { hard_state.vote } else { 0 };
+        if planted!(VoteForgotten) {
+            state.vote = 0;
+        }
+        state.commit = hard_state.commit.max(snapshot.id.index.0).min(last.index.0);
+        if planted!(CommitForgotten) {
+            state.commit = snapshot.id.index.0.min(last.index.0);
+        }
         let members = ConfState::from(&membership);
         Ok(Self { machine, views, members, memberships, state, saved: snapshot.id, page_cache })
     }
@@ -140,17 +144,21 @@ pub(crate) fn catch_panic<T>(step: impl FnOnce() -> Result<T, NodeError>) -> Res
 }
 
 fn raft_config(id: u64, applied: u64) -> Config {
-    Config {
+    let mut config = Config {
         id,
         applied,
         election_tick: ELECTION_TICKS,
         heartbeat_tick: HEARTBEAT_TICKS,
         pre_vote: true,
-        check_quorum: !planted!(QuorumNotChecked),
+        check_quorum: true,
         batch_append: true,
         max_size_per_msg: RAFT_MESSAGE_BYTES,
         max_committed_size_per_ready: RAFT_COMMITTED_BYTES,
         max_inflight_msgs: RAFT_INFLIGHT_MESSAGES,
         ..Config::default()
+    };
+    if planted!(QuorumNotChecked) {
+        config.check_quorum = false;
     }
+    config
 }

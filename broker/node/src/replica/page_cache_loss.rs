@@ -44,8 +44,9 @@ pub(crate) fn withdrawal_reason(partition: &Partition, raft_id: u64, page_cache:
     }
     let has_others = partition.replicas.len() + partition.leaving.len() > 1;
     if planted!(LossNotNoticed) {
-        None
-    } else if partition.lacks_majority() {
+        return None;
+    }
+    if partition.lacks_majority() {
         Some("most replicas have lost their page cache (flush.mode=os); looking for the longest log")
     } else if page_cache == PageCache::Lost && has_others {
         Some("a power failure took the page cache and with it acknowledged records (flush.mode=os)")
@@ -95,11 +96,14 @@ pub(crate) fn has_reported_log(found: &OpenedLog, alone: &SoleVoter) -> bool {
 /// Whether an operator recovered the partition without this log. The chosen replica may since have written other
 /// records, so the log must not be used. The term shows whether the replica has already joined the new Raft group.
 pub(crate) fn is_superseded(found: &OpenedLog, partition: &Partition, raft_id: u64) -> bool {
+    if planted!(OldHistoryKept) {
+        return false;
+    }
     // A partition that starts empty has no chosen log. But a damaged one may be of the new history, and its term is unknown.
     let is_own = |alone: SoleVoter| alone.last != EntryId::default() || found.damage.is_some();
     let is_chosen = partition.sole_voter.is_some_and(|alone| alone.raft_id == raft_id && is_own(alone));
     let term = found.hard_state.term.max(term_number(found.log.last()));
-    !is_chosen && term < partition.recovered_in_term && !planted!(OldHistoryKept)
+    !is_chosen && term < partition.recovered_in_term
 }
 
 /// Makes a replica the only voter of its Raft group, in a term above all previous ones. All its entries count as

@@ -120,7 +120,10 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
 
     fn compaction_input(self: Arc<Self>) -> Option<(Arc<TopicConfig>, Index, Offset)> {
         let view = self.committed()?;
-        let stable = if planted!(UnstableCompacted) { view.high_watermark } else { view.last_stable_offset };
+        let mut stable = view.last_stable_offset;
+        if planted!(UnstableCompacted) {
+            stable = view.high_watermark;
+        }
         let config = Replica::config(&self);
         config.compacts().then(|| (config, self.release_for_compaction(), stable))
     }

@@ -30,7 +30,10 @@ impl<M: Machine> Replica<M> {
             if inner.why_not_serving().is_none() {
                 replica.roll_if_due(inner, outbox);
             }
-            let rejection = inner.why_not_deciding().filter(|_| !planted!(ProposalsPassedOn));
+            let mut rejection = inner.why_not_deciding();
+            if planted!(ProposalsPassedOn) {
+                rejection = None;
+            }
             if let Some(rejection) = rejection.or_else(|| replica.context().flush.rejection()) {
                 inner.replies.reject(token, rejection, outbox);
                 return reply;
@@ -55,7 +58,7 @@ impl<M: Machine> Replica<M> {
         let (sender, reply) = Reply::pair();
         self.locked_step(outbox, |_, inner, outbox| match inner.why_not_serving() {
             Some(rejection) => sender.send(Err(rejection), outbox),
-            None if inner.raw.raft.prs().is_singleton() || planted!(AnswersUnconfirmed) => sender.send(Ok(()), outbox),
+            None if !inner.needs_read_index() => sender.send(Ok(()), outbox),
             None => inner.read_indexes.wait(sender),
         });
         reply
@@ -140,10 +143,13 @@ impl<M: Machine> Replica<M> {
                     inner.replies.answer(token, reply, outbox);
                 }
                 Until::Committed(wait) | Until::Replicated(wait, _) => {
-                    let copies = match until {
-                        Until::Replicated(_, copies) if !planted!(CopiesNotCounted) => copies,
+                    let mut copies = match until {
+                        Until::Replicated(_, copies) => copies,
                         _ => 1,
                     };
+                    if planted!(CopiesNotCounted) {
+                        copies = 1;
+                    }
                     let confirmation = if wait == Wait::LastFolded { inner.request_read_index() } else { 0 };
                     inner.replies.hold(token, Condition { entry: resolve(wait), copies, confirmation }, reply);
                 }
@@ -157,7 +163,10 @@ impl<M: Machine> Replica<M> {
 
     /// Releases the effects whose entries are committed. Those of an entry that was replaced are dropped.
     pub(crate) fn release_effects(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
-        let committed = if planted!(EffectsBeforeCommit) { inner.folded.index } else { inner.committed() };
+        let mut committed = inner.committed();
+        if planted!(EffectsBeforeCommit) {
+            committed = inner.folded.index;
+        }
         while let Some((entry, effect)) = inner.effects.pop_front_if(|(entry, _)| entry.index <= committed) {
             let store = inner.raw.store();
             if entry.index <= store.base().index || store.log.term_at(entry.index) == Some(entry.term) {
@@ -240,8 +249,11 @@ impl<M: Machine> Inner<M> {
         }
         let raft = &self.raw.raft;
         // A leader serves until its term ends. Asking Raft each time would mean a look into the log.
-        let serves = raft.state == StateRole::Leader
-            && (self.elected_in == Some(raft.term) || raft.commit_to_current_term() || planted!(ServesTooEarly));
+        let mut serves =
+            raft.state == StateRole::Leader && (self.elected_in == Some(raft.term) || raft.commit_to_current_term());
+        if planted!(ServesTooEarly) {
+            serves = raft.state == StateRole::Leader;
+        }
         (!serves).then(|| Rejection::NotLeader { epoch: self.epoch() })
     }
 
@@ -252,10 +264,17 @@ impl<M: Machine> Inner<M> {
         self.why_not_serving().or_else(|| hands_over.then(|| Rejection::NotLeader { epoch: self.epoch() }))
     }
 
-    /// Returns the ReadIndex that a reply from the machine's state has to wait for. A single voter needs none.
+    /// Returns the ReadIndex that a reply from the machine's state has to wait for, or 0 if it needs none.
     fn request_read_index(&mut self) -> u64 {
-        let needs_none = self.raw.raft.prs().is_singleton() || planted!(AnswersUnconfirmed);
-        if needs_none { 0 } else { self.read_indexes.request() }
+        if self.needs_read_index() { self.read_indexes.request() } else { 0 }
+    }
+
+    /// Whether another leader may have been elected unnoticed (safety rule 19). A single voter has no rival.
+    fn needs_read_index(&self) -> bool {
+        if planted!(AnswersUnconfirmed) {
+            return false;
+        }
+        !self.raw.raft.prs().is_singleton()
     }
 
     /// Whether this replica serves in a term that the machine does not know of yet.

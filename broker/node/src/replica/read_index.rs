@@ -53,7 +53,10 @@ impl ReadIndexes {
 
     /// Handles a confirmed ReadIndex.
     pub(crate) fn confirm(&mut self, number: u64, outbox: &mut dyn Outbox) {
-        self.confirmed = if planted!(ConfirmationNamedAgain) { self.begun } else { self.confirmed.max(number) };
+        self.confirmed = self.confirmed.max(number);
+        if planted!(ConfirmationNamedAgain) {
+            self.confirmed = self.begun;
+        }
         while self.waiting.front().is_some_and(|(wanted, _)| *wanted <= self.confirmed) {
             if let Some((_, sender)) = self.waiting.pop_front() {
                 sender.send(Ok(()), outbox);

@@ -37,9 +37,10 @@ pub(crate) fn rebuild<M: Machine>(log: &Log, committed: Index) -> Result<Rebuilt
     let mut rebuilt = RebuiltState { machine, snapshot, views, memberships: BTreeMap::new() };
     let committed = committed.clamp(begin, last);
     rebuilt.fold(log, begin.next(), committed)?;
-    if !planted!(TailNotFolded) {
-        rebuilt.fold(log, committed.next(), last)?;
+    if planted!(TailNotFolded) {
+        return Ok(rebuilt);
     }
+    rebuilt.fold(log, committed.next(), last)?;
     Ok(rebuilt)
 }
 

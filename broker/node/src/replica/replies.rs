@@ -141,9 +141,10 @@ impl<R: Send + 'static> Replies<R> {
             }
             let Some(waiting) = self.waiting.pop_front() else { break };
             let Condition { entry, copies, confirmation } = waiting.condition;
-            let is_lost = entry.index > reached.in_snapshot
-                && (reached.term_at)(entry.index) != Some(entry.term)
-                && !planted!(ReplyByIndex);
+            let mut is_lost = entry.index > reached.in_snapshot && (reached.term_at)(entry.index) != Some(entry.term);
+            if planted!(ReplyByIndex) {
+                is_lost = false;
+            }
             let has_copies = || copies <= 1 || (reached.durable_on)(copies) >= entry.index;
             if is_lost {
                 send_later(waiting.sender, Err(Rejection::NotLeader { epoch }), outbox);
