@@ -1,9 +1,10 @@
 //! State that all connections share.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_core::config::address_limits;
 use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::{Reply, Request};
@@ -13,21 +14,21 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_storage::error::StorageError;
 use parking_lot::Mutex;
 
-use crate::api::Resets;
 use crate::base::actions::Actions;
 use crate::base::broad_requests::BroadRequests;
-use crate::base::budget::Budget;
+use crate::base::budget::{Budget, ConnectionLimits};
+use crate::base::clocks::Clocks;
+use crate::base::counters::Metrics;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::limits;
 use crate::base::memory::MemoryBudget;
 use crate::base::meters::Meters;
+use crate::base::notifiers::Notifiers;
 use crate::config::Config;
 use crate::events::EventLog;
-use crate::metrics::Metrics;
 use crate::read::ahead::ReadAheads;
 use crate::read::sessions::Sessions;
-use crate::security::{Audit, Authorizer, PasswordChecker, TokenCheckers};
-use crate::start::threads::{Clocks, Notifiers};
+use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers};
 use crate::tls::certificate::Certificates;
 
 /// A node, and the process state around it.
@@ -119,6 +120,16 @@ impl Shell {
         let image = self.image();
         let broker = image.broker_settings(self.node.identity().node_id, self.node.static_config());
         broker_value(name, &broker)
+    }
+
+    /// Returns the limits in force for a new connection from an address.
+    pub(crate) fn connection_limits(&self, address: IpAddr) -> ConnectionLimits {
+        let limit = |name| self.setting(name).trim().parse().unwrap_or(usize::MAX);
+        let overridden = address_limits::limit_of(&self.setting(address_limits::ADDRESS_LIMITS), address);
+        ConnectionLimits {
+            total: limit("max.connections"),
+            of_address: overridden.unwrap_or_else(|| limit("max.connections.per.ip")),
+        }
     }
 }
 

@@ -33,7 +33,6 @@ use highwater_protocol::message::{ApiVersionsRequest, Message};
 use highwater_protocol::wire::{Chunk, Reader};
 use highwater_storage::reader::Slice;
 
-pub(crate) use self::groups::Resets;
 pub(crate) use self::request::changes::describe_rule;
 use self::request::mute::Mute;
 use self::request::response::Response;

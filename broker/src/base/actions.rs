@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use highwater_node::{DeferredAction, FetchWaiter, Outbox, Urgency};
 
-use crate::start::threads::Notifiers;
+use super::notifiers::Notifiers;
 
 /// The actions that follow from one input. [`Actions::run`] runs them; dropping them does nothing.
 #[derive(Default)]

@@ -4,12 +4,11 @@
 //! room. There are more sockets than claims, so a probe always finds one, and the port for peers has sockets of its own.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::pin::pin;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use highwater_core::config::address_limits;
 use highwater_node::Node;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -18,9 +17,6 @@ use tokio::time::{Instant, timeout};
 use super::descriptors::Descriptors;
 use super::limits::{HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, ROOM_CHECK};
 use super::memory::MemoryBudget;
-use crate::config::Config;
-use crate::server::listener::counted_as;
-use crate::shell::Shell;
 
 /// The budget of one node.
 pub(crate) struct Budget {
@@ -42,6 +38,15 @@ pub(crate) enum PortKind {
     Http,
     /// Only until the other end has shown that it is a node.
     Peers,
+}
+
+/// What the settings allow a new connection.
+#[derive(Clone, Copy)]
+pub(crate) struct ConnectionLimits {
+    /// `max.connections`
+    pub(crate) total: usize,
+    /// `max.connections.per.ip`, or its override for the connection's address.
+    pub(crate) of_address: usize,
 }
 
 /// The limit that a new claim would exceed.
@@ -89,10 +94,10 @@ impl Usage {
 }
 
 impl Budget {
-    pub(crate) fn new(config: &Config) -> Arc<Self> {
+    pub(crate) fn new(memory_bytes: usize, max_idle: Duration) -> Arc<Self> {
         Arc::new(Self {
-            memory: MemoryBudget::new(config.request_memory_bytes),
-            max_idle: config.max_idle,
+            memory: MemoryBudget::new(memory_bytes),
+            max_idle,
             descriptors: Descriptors::of_process(),
             node: OnceLock::new(),
             usage: Mutex::default(),
@@ -156,21 +161,16 @@ impl Budget {
     pub(crate) fn claim(
         self: &Arc<Self>,
         port: PortKind,
-        shell: &Shell,
         address: IpAddr,
+        limits: ConnectionLimits,
     ) -> Result<Claim, ConnectionLimit> {
-        let own_limit = address_limits::limit_of(&shell.setting(address_limits::ADDRESS_LIMITS), address);
         let address = counted_as(address);
-        let limit = |name| shell.setting(name).trim().parse().unwrap_or(usize::MAX);
-        let (total_limit, address_limit) =
-            (limit("max.connections"), own_limit.unwrap_or_else(|| limit("max.connections.per.ip")));
-
         let mut usage = self.usage.lock();
         let from_address = usage.per_address.get(&address).copied().unwrap_or(0);
-        if usage.connections >= total_limit {
+        if usage.connections >= limits.total {
             return Err(ConnectionLimit::Total(usage.connections));
         }
-        if from_address >= address_limit {
+        if from_address >= limits.of_address {
             return Err(ConnectionLimit::PerAddress(from_address));
         }
         self.count_claim(&mut usage, port)?;
@@ -280,6 +280,34 @@ impl Drop for Claim {
         *count -= 1;
         if *count == 0 {
             usage.per_address.remove(&address);
+        }
+    }
+}
+
+/// Returns the address that a connection is counted for. An IPv6 host can use any address of its /64 network, and an
+/// IPv4 host may appear in either notation.
+pub(crate) fn counted_as(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(v6) => Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64).into(),
+        v4 => v4,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_addresses_of_a_host_count_together() {
+        for (address, counted) in [
+            ("10.1.2.3", "10.1.2.3"),
+            ("::ffff:10.1.2.3", "10.1.2.3"),
+            ("2001:db8:1:2:aaaa:bbbb:cccc:dddd", "2001:db8:1:2::"),
+            ("2001:db8:1:2::1", "2001:db8:1:2::"),
+            ("2001:db8:1:3::1", "2001:db8:1:3::"),
+        ] {
+            let parsed = |text: &str| text.parse::<IpAddr>().expect("an address");
+            assert_eq!(counted_as(parsed(address)), parsed(counted), "{address}");
         }
     }
 }

@@ -5,6 +5,8 @@ pub(crate) mod actions;
 pub(crate) mod broad_requests;
 pub(crate) mod budget;
 pub(crate) mod by_topic;
+pub(crate) mod clocks;
+pub(crate) mod counters;
 pub(crate) mod descriptors;
 pub(crate) mod fetch_wakeups;
 pub(crate) mod flush_pacer;
@@ -13,4 +15,10 @@ pub(crate) mod limits;
 pub(crate) mod links;
 pub(crate) mod memory;
 pub(crate) mod meters;
+pub(crate) mod notifiers;
+pub(crate) mod page;
 pub(crate) mod traffic;
+
+pub(crate) fn random() -> u64 {
+    getrandom::u64().expect("the operating system gives random numbers")
+}

@@ -7,7 +7,7 @@ use highwater_node::Node;
 use parking_lot::RwLock;
 use uuid::Uuid;
 
-use crate::metrics::Page;
+use super::page::Page;
 
 /// Name and help of the metrics, in the order of [`Counters`].
 const METRICS: [(&str, &str); 4] = [

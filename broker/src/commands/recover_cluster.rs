@@ -8,7 +8,7 @@ use highwater_node::{Identity, NodeError, Refusal, StoppedNode};
 use highwater_storage::disk::os::{DirectoryLock, OsDisk};
 
 use crate::StartError;
-use crate::start::random;
+use crate::base::random;
 
 /// Arguments of `recover-cluster`.
 #[derive(clap::Args, Clone, Debug)]

@@ -29,7 +29,7 @@ pub(super) async fn admit_caller(
 ) -> Response {
     // A node that is starting answers at once.
     if let Ok(shell) = port.shell() {
-        match port.budget.claim(PortKind::Http, shell, address.ip()) {
+        match port.budget.claim(PortKind::Http, address.ip(), shell.connection_limits(address.ip())) {
             Ok(claim) => exchange.keep_open(claim),
             Err(reason) => return reject(&port, &reason),
         }

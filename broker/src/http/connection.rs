@@ -26,7 +26,7 @@ use super::activity::{Activity, Exchange, WatchedStream};
 use super::admission::closing;
 use crate::base::budget::Socket;
 use crate::base::limits::{HANDSHAKE_GRACE, HTTP_HEAD_BYTES, LINGER_PAUSE, LINGER_TIME, READ_BYTES, SILENCE_GRACE};
-use crate::server::handshake::TLS_HANDSHAKE;
+use crate::tls::TLS_HANDSHAKE;
 use crate::tls::certificate::Certificate;
 
 /// The other end of a connection. Each request has it as an extension.

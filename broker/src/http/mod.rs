@@ -48,7 +48,7 @@ use crate::base::limits::{METRICS_PAGES, PROBE_BYTES};
 use crate::base::memory::MemoryBudget;
 use crate::config::{Config, HttpSettings};
 use crate::metrics::lag::GroupLags;
-use crate::metrics::transactions;
+use crate::metrics::{self, transactions};
 use crate::peer::PeerPort;
 use crate::server::handshake::Entrance;
 use crate::shell::Shell;
@@ -147,7 +147,7 @@ async fn metrics(State(started): State<StartedShell>) -> Result<impl IntoRespons
     let shell = Arc::clone(started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?);
     let (groups, transactions) = tokio::join!(GroupLags::collect(&shell), transactions::collect(&shell));
     // The age of a record may have to be read from the disk.
-    let text = tokio::task::spawn_blocking(move || shell.metrics.text(&shell, &groups, &transactions)).await;
+    let text = tokio::task::spawn_blocking(move || metrics::text(&shell, &groups, &transactions)).await;
     text.map(|text| ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
         .map_err(|_| (StatusCode::INTERNAL_SERVER_ERROR, "failed to collect metrics: see the log\n"))
 }

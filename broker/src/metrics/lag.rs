@@ -8,9 +8,9 @@ use highwater_core::controller::image::Image;
 use highwater_core::group::{GroupReport, Reply, ReportedOffset, Request};
 use highwater_node::{Lag, PartitionOffset};
 
-use super::Page;
 use crate::base::actions::Actions;
 use crate::base::limits::LAG_WAIT;
+use crate::base::page::Page;
 use crate::shell::Shell;
 
 /// Offsets and lag of all groups whose coordinators run on this node.

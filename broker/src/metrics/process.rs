@@ -4,7 +4,7 @@ use std::fs;
 
 use rustix::process::{Resource, getrlimit};
 
-use super::Page;
+use crate::base::page::Page;
 
 /// Numbers of fields in `/proc/self/stat`, as in proc(5).
 const USER_TICKS: usize = 14;

@@ -2,8 +2,8 @@
 
 use highwater_core::txn::Description;
 
-use super::Page;
 use crate::base::actions::Actions;
+use crate::base::page::Page;
 use crate::shell::Shell;
 
 /// Returns the transactions that are open, or wait for markers.

@@ -17,7 +17,7 @@ use super::{PeerPort, ServingNode, rpc};
 use crate::base::actions::Actions;
 use crate::base::budget::{PortKind, Socket};
 use crate::base::limits::SILENCE_GRACE;
-use crate::server::handshake::TLS_HANDSHAKE;
+use crate::tls::TLS_HANDSHAKE;
 
 /// Minimum buffer space for a read.
 const READ_BYTES: usize = 256 * 1024;

@@ -29,8 +29,9 @@ use self::connections::Connections;
 use self::rpc::PeerClients;
 use self::tls::PeerTls;
 use crate::base::budget::Budget;
+use crate::base::clocks::Clocks;
+use crate::base::notifiers::Notifiers;
 use crate::config::PeerAddress;
-use crate::start::threads::{Clocks, Notifiers};
 
 /// How often a node without a cluster asks its peers.
 const FORMATION_INTERVAL: Duration = Duration::from_millis(50);
@@ -136,7 +137,7 @@ impl PeerPort {
                 };
                 let mut here = self.state.write();
                 let Some(PortState::Forming(formation)) = here.as_mut() else { return Ok(nodes) };
-                let has_joined = formation.receive_response(answer, clocks.read().now, &mut crate::start::random)?;
+                let has_joined = formation.receive_response(answer, clocks.read().now, &mut crate::base::random)?;
                 nodes.clone_from(formation.node_addresses());
                 if has_joined {
                     return Ok(nodes);

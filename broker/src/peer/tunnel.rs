@@ -11,6 +11,7 @@ use prost::Message;
 use super::PeerPort;
 use super::hello::{Hello, read_message, write_message};
 use super::tls::PeerStream;
+use crate::base::limits::{DELEGATED_BUFFER_BYTES, TUNNEL_CHECK};
 use crate::server::delegated::{Delegate, Delegation};
 
 /// The part of a [`Hello`] that asks for a tunnel.
@@ -37,7 +38,7 @@ impl PeerPort {
     }
 
     /// Opens a connection on which another node serves a caller.
-    pub(crate) async fn open_tunnel(&self, node_id: i32, caller: &Delegation) -> io::Result<Box<dyn Duplex>> {
+    async fn open_tunnel(&self, node_id: i32, caller: &Delegation) -> io::Result<Box<dyn Duplex>> {
         let served = self.serving_node().ok_or_else(|| io::Error::other("this node is starting"))?;
         let dialer = self.peers.dialer(node_id).ok_or_else(|| io::Error::other("it is not in this cluster"))?;
         let mut hello = Hello::of(served.node.identity(), node_id, Lane::Control);
@@ -70,5 +71,50 @@ impl PeerPort {
         write_message(&mut stream, &answer("")).await?;
         delegate.clone().serve(Box::new(stream), caller).await;
         Ok(())
+    }
+}
+
+impl Delegate {
+    /// Opens a connection to a node: in memory to this one, and through its port for peers to another.
+    pub(crate) async fn open(
+        self,
+        peers: Option<PeerPort>,
+        node_id: i32,
+        caller: Delegation,
+    ) -> io::Result<Box<dyn Duplex>> {
+        let (near, mut far) = tokio::io::duplex(DELEGATED_BUFFER_BYTES);
+        if node_id == self.shell.node.identity().node_id {
+            tokio::spawn(self.serve(Box::new(far), caller));
+            return Ok(Box::new(near));
+        }
+        let peers = peers.ok_or_else(|| io::Error::other("it is not in this cluster"))?;
+        let counted = self
+            .shell
+            .budget
+            .tunnel()
+            .await
+            .map_err(|reason| io::Error::other(format!("too many connections: {reason}")))?;
+        let mut tunnel = tokio::select! {
+            biased;
+            () = self.silent(node_id) => return Err(io::Error::other("it is silent")),
+            tunnel = peers.open_tunnel(node_id, &caller) => tunnel?,
+        };
+        // A node that hangs keeps its sockets open. Its callers must not wait for their time limits.
+        tokio::spawn(async move {
+            let bytes = DELEGATED_BUFFER_BYTES;
+            tokio::select! {
+                _ = tokio::io::copy_bidirectional_with_sizes(&mut far, &mut tunnel, bytes, bytes) => {}
+                () = self.silent(node_id) => {}
+            }
+            drop((tunnel, counted));
+        });
+        Ok(Box::new(near))
+    }
+
+    /// Completes when a node is silent.
+    async fn silent(&self, node_id: i32) {
+        while self.shell.node.is_alive(node_id) {
+            tokio::time::sleep(TUNNEL_CHECK).await;
+        }
     }
 }

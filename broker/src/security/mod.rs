@@ -7,6 +7,7 @@ mod password_checker;
 pub(crate) mod session;
 mod tokens;
 
+pub(crate) use self::audit::resets::Resets;
 pub(crate) use self::audit::{Audit, Event, EventKind};
 pub(crate) use self::authorizer::{Access, Authorizer};
 pub(crate) use self::password_checker::PasswordChecker;

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use highwater_core::controller::image::Image;
 use highwater_core::controller::security::credentials::ScramMechanism;
+use highwater_node::Node;
 use tokio::time::Instant;
 
+use crate::base::notifiers::Notifiers;
 use crate::config::SaslMechanism;
-use crate::shell::Shell;
 
 /// The principal of clients that did not have to say who they are.
 const ANONYMOUS: &str = "User:ANONYMOUS";
@@ -97,7 +98,12 @@ impl Session {
     }
 
     /// Completes when the session ends. `postponed` replaces the time at which it expires.
-    pub(crate) async fn ended(self: Arc<Self>, shell: Arc<Shell>, postponed: Option<Instant>) -> SessionEnd {
+    pub(crate) async fn ended(
+        self: Arc<Self>,
+        node: Arc<Node>,
+        notifiers: Arc<Notifiers>,
+        postponed: Option<Instant>,
+    ) -> SessionEnd {
         let expired = async {
             match postponed.or(self.login.as_ref().and_then(|login| login.ends)) {
                 Some(end) => tokio::time::sleep_until(end).await,
@@ -105,18 +111,18 @@ impl Session {
             }
         };
         tokio::select! {
-            () = self.deleted(&shell) => SessionEnd::Deleted,
+            () = self.deleted(&node, &notifiers) => SessionEnd::Deleted,
             () = expired => SessionEnd::Expired,
         }
     }
 
     /// Completes when the user is deleted.
-    pub(crate) async fn deleted(&self, shell: &Shell) {
+    pub(crate) async fn deleted(&self, node: &Node, notifiers: &Notifiers) {
         if self.login.is_none() {
             return std::future::pending().await;
         }
-        let mut changes = shell.notifiers.security.subscribe();
-        while self.is_valid(&shell.image()) && changes.changed().await.is_ok() {}
+        let mut changes = notifiers.security.subscribe();
+        while self.is_valid(&node.image()) && changes.changed().await.is_ok() {}
     }
 
     /// Whether the user that logged in still exists. A changed password does not end a session.
@@ -127,10 +133,9 @@ impl Session {
 }
 
 /// Tells the connections of clients that logged in when users or ACLs have changed.
-pub(crate) async fn announce_changes(shell: Arc<Shell>) {
-    let notifiers = &shell.notifiers;
+pub(crate) async fn announce_changes(node: Arc<Node>, notifiers: Arc<Notifiers>) {
     loop {
-        let epoch = shell.image().security.epoch;
+        let epoch = node.image().security.epoch;
         notifiers.security.send_if_modified(|known| std::mem::replace(known, epoch) != epoch);
         notifiers.image.notified().await;
     }

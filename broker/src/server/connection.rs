@@ -24,12 +24,12 @@ use crate::api::request::mute::Mute;
 use crate::api::request::response::Response;
 use crate::api::{self, Answer};
 use crate::base::actions::Actions;
+use crate::base::counters::CountedClient;
 use crate::base::limits::{
     FAILED_LOGIN_DELAY, IDLE_BUFFER, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_BYTES, READ_STALL,
     READ_STALL_BYTES, SMALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
 };
 use crate::base::memory::Permit;
-use crate::metrics::CountedClient;
 use crate::security::{Session, SessionEnd};
 use crate::shell::{Client, Shell};
 
@@ -165,14 +165,17 @@ impl Connection {
         let mut stop = pin!(async move { drop(stopping.wait_for(|is_stopping| *is_stopping).await) });
         let mut alarm = pin!(tokio::time::sleep_until(self.last_input));
         let (mut session, mut login_due) = (Arc::clone(&self.session), None);
-        let mut session_end = pin!(Arc::clone(&session).ended(Arc::clone(&self.shell), login_due));
+        let (node, notifiers) = (Arc::clone(&self.shell.node), Arc::clone(&self.shell.notifiers));
+        let ended =
+            |session: &Arc<Session>, due| Arc::clone(session).ended(Arc::clone(&node), Arc::clone(&notifiers), due);
+        let mut session_end = pin!(ended(&session, login_due));
         loop {
             if let Err(ended) = self.take_frames().await {
                 return ended;
             }
             if !Arc::ptr_eq(&session, &self.session) || login_due != self.login_due {
                 (session, login_due) = (Arc::clone(&self.session), self.login_due);
-                session_end.set(Arc::clone(&session).ended(Arc::clone(&self.shell), login_due));
+                session_end.set(ended(&session, login_due));
             }
             let ready = match self.take_responses() {
                 Ok(ready) => ready,
@@ -185,7 +188,7 @@ impl Connection {
                         Ok(bytes) => self.shell.metrics.bytes_out.fetch_add(bytes as u64, Ordering::Relaxed),
                         Err(error) => return error.into(),
                     },
-                    () = session.deleted(&self.shell) => return CloseReason::SessionEnded(SessionEnd::Deleted),
+                    () = session.deleted(&node, &notifiers) => return CloseReason::SessionEnded(SessionEnd::Deleted),
                 };
                 self.restart_progress();
                 continue;

@@ -18,9 +18,9 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
 
-use super::listener::counted_as;
 use super::login;
 use super::transport::Transport;
+use crate::base::budget::counted_as;
 use crate::base::limits::{
     FAILED_LOGIN_DELAY, FIRST_BYTE_TIME, HANDSHAKE_BYTES, HANDSHAKE_TIME, HANDSHAKES, HANDSHAKES_PER_ADDRESS,
     REJECTION_INTERVAL, REJECTIONS,
@@ -28,10 +28,8 @@ use crate::base::limits::{
 use crate::config::LoginSettings;
 use crate::security::Session;
 use crate::shell::{Client, Shell};
+use crate::tls::TLS_HANDSHAKE;
 use crate::tls::certificate::Certificate;
-
-/// The first byte of a TLS connection. A Kafka request begins with its length, whose first byte is smaller.
-pub(crate) const TLS_HANDSHAKE: u8 = 0x16;
 
 /// Why a connection ends before its first request.
 #[derive(Debug, thiserror::Error)]

@@ -1,6 +1,6 @@
 //! Accepts client connections, within the configured limits.
 
-use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -12,10 +12,10 @@ use tokio::sync::watch;
 
 use super::handshake::{self, Entrance};
 use super::{connection, neighbour};
-use crate::base::budget::{Claim, ConnectionLimit, PortKind, Socket};
+use crate::base::budget::{Claim, ConnectionLimit, PortKind, Socket, counted_as};
+use crate::base::counters::Metrics;
 use crate::base::limits::LISTEN_BACKLOG;
 use crate::base::meters::BURST;
-use crate::metrics::Metrics;
 use crate::shell::{Client, Shell};
 
 /// Counts the connections of all listeners.
@@ -105,7 +105,7 @@ struct ConnectionSlot {
 
 impl ConnectionSlot {
     async fn take(shell: &Shell, address: IpAddr) -> Result<Self, ConnectionLimit> {
-        let claim = shell.budget.claim(PortKind::Kafka, shell, address)?;
+        let claim = shell.budget.claim(PortKind::Kafka, address, shell.connection_limits(address))?;
         let socket = shell.budget.socket(PortKind::Kafka).await;
         shell.metrics.connections.fetch_add(1, Ordering::Relaxed);
         Ok(Self { metrics: Arc::clone(&shell.metrics), _counted: (claim, socket) })
@@ -115,15 +115,6 @@ impl ConnectionSlot {
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         self.metrics.connections.fetch_sub(1, Ordering::Relaxed);
-    }
-}
-
-/// Returns the address that a connection is counted for. An IPv6 host can use any address of its /64 network, and an
-/// IPv4 host may appear in either notation.
-pub(crate) fn counted_as(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(v6) => Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64).into(),
-        v4 => v4,
     }
 }
 
@@ -149,24 +140,5 @@ fn avoid_pacing(socket: impl std::os::fd::AsFd, address: IpAddr) {
         && let Err(error) = choose("cubic").or_else(|_| choose("reno"))
     {
         tracing::debug!(%error, "failed to set the congestion control of a loopback connection");
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn all_addresses_of_a_host_count_together() {
-        for (address, counted) in [
-            ("10.1.2.3", "10.1.2.3"),
-            ("::ffff:10.1.2.3", "10.1.2.3"),
-            ("2001:db8:1:2:aaaa:bbbb:cccc:dddd", "2001:db8:1:2::"),
-            ("2001:db8:1:2::1", "2001:db8:1:2::"),
-            ("2001:db8:1:3::1", "2001:db8:1:3::"),
-        ] {
-            let parsed = |text: &str| text.parse::<IpAddr>().expect("an address");
-            assert_eq!(counted_as(parsed(address)), parsed(counted), "{address}");
-        }
     }
 }

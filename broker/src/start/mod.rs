@@ -5,7 +5,7 @@ pub(crate) mod banner;
 mod cluster_secret;
 mod first_topics;
 mod first_users;
-pub(crate) mod threads;
+mod threads;
 mod two_replicas;
 
 use std::net::SocketAddr;
@@ -25,27 +25,29 @@ use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::watch;
 
 use self::banner::{AdvertisedListener, Banner};
-use self::threads::{Clocks, NodeThreads, Notifiers};
+use self::threads::NodeThreads;
 use crate::api::cluster::operations;
-use crate::api::{Resets, served_keys};
+use crate::api::served_keys;
 use crate::base::actions::Actions;
 use crate::base::broad_requests::BroadRequests;
 use crate::base::budget::Budget;
+use crate::base::clocks::Clocks;
+use crate::base::counters::Metrics;
 use crate::base::descriptors::Descriptors;
 use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::limits;
 use crate::base::memory::MemoryBudget;
 use crate::base::meters::Meters;
+use crate::base::notifiers::Notifiers;
+use crate::base::{limits, random};
 use crate::config::address::joined;
 use crate::config::listeners::EXTERNAL;
 use crate::config::{Config, KafkaListener};
 use crate::events::{self, EventLog};
 use crate::http;
-use crate::metrics::Metrics;
 use crate::peer::tls::PeerTls;
 use crate::peer::{PeerPort, ServingNode, connect_alone};
 use crate::read::sessions::Sessions;
-use crate::security::{Audit, Authorizer, PasswordChecker, TokenCheckers, announce_changes};
+use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers, announce_changes};
 use crate::server::delegated::Delegate;
 use crate::server::handshake::Entrance;
 use crate::server::listener::{self, accept};
@@ -125,7 +127,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let http_listener = listen(&config.http, "--http (node.http)").await?;
     let http_address = local_address(&http_listener);
     check_ports(&config, &kafka, http_address)?;
-    let budget = Budget::new(&config);
+    let budget = Budget::new(config.request_memory_bytes, config.max_idle);
     let has_peers = config.peer.is_some() || config.future_peer.is_some();
     let peers = has_peers.then(|| PeerPort::new(config.node_id, peer_tls, Arc::clone(&budget)));
     let mut listeners = Vec::new();
@@ -228,7 +230,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     });
     cluster_secret::create(&shell).await;
     listeners.push(tokio::spawn(cluster_secret::ensure(Arc::clone(&shell))));
-    listeners.push(tokio::spawn(announce_changes(Arc::clone(&shell))));
+    listeners.push(tokio::spawn(announce_changes(Arc::clone(&shell.node), Arc::clone(&shell.notifiers))));
     listeners.push(first_users::create(&shell).await);
     first_topics::create(&shell).await;
     crate::api::cluster::warnings::log_unenforced(&shell);
@@ -494,8 +496,4 @@ fn current_boot(dir: &std::path::Path) -> Option<Boot> {
     let id = uuid::Uuid::parse_str(id.trim()).ok()?.into_bytes();
     let device = std::fs::metadata(dir).ok()?.dev();
     Some(Boot { id, device })
-}
-
-pub(crate) fn random() -> u64 {
-    getrandom::u64().expect("the operating system gives random numbers")
 }

@@ -1,22 +1,19 @@
-//! The threads that do a node's periodic and background work. Only this module reads the system's clocks.
+//! The threads that do a node's periodic and background work.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
-use highwater_node::{Clock, Fatal, Node, Urgency};
-use highwater_protocol::ids::{Monotonic, Timestamp};
+use highwater_node::{Fatal, Node, Urgency};
 use highwater_storage::error::StorageError;
-use parking_lot::{Condvar, Mutex};
-use tokio::sync::{Notify, watch};
 
 use crate::base::actions::Actions;
-use crate::base::fetch_wakeups::FetchWakeups;
-use crate::base::flush_pacer::{FlushNotifier, FlushPacer};
-use crate::base::links::Links;
+use crate::base::clocks::Clocks;
+use crate::base::counters::Metrics;
+use crate::base::flush_pacer::FlushPacer;
+use crate::base::notifiers::Notifiers;
 use crate::events;
-use crate::metrics::Metrics;
 
 /// Exit status after a fatal error.
 const EXIT_FATAL: i32 = 70;
@@ -48,75 +45,6 @@ const TRIM_INTERVAL: Duration = Duration::from_secs(1);
 /// Segment bytes are verified again before they are sent, if the last check was longer ago than this (at most twice as
 /// long).
 const TRUST_ROUND: Duration = Duration::from_secs(300);
-
-/// Reads the clocks.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Clocks {
-    started: Instant,
-}
-
-impl Clocks {
-    pub(crate) fn new() -> Self {
-        Self { started: Instant::now() }
-    }
-
-    /// Returns the time since the start of the process.
-    pub(crate) fn uptime(&self) -> Duration {
-        self.started.elapsed()
-    }
-
-    pub(crate) fn read(&self) -> Clock {
-        let now = Monotonic(u64::try_from(self.uptime().as_millis()).unwrap_or(u64::MAX));
-        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        Clock { now, wall: Timestamp(i64::try_from(wall.as_millis()).unwrap_or(i64::MAX)) }
-    }
-}
-
-/// Wakes one thread. Notifications that arrive while it works count as one.
-#[derive(Default)]
-pub(crate) struct Notifier {
-    is_notified: Mutex<bool>,
-    changed: Condvar,
-}
-
-impl Notifier {
-    pub(crate) fn notify(&self) {
-        let mut nudged = self.is_notified.lock();
-        if !std::mem::replace(&mut *nudged, true) {
-            self.changed.notify_one();
-        }
-    }
-
-    fn wait(&self, at_most: Duration) {
-        let mut nudged = self.is_notified.lock();
-        if !*nudged {
-            self.changed.wait_for(&mut nudged, at_most);
-        }
-        *nudged = false;
-    }
-}
-
-/// Notifiers for all threads and tasks of a node.
-#[derive(Default)]
-pub(crate) struct Notifiers {
-    pub(crate) flusher: FlushNotifier,
-    pub(crate) ticker: Notifier,
-    pub(crate) reconciler: Notifier,
-    pub(crate) maintenance: Notifier,
-    pub(crate) reader: Notifier,
-    pub(crate) cleaner: Notifier,
-    pub(crate) retention: Notifier,
-    pub(crate) timestamps: Notifier,
-    pub(crate) heartbeats: Notifier,
-    /// The controller's image has changed.
-    pub(crate) image: Notify,
-    /// Number of changes of users and ACLs.
-    pub(crate) security: watch::Sender<u64>,
-    /// Requests to other nodes are queued.
-    pub(crate) calls: Notify,
-    pub(crate) links: Links,
-    pub(crate) fetch_wakeups: FetchWakeups,
-}
 
 /// State that the threads share.
 #[derive(Clone)]

@@ -20,8 +20,8 @@ use super::identity::nodes_named_by;
 use super::verifier::{CertificateVerifier, date, explain};
 use super::{certificate_name, pem};
 use crate::base::limits::{CERTIFICATE_CHECK, EXPIRY_NOTICE, EXPIRY_WARNING};
+use crate::base::page::Page;
 use crate::config::{ClientAuth, Config, PeerAddress, PemSource, StorePasswords, TlsSettings};
-use crate::metrics::Page;
 
 /// What the settings point to, as it was read last.
 #[derive(Clone, PartialEq, Eq)]

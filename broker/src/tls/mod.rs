@@ -5,3 +5,6 @@ pub(crate) mod certificate_name;
 pub(crate) mod identity;
 pub(crate) mod pem;
 pub(crate) mod verifier;
+
+/// The first byte of a TLS connection. A Kafka request begins with its length, whose first byte is smaller.
+pub(crate) const TLS_HANDSHAKE: u8 = 0x16;

@@ -21,7 +21,6 @@ pub(crate) use self::consumer::{describe as describe_consumer, heartbeat as cons
 pub(super) use self::coordinator::create_topic;
 pub(crate) use self::coordinator::find;
 pub(crate) use self::offsets::{commit, commit_in_transaction, delete_offsets, fetch};
-pub(crate) use self::resets::Resets;
 use super::RequestContext;
 use super::leaders::leaderless::has_majority;
 use super::request::rights::Resource;

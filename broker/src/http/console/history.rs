@@ -11,8 +11,8 @@ use serde::Serialize;
 use tokio::time::timeout;
 
 use super::limits::{HISTORY_INTERVAL, HISTORY_SAMPLES};
+use crate::base::counters::Metrics;
 use crate::http::Port;
-use crate::metrics::Metrics;
 
 /// The newest samples, the oldest first.
 #[derive(Default)]

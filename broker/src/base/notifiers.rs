@@ -1,0 +1,56 @@
+//! Wakes the threads and tasks of a node.
+
+use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex};
+use tokio::sync::{Notify, watch};
+
+use super::fetch_wakeups::FetchWakeups;
+use super::flush_pacer::FlushNotifier;
+use super::links::Links;
+
+/// Notifiers for all threads and tasks of a node.
+#[derive(Default)]
+pub(crate) struct Notifiers {
+    pub(crate) flusher: FlushNotifier,
+    pub(crate) ticker: Notifier,
+    pub(crate) reconciler: Notifier,
+    pub(crate) maintenance: Notifier,
+    pub(crate) reader: Notifier,
+    pub(crate) cleaner: Notifier,
+    pub(crate) retention: Notifier,
+    pub(crate) timestamps: Notifier,
+    pub(crate) heartbeats: Notifier,
+    /// The controller's image has changed.
+    pub(crate) image: Notify,
+    /// Number of changes of users and ACLs.
+    pub(crate) security: watch::Sender<u64>,
+    /// Requests to other nodes are queued.
+    pub(crate) calls: Notify,
+    pub(crate) links: Links,
+    pub(crate) fetch_wakeups: FetchWakeups,
+}
+
+/// Wakes one thread. Notifications that arrive while it works count as one.
+#[derive(Default)]
+pub(crate) struct Notifier {
+    is_notified: Mutex<bool>,
+    changed: Condvar,
+}
+
+impl Notifier {
+    pub(crate) fn notify(&self) {
+        let mut is_notified = self.is_notified.lock();
+        if !std::mem::replace(&mut *is_notified, true) {
+            self.changed.notify_one();
+        }
+    }
+
+    pub(crate) fn wait(&self, at_most: Duration) {
+        let mut is_notified = self.is_notified.lock();
+        if !*is_notified {
+            self.changed.wait_for(&mut is_notified, at_most);
+        }
+        *is_notified = false;
+    }
+}
