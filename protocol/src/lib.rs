@@ -15,6 +15,8 @@ pub mod ids;
 pub mod message;
 pub mod node_operation;
 mod planted;
+#[doc(hidden)]
+pub mod random;
 pub mod records;
 pub mod scram;
 #[cfg(any(test, feature = "testing"))]

@@ -3,33 +3,30 @@
 use bytes::{Bytes, BytesMut};
 use uuid::Uuid;
 
+use crate::random::Random;
 use crate::wire::Payload;
 
-/// A splitmix64 generator for the types of the wire format.
+/// Draws values of the types of the wire format.
 #[derive(Debug)]
 pub struct Chance {
-    state: u64,
+    random: Random,
     depth: u32,
 }
 
 impl Chance {
     /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Self {
-        Self { state: seed, depth: 0 }
+        Self { random: Random(seed), depth: 0 }
     }
 
     /// Returns the next 64 random bits.
     pub fn bits(&mut self) -> u64 {
-        self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.state;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
+        self.random.draw()
     }
 
     /// Returns a random number below `bound`.
     pub fn below(&mut self, bound: u64) -> u64 {
-        self.bits().checked_rem(bound).unwrap_or(0)
+        self.random.below(bound)
     }
 
     pub(crate) fn bool(&mut self) -> bool {

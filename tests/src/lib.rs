@@ -1,10 +1,9 @@
-//! What tests of the whole share: a broker as a real process or a cluster of them, clients whose history is checked, a blocking
-//! connection, and seeded chance.
+//! What tests of the whole share: a broker as a real process or a cluster of them, clients whose history is checked, and a
+//! blocking connection.
 
 pub mod caller;
 pub mod calls;
 pub mod certificates;
-pub mod chance;
 pub mod cluster;
 pub mod foreign;
 pub mod http;

@@ -18,10 +18,10 @@ use highwater_client::group::{ListenerFuture, Rebalance, RebalanceListener};
 use highwater_client::{
     Client, Commit, Consumer, ConsumerRecord, Delivery, OffsetAndMetadata, Producer, Record, StartFrom, TopicPartition,
 };
+use highwater_protocol::random::Random;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
-use crate::chance::Chance;
 use crate::foreign::{self, Library};
 use crate::recorder::Recorder;
 use crate::size::{Size, size};
@@ -210,7 +210,7 @@ impl Shared {
 
     async fn produce_to(&self, producer: &Producer, client: u32, index: u32) {
         let partition = Partition { topic: 0, index };
-        let mut chance = Chance::new(u64::from(client) << 32 | u64::from(index));
+        let mut random = Random(u64::from(client) << 32 | u64::from(index));
         let mut on_the_way = VecDeque::new();
         let (mut pace, is_paced) = (tokio::time::interval(PACE), size() < Size::Long);
         for sequence in 0.. {
@@ -221,7 +221,7 @@ impl Shared {
                 break;
             }
             let value = Value { run: 0, client, epoch: 0, sequence, partition };
-            let length = usize::try_from(chance.below(MOST_VALUE_BYTES)).expect("small");
+            let length = usize::try_from(random.below(MOST_VALUE_BYTES)).expect("small");
             let record = Record::new(TOPIC).partition(index.cast_signed()).value(value.encode(length));
             let invoked = Recorder::now();
             match producer.enqueue(record).await {

@@ -7,12 +7,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{BufMut, BytesMut};
 use highwater_protocol::message::ProduceRequest;
+use highwater_protocol::random::Random;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 
 use crate::calls::{self, PRODUCE};
-use crate::chance::Chance;
 use crate::wire::Wire;
 
 /// Requests in flight: fewer than the batches that a broker remembers of each producer.
@@ -30,7 +30,7 @@ pub struct Writer {
     partitions: Vec<Partition>,
     in_flight: VecDeque<usize>,
     turn: usize,
-    chance: Chance,
+    random: Random,
     is_refusal_an_end: bool,
 }
 
@@ -67,7 +67,7 @@ impl Writer {
             partitions: (0..partitions).map(|_| Partition::default()).collect(),
             in_flight: VecDeque::new(),
             turn: 0,
-            chance: Chance::new(seed),
+            random: Random(seed),
             is_refusal_an_end: false,
         }
     }
@@ -117,7 +117,7 @@ impl Writer {
     fn send_next(&mut self, wire: &mut Wire) -> io::Result<()> {
         let index = self.turn % self.partitions.len();
         self.turn += 1;
-        let count = 1 + self.chance.below(RECORDS);
+        let count = 1 + self.random.below(RECORDS);
         let partition = &mut self.partitions[index];
         let numbers = Numbers { first: partition.next_number, count };
         partition.next_number += count;
@@ -220,7 +220,7 @@ impl Writer {
 fn record(number: u64) -> Record {
     let mut value = BytesMut::new();
     value.put_u64(number);
-    let padding = Chance::new(number).below(PADDING);
+    let padding = Random(number).below(PADDING);
     value.put_bytes(b'a' + u8::try_from(number % 26).expect("a letter"), usize::try_from(padding).expect("small"));
     let timestamp = 1_700_000_000_000 + i64::try_from(number).expect("small");
     Record { value: Some(value.freeze()), timestamp, ..Record::default() }

@@ -1,10 +1,11 @@
-//! Shared by the storage tests: creating entries, random numbers, and reading logs.
+//! Shared by the storage tests: creating entries and reading logs.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
+use highwater_protocol::random::Random;
 use highwater_protocol::records::batch::stamp;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -19,23 +20,6 @@ use highwater_storage::store::{OpenedStore, Options, Store};
 use highwater_storage::transfer::{IncomingTransfer, OutgoingTransfer};
 
 pub(crate) const ROOT: &str = "/data";
-
-/// A splitmix64 random generator.
-pub(crate) struct Random(pub(crate) u64);
-
-impl Random {
-    pub(crate) fn draw(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
-    }
-
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.draw() % bound
-    }
-}
 
 pub(crate) fn id(index: u64, term: i32) -> EntryId {
     EntryId { index: Index(index), term: LeaderEpoch(term) }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_protocol::ids::{Index, Offset, Timestamp};
+use highwater_protocol::random::Random;
 use highwater_protocol::records::batch::{Batch, stamp};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -18,9 +19,7 @@ use highwater_storage::entry::{FrameKind, LogEntry};
 use highwater_storage::log::{Log, Snapshot};
 use highwater_storage::store::{Options, Store};
 
-use crate::common::{
-    ROOT, Random, append_internal, flush_by_sync, next, only, open, open_with, save_snapshot, small_options,
-};
+use crate::common::{ROOT, append_internal, flush_by_sync, next, only, open, open_with, save_snapshot, small_options};
 
 const RETENTION_MS: i64 = 1_000;
 const CODECS: [Compression; 5] =

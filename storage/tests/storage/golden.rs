@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use highwater_protocol::ids::{Index, LeaderEpoch, Offset, Timestamp};
+use highwater_protocol::random::Random;
 use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::record::records;
 use highwater_storage::disk::os::OsDisk;
@@ -48,7 +49,7 @@ fn copy_dir(from: &Path, to: &Path) {
 }
 
 fn open(dir: &Path, seed: u64) -> OpenedStore {
-    let mut random = common::Random(seed);
+    let mut random = Random(seed);
     let options = Options { journal_file_bytes: 64 << 10, ..Options::default() };
     Store::open(Arc::new(OsDisk), dir, options, &mut || random.draw()).unwrap()
 }

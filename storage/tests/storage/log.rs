@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_protocol::ids::{Index, LeaderEpoch, Offset, Timestamp};
+use highwater_protocol::random::Random;
 use highwater_storage::disk::os::OsDisk;
 use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::disk::{Disk, OpenMode};
@@ -18,7 +19,7 @@ use highwater_storage::store::{Options, Store};
 use proptest::prelude::*;
 
 use crate::common::{
-    self, Random, append_batch, append_internal, assert_same, batch, content, entries, flush, flush_by_sync, fresh, id,
+    self, append_batch, append_internal, assert_same, batch, content, entries, flush, flush_by_sync, fresh, id,
     internal, next, only, open, open_with, save_snapshot, small_options,
 };
 

@@ -4,8 +4,9 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::common::{self, Random, flush_by_sync, fresh, next, only, open, roll};
+use crate::common::{self, flush_by_sync, fresh, next, only, open, roll};
 use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_protocol::random::Random;
 use highwater_protocol::records::batch::{stamp, stamp_max_timestamp};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;

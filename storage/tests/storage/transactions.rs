@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use highwater_protocol::ids::{DecisionNumber, Index, LeaderEpoch, Offset, Timestamp};
+use highwater_protocol::random::Random;
 use highwater_protocol::records::batch::{Batch, stamp};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -18,7 +19,7 @@ use highwater_storage::index::aborted::AbortedTransaction;
 use highwater_storage::log::{Batches, Log};
 use highwater_storage::store::Store;
 
-use crate::common::{self, Random, append_internal, flush_by_sync, fresh, next, only, open, save_snapshot};
+use crate::common::{self, append_internal, flush_by_sync, fresh, next, only, open, save_snapshot};
 
 /// A log whose producers write transactions, and what a reader has to find.
 #[derive(Default)]

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use highwater_protocol::ids::{Index, Offset, Timestamp};
+use highwater_protocol::random::Random;
 use highwater_storage::compaction::CompactionOptions;
 use highwater_storage::disk::Disk;
 use highwater_storage::disk::os::OsDisk;
@@ -17,8 +18,7 @@ use highwater_storage::store::{OpenedStore, Store};
 use highwater_storage::transfer::OutgoingTransfer;
 
 use crate::common::{
-    Random, append_batch, append_internal, assert_same, entries, flush, fresh, only, open, roll, small_options,
-    transfer_all,
+    append_batch, append_internal, assert_same, entries, flush, fresh, only, open, roll, small_options, transfer_all,
 };
 
 const VOTE: HardState = HardState { term: 4, vote: 2, commit: 9 };

@@ -1,27 +1,25 @@
 //! The random numbers of a run, all from one seed.
 
-/// A random number generator (splitmix64).
+use highwater_protocol::random::Random;
+
+/// The random choices of a run.
 #[derive(Clone, Debug)]
-pub struct Chance(u64);
+pub struct Chance(Random);
 
 impl Chance {
     /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Self {
-        Self(seed ^ 0x6a09_e667_f3bc_c908)
+        Self(Random(seed ^ 0x6a09_e667_f3bc_c908))
     }
 
     /// Returns the next number.
     pub fn draw(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
+        self.0.draw()
     }
 
     /// Returns a number below `bound`.
     pub fn below(&mut self, bound: u64) -> u64 {
-        self.draw() % bound.max(1)
+        self.0.below(bound)
     }
 
     /// Returns a number from `low` to below `high`.
@@ -36,12 +34,11 @@ impl Chance {
 
     /// Returns one of several items.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> Option<&'a T> {
-        let place = self.below(from.len() as u64);
-        from.get(usize::try_from(place).unwrap_or(0))
+        from.get(self.0.index(from.len()))
     }
 
     /// Creates an independent generator.
     pub fn fork(&mut self) -> Self {
-        Self(self.draw())
+        Self(Random(self.draw()))
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use highwater_checker::value::Partition;
-use highwater_tests::chance::Chance;
+use highwater_protocol::random::Random;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::network::Network;
 use highwater_tests::recorder::Mark;
@@ -69,7 +69,7 @@ enum Fault {
 struct Trial {
     cluster: Cluster,
     workload: Workload,
-    chance: Chance,
+    random: Random,
     /// How long partitions were unavailable after each fault. Where no other node can take over, the time starts when the fault ends.
     outages: BTreeMap<Fault, Vec<Duration>>,
 }
@@ -121,7 +121,7 @@ impl Trial {
     fn start(setup: Setup) -> Self {
         let cluster = Cluster::start(setup);
         let workload = Workload::start(&cluster.bootstrap());
-        Self { cluster, workload, chance: Chance::new(SEED), outages: BTreeMap::new() }
+        Self { cluster, workload, random: Random(SEED), outages: BTreeMap::new() }
     }
 
     /// Causes every fault once in each round.
@@ -136,7 +136,7 @@ impl Trial {
 
     /// Causes a fault under load, and waits until all partitions accept records again.
     fn strike(&mut self, fault: Fault) {
-        let load = usize::try_from(self.chance.below(MOST_RECORDS)).expect("small");
+        let load = usize::try_from(self.random.below(MOST_RECORDS)).expect("small");
         self.workload.recorder().writes(load, RECOVERS_WITHIN);
         let victim = self.victim();
         let node = victim.node;
@@ -171,7 +171,7 @@ impl Trial {
 
     fn victim(&mut self) -> Victim {
         let leaders = self.cluster.leaders(TOPIC);
-        let node = leaders[usize::try_from(self.chance.below(leaders.len() as u64)).expect("few partitions")];
+        let node = leaders[usize::try_from(self.random.below(leaders.len() as u64)).expect("few partitions")];
         let led = partitions().into_iter().zip(leaders).filter(|(_, leader)| *leader == node);
         Victim { node, led: led.map(|(partition, _)| partition).collect() }
     }

@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::random::Random;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
-use highwater_tests::chance::Chance;
 use highwater_tests::process::{Process, Start, any_port, pause};
 use highwater_tests::size::{Size, size};
 use highwater_tests::wire::Wire;
@@ -39,18 +39,18 @@ const TOPICS: &[(&str, &str, i16, bool)] = &[
 fn no_acknowledged_record_is_lost_by_kills() {
     let wanted = if size() == Size::Long { 200 } else { 10 };
     let dir = tempfile::tempdir().expect("a directory");
-    let mut chance = Chance::new(SEED);
+    let mut random = Random(SEED);
     let start = Start { dir: dir.path(), settings: SETTINGS, kafka: any_port() };
     let mut process = Process::start(&start);
     let mut writers = create(process.kafka());
     let churn = Mutex::new(Churn::default());
     let (mut kills, mut records, mut slowest) = (0, 0, Duration::ZERO);
     while kills < wanted {
-        let requests = chance.below(MOST_REQUESTS);
+        let requests = random.below(MOST_REQUESTS);
         process = load_and_kill(process, requests, &mut writers, &churn);
         kills += 1;
-        while kills < wanted && chance.below(3) == 0 {
-            Process::start_to_be_killed(&start, Duration::from_micros(chance.below(40_000)));
+        while kills < wanted && random.below(3) == 0 {
+            Process::start_to_be_killed(&start, Duration::from_micros(random.below(40_000)));
             kills += 1;
         }
         drop(process);

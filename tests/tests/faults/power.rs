@@ -10,8 +10,8 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use highwater_protocol::random::Random;
 use highwater_tests::calls;
-use highwater_tests::chance::Chance;
 use highwater_tests::foreign::Numbered;
 use highwater_tests::loop_disk::{ENDS_WITH_THE_TEST, LoopDisk};
 use highwater_tests::process::{Process, Start, any_port, binary, pause};
@@ -41,7 +41,7 @@ fn no_acknowledged_record_is_lost_by_power_cuts() {
     let wanted = if size() == Size::Long { 100 } else { 5 };
     let disk = LoopDisk::new("power", DISK_BYTES);
     let dir = disk.path().join("data");
-    let mut chance = Chance::new(SEED);
+    let mut random = Random(SEED);
     let process = Process::start_under(ENDS_WITH_THE_TEST, &Start { dir: &dir, settings: SETTINGS, kafka: any_port() });
     // The port stays the same, so that librdkafka reconnects.
     let start = Start { dir: &dir, settings: SETTINGS, kafka: process.kafka() };
@@ -52,12 +52,12 @@ fn no_acknowledged_record_is_lost_by_power_cuts() {
     while cuts < wanted {
         let mut where_cut = vec!["under load".to_owned()];
         let running = process.take().expect("it runs");
-        let load = Load { requests: chance.below(MOST_REQUESTS), records: chance.below(MOST_RECORDS) };
-        load_and_cut(&disk, running, &load, chance.below(2) == 0, (&mut writer, &mut foreign));
+        let load = Load { requests: random.below(MOST_REQUESTS), records: random.below(MOST_RECORDS) };
+        load_and_cut(&disk, running, &load, random.below(2) == 0, (&mut writer, &mut foreign));
         disk.mount_again();
         cuts += 1;
-        while cuts < wanted && chance.below(3) == 0 {
-            let (cutter, after) = (disk.cutter(), Duration::from_micros(chance.below(60_000)));
+        while cuts < wanted && random.below(3) == 0 {
+            let (cutter, after) = (disk.cutter(), Duration::from_micros(random.below(60_000)));
             Process::start_to_be_stopped(&start, after, || cutter.cut());
             disk.mount_again();
             cuts += 1;

@@ -14,11 +14,11 @@ use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
 use highwater_protocol::message::{
     ApiVersionsRequest, FetchRequest, MetadataRequest, ProduceRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
 };
+use highwater_protocol::random::Random;
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
-use highwater_tests::chance::Chance;
 use highwater_tests::login_node::LoginNode;
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::sasl::{self, Scram};
@@ -200,17 +200,17 @@ fn an_incomplete_request_after_a_complete_one_is_not_awaited() {
 fn garbage_closes_only_its_own_connection() {
     let (_dir, process) = node(&[]);
     let mut good = Wire::connect(process.kafka()).expect("connects");
-    let mut chance = Chance::new(7);
+    let mut random = Random(7);
     for _ in 0..300 {
         let mut wire = Wire::connect(process.kafka()).expect("connects");
-        let length = 1 + chance.below(3000);
-        let bytes: Vec<u8> = (0..length).map(|_| chance.bits().to_le_bytes()[0]).collect();
+        let length = 1 + random.below(3000);
+        let bytes: Vec<u8> = (0..length).map(|_| random.draw().to_le_bytes()[0]).collect();
         let mut frame = BytesMut::new();
-        if chance.below(2) == 0 {
+        if random.below(2) == 0 {
             // A frame of the right length with a key and version that exist.
             frame.put_i32(i32::try_from(length).expect("small") + 4);
-            frame.put_i16(i16::try_from(chance.below(70)).expect("small"));
-            frame.put_i16(i16::try_from(chance.below(14)).expect("small"));
+            frame.put_i16(i16::try_from(random.below(70)).expect("small"));
+            frame.put_i16(i16::try_from(random.below(14)).expect("small"));
         }
         frame.put_slice(&bytes);
         // The broker may close before all of it is sent.

@@ -7,6 +7,7 @@ use highwater_core::data::{Reply, Request};
 use highwater_node::Reply as Pending;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Offset;
+use highwater_protocol::random::Random;
 use uuid::Uuid;
 
 use crate::bench::{Bench, Sent, answer, code};
@@ -30,7 +31,7 @@ struct Expected {
 }
 
 fn acknowledged_survives(seed: u64) {
-    let mut chance = Chance(seed);
+    let mut random = Random(seed);
     let mut bench = Bench::new(seed);
     let topics: Vec<Uuid> = (0..3)
         .map(|number| bench.topic(&format!("t{number}"), &[("segment.ms", "40"), ("retention.ms", "100000")]))
@@ -40,10 +41,10 @@ fn acknowledged_survives(seed: u64) {
     for life in 0..4 {
         let mut waiting: Vec<(usize, i32, String, Pending<Reply>)> = Vec::new();
         for step in 0..40 {
-            let which = chance.below(topics.len());
-            match chance.below(10) {
+            let which = random.index(topics.len());
+            match random.below(10) {
                 0..6 => {
-                    let value = format!("{seed}.{life}.{step}.{}", "x".repeat(chance.below(3000)));
+                    let value = format!("{seed}.{life}.{step}.{}", "x".repeat(random.index(3000)));
                     let sequence = expected[which].next_sequence;
                     expected[which].next_sequence += 1;
                     let sent = Sent::new(value.clone()).numbered(i64::try_from(which).expect("few"), 0, sequence);
@@ -51,7 +52,7 @@ fn acknowledged_survives(seed: u64) {
                 }
                 6..8 => drop(bench.flush()),
                 8 => bench.pass(10),
-                _ if chance.below(2) == 0 => bench.upkeep(),
+                _ if random.below(2) == 0 => bench.upkeep(),
                 _ => {
                     let before = bench.view(topics[which]).high_watermark.0 / 2;
                     let moved = bench.delete_records(topics[which], before);
@@ -75,7 +76,7 @@ fn acknowledged_survives(seed: u64) {
             producer_ids = first;
         }
         // `control` has handled everything. This batch gets no reply.
-        let which = chance.below(topics.len());
+        let which = random.index(topics.len());
         drop(bench.send(topics[which], &Sent::new("unheard").numbered(1000, 0, 0)));
         for (which, sequence, value, mut reply) in waiting {
             if let Some(Ok(Reply::Appended { base_offset, .. })) = answer(&mut reply) {
@@ -249,17 +250,4 @@ fn a_clean_stop_answers_everything_first_and_takes_nothing_more() {
     bench.finish_turn();
     assert_eq!(answer(&mut late), Some(Err(highwater_node::Rejection::Closing)));
     assert_eq!(bench.after_power_cut(5).values(topic), ["a"]);
-}
-
-/// A random number generator (splitmix64).
-pub(crate) struct Chance(pub(crate) u64);
-
-impl Chance {
-    pub(crate) fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        usize::try_from((mixed ^ (mixed >> 31)) % bound as u64).expect("small")
-    }
 }

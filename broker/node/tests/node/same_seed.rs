@@ -1,11 +1,12 @@
 //! The same seed gives the same sequence of events.
 
+use highwater_protocol::random::Random;
+
 use crate::bench::{Bench, Sent, answer};
-use crate::crash::Chance;
 
 /// Everything that a node does with its disk, clients and readers, one event per line.
 fn events(seed: u64) -> Vec<String> {
-    let mut chance = Chance(seed);
+    let mut random = Random(seed);
     let mut bench = Bench::new(seed);
     let mut lines = vec![format!("{:?}", bench.node.identity())];
     let modes = ["fsync", "os", "fsync"];
@@ -16,12 +17,12 @@ fn events(seed: u64) -> Vec<String> {
         .collect();
     lines.push(format!("{topics:?}"));
     for step in 0..150 {
-        let topic = topics[chance.below(topics.len())];
-        match chance.below(8) {
+        let topic = topics[random.index(topics.len())];
+        match random.below(8) {
             0..4 => {
                 let mut reply = bench.send(topic, &Sent::new(format!("{step}")).numbered(1, 0, step));
                 lines.push(format!("{step} now {:?}", answer(&mut reply)));
-                if chance.below(2) == 0 {
+                if random.below(2) == 0 {
                     bench.settle();
                     lines.push(format!("{step} settled {:?}", answer(&mut reply)));
                 }
@@ -29,7 +30,7 @@ fn events(seed: u64) -> Vec<String> {
             4 => bench.pass(20),
             5 => bench.upkeep(),
             6 => bench.retain(),
-            _ if chance.below(4) == 0 => bench = bench.after_power_cut(seed + u64::try_from(step).expect("small")),
+            _ if random.below(4) == 0 => bench = bench.after_power_cut(seed + u64::try_from(step).expect("small")),
             _ => {
                 bench.flush();
             }

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::sync::Arc;
 
+use highwater_protocol::random::Random;
+
 use super::name::{Name, parent};
 use super::{Content, DiskState, Inode, Pending, put};
 
@@ -236,17 +238,4 @@ fn put_piece(bytes: &mut Vec<u8>, position: usize, written: &[u8], sector: Optio
     let start = position.max(sector * SECTOR);
     let stop = end.min((sector + 1) * SECTOR);
     put(bytes, start, written.get(start - position..stop - position).unwrap_or_default());
-}
-
-/// A splitmix64 random generator.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % bound
-    }
 }

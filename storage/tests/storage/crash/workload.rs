@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use highwater_protocol::ids::{Index, Offset};
+use highwater_protocol::random::Random;
 use highwater_storage::disk::Disk;
 use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::entry::{Frame, FrameKind, LogEntry, parse};
@@ -15,7 +16,7 @@ use highwater_storage::store::{OpenedLog, OpenedStore, Store};
 use highwater_storage::transfer::{IncomingTransfer, OutgoingTransfer};
 
 use super::model::{Crash, Model, Models, Presence, check};
-use crate::common::{ROOT, Random, batch, id, internal, open};
+use crate::common::{ROOT, batch, id, internal, open};
 
 /// Everything that a workload can do. The tests check that all of it happens.
 pub(crate) const ACTIONS: [&str; 28] = [
