@@ -5,6 +5,8 @@ use std::fmt::Write;
 use crate::spec::{Field, Kind, Message, Struct, Versions};
 
 const BANNER: &str = "// Written by `cargo run -p highwater-codegen` from protocol/specs. Do not edit.\n\n";
+/// The API keys from this number on are Highwater's own.
+const FIRST_OWN_KEY: i16 = 32000;
 
 /// Converts Kafka's camel case into snake case.
 pub fn snake_case(name: &str) -> String {
@@ -31,7 +33,8 @@ pub fn module(messages: &[Message]) -> String {
     text
 }
 
-/// Returns `message/generated/api_key.rs`: the API keys, their versions, and the first flexible version of each.
+/// Returns `message/generated/api_key.rs`: the API keys, their versions, the first flexible version of each, and the
+/// list of all messages.
 pub fn api_keys(messages: &[Message]) -> Result<String, String> {
     let mut requests: Vec<&Message> = messages.iter().filter(|message| message.is_request).collect();
     requests.sort_by_key(|message| message.key);
@@ -72,7 +75,27 @@ pub fn api_keys(messages: &[Message]) -> Result<String, String> {
         text += &format!("Self::{} => {:?},\n", name(message), message.flexible);
     }
     text += "}\n}\n}\n";
-    Ok(text)
+    Ok(text + &list_macro(&requests))
+}
+
+/// Returns the macro from which tests build their tables of all messages.
+fn list_macro(requests: &[&Message]) -> String {
+    let mut text = "
+/// Calls a macro with a row `Request, Response, origin;` for each API key, ordered by number. The origin is `kafka`, or
+/// `highwater` for a key that Kafka does not have.
+#[cfg(any(test, feature = \"testing\"))]
+#[macro_export]
+macro_rules! with_all_messages {
+    ($callback:ident) => {
+        $callback! {
+"
+    .to_owned();
+    for request in requests {
+        let response = request.name.replace("Request", "Response");
+        let origin = if request.key < FIRST_OWN_KEY { "kafka" } else { "highwater" };
+        text += &format!("            {}, {response}, {origin};\n", request.name);
+    }
+    text + "        }\n    };\n}\n"
 }
 
 /// Returns `coordinator_record/generated/mod.rs`.

@@ -1,4 +1,4 @@
-//! The 64 API keys that Highwater must support and their versions, written down independently of the specs.
+//! The API keys that Highwater must support and their versions, written down independently of the specs.
 
 use std::collections::BTreeSet;
 
@@ -8,19 +8,10 @@ use highwater_protocol::frame::{self, RequestHeader};
 use highwater_protocol::message::{ApiVersionsResponse, HeartbeatResponse, OffsetDeleteRequest};
 use highwater_protocol::wire::Reader;
 
-use self::Tier::{Must, Own, Should};
 use crate::messages::ALL;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Tier {
-    Must,
-    Should,
-    /// Kafka does not have the key.
-    Own,
-}
-
 /// Number, name, lowest version, highest version, first flexible version.
-type Row = (i16, &'static str, i16, i16, Option<i16>, Tier);
+type Row = (i16, &'static str, i16, i16, Option<i16>);
 
 /// The highest version is the highest stable one of Kafka 4.4.0. The lowest is that of Kafka 3.9, except for four keys:
 /// - Produce 0 to 2 and Fetch 0 to 3 use message formats 0 and 1, which Highwater does not support (Kafka 4.0 removed
@@ -29,81 +20,80 @@ type Row = (i16, &'static str, i16, i16, Option<i16>, Tier);
 ///
 /// Keys 90, 91 and 92 are newer than 3.9 and start at 0. Version 0 of keys 76 to 79 is the early access version in 3.9.
 #[rustfmt::skip]
-const KEYS: [Row; 66] = [
-    (0, "Produce", 3, 13, Some(9), Must),
-    (1, "Fetch", 4, 18, Some(12), Must),
-    (2, "ListOffsets", 0, 11, Some(6), Must),
-    (3, "Metadata", 0, 13, Some(9), Must),
-    (8, "OffsetCommit", 1, 10, Some(8), Must),
-    (9, "OffsetFetch", 1, 10, Some(6), Must),
-    (10, "FindCoordinator", 0, 6, Some(3), Must),
-    (11, "JoinGroup", 0, 9, Some(6), Must),
-    (12, "Heartbeat", 0, 4, Some(4), Must),
-    (13, "LeaveGroup", 0, 5, Some(4), Must),
-    (14, "SyncGroup", 0, 5, Some(4), Must),
-    (15, "DescribeGroups", 0, 6, Some(5), Must),
-    (16, "ListGroups", 0, 5, Some(3), Must),
-    (17, "SaslHandshake", 0, 1, None, Must),
-    (18, "ApiVersions", 0, 5, Some(3), Must),
-    (19, "CreateTopics", 0, 7, Some(5), Must),
-    (20, "DeleteTopics", 0, 6, Some(4), Must),
-    (21, "DeleteRecords", 0, 2, Some(2), Must),
-    (22, "InitProducerId", 0, 5, Some(2), Must),
-    (23, "OffsetForLeaderEpoch", 0, 4, Some(4), Must),
-    (24, "AddPartitionsToTxn", 0, 5, Some(3), Must),
-    (25, "AddOffsetsToTxn", 0, 4, Some(3), Must),
-    (26, "EndTxn", 0, 5, Some(3), Must),
-    (27, "WriteTxnMarkers", 0, 2, Some(1), Must),
-    (28, "TxnOffsetCommit", 0, 6, Some(3), Must),
-    (29, "DescribeAcls", 0, 3, Some(2), Must),
-    (30, "CreateAcls", 0, 3, Some(2), Must),
-    (31, "DeleteAcls", 0, 3, Some(2), Must),
-    (32, "DescribeConfigs", 0, 4, Some(4), Must),
-    (33, "AlterConfigs", 0, 2, Some(2), Should),
-    (34, "AlterReplicaLogDirs", 0, 2, Some(2), Should),
-    (35, "DescribeLogDirs", 0, 5, Some(2), Should),
-    (36, "SaslAuthenticate", 0, 2, Some(2), Must),
-    (37, "CreatePartitions", 0, 3, Some(2), Must),
-    (42, "DeleteGroups", 0, 3, Some(2), Must),
-    (43, "ElectLeaders", 0, 2, Some(2), Should),
-    (44, "IncrementalAlterConfigs", 0, 1, Some(1), Must),
-    (45, "AlterPartitionReassignments", 0, 1, Some(0), Should),
-    (46, "ListPartitionReassignments", 0, 0, Some(0), Should),
-    (47, "OffsetDelete", 0, 0, None, Should),
-    (48, "DescribeClientQuotas", 0, 1, Some(1), Should),
-    (49, "AlterClientQuotas", 0, 1, Some(1), Should),
-    (50, "DescribeUserScramCredentials", 0, 0, Some(0), Should),
-    (51, "AlterUserScramCredentials", 0, 0, Some(0), Should),
-    (55, "DescribeQuorum", 0, 2, Some(0), Should),
-    (57, "UpdateFeatures", 0, 2, Some(0), Should),
-    (60, "DescribeCluster", 0, 2, Some(0), Must),
-    (61, "DescribeProducers", 0, 0, Some(0), Should),
-    (64, "UnregisterBroker", 0, 0, Some(0), Should),
-    (65, "DescribeTransactions", 0, 0, Some(0), Should),
-    (66, "ListTransactions", 0, 2, Some(0), Should),
-    (68, "ConsumerGroupHeartbeat", 0, 1, Some(0), Must),
-    (69, "ConsumerGroupDescribe", 0, 1, Some(0), Must),
-    (74, "ListConfigResources", 0, 1, Some(0), Should),
-    (75, "DescribeTopicPartitions", 0, 0, Some(0), Should),
-    (76, "ShareGroupHeartbeat", 0, 1, Some(0), Should),
-    (77, "ShareGroupDescribe", 0, 1, Some(0), Should),
-    (78, "ShareFetch", 0, 2, Some(0), Should),
-    (79, "ShareAcknowledge", 0, 2, Some(0), Should),
-    (90, "DescribeShareGroupOffsets", 0, 1, Some(0), Should),
-    (91, "AlterShareGroupOffsets", 0, 0, Some(0), Should),
-    (92, "DeleteShareGroupOffsets", 0, 0, Some(0), Should),
-    (32000, "DescribeNodes", 0, 0, Some(0), Own),
-    (32001, "AlterNodes", 0, 0, Some(0), Own),
-    (32002, "DescribeEvents", 0, 0, Some(0), Own),
-    (32003, "DescribeLags", 0, 0, Some(0), Own),
+const KEYS: &[Row] = &[
+    (0, "Produce", 3, 13, Some(9)),
+    (1, "Fetch", 4, 18, Some(12)),
+    (2, "ListOffsets", 0, 11, Some(6)),
+    (3, "Metadata", 0, 13, Some(9)),
+    (8, "OffsetCommit", 1, 10, Some(8)),
+    (9, "OffsetFetch", 1, 10, Some(6)),
+    (10, "FindCoordinator", 0, 6, Some(3)),
+    (11, "JoinGroup", 0, 9, Some(6)),
+    (12, "Heartbeat", 0, 4, Some(4)),
+    (13, "LeaveGroup", 0, 5, Some(4)),
+    (14, "SyncGroup", 0, 5, Some(4)),
+    (15, "DescribeGroups", 0, 6, Some(5)),
+    (16, "ListGroups", 0, 5, Some(3)),
+    (17, "SaslHandshake", 0, 1, None),
+    (18, "ApiVersions", 0, 5, Some(3)),
+    (19, "CreateTopics", 0, 7, Some(5)),
+    (20, "DeleteTopics", 0, 6, Some(4)),
+    (21, "DeleteRecords", 0, 2, Some(2)),
+    (22, "InitProducerId", 0, 5, Some(2)),
+    (23, "OffsetForLeaderEpoch", 0, 4, Some(4)),
+    (24, "AddPartitionsToTxn", 0, 5, Some(3)),
+    (25, "AddOffsetsToTxn", 0, 4, Some(3)),
+    (26, "EndTxn", 0, 5, Some(3)),
+    (27, "WriteTxnMarkers", 0, 2, Some(1)),
+    (28, "TxnOffsetCommit", 0, 6, Some(3)),
+    (29, "DescribeAcls", 0, 3, Some(2)),
+    (30, "CreateAcls", 0, 3, Some(2)),
+    (31, "DeleteAcls", 0, 3, Some(2)),
+    (32, "DescribeConfigs", 0, 4, Some(4)),
+    (33, "AlterConfigs", 0, 2, Some(2)),
+    (34, "AlterReplicaLogDirs", 0, 2, Some(2)),
+    (35, "DescribeLogDirs", 0, 5, Some(2)),
+    (36, "SaslAuthenticate", 0, 2, Some(2)),
+    (37, "CreatePartitions", 0, 3, Some(2)),
+    (42, "DeleteGroups", 0, 3, Some(2)),
+    (43, "ElectLeaders", 0, 2, Some(2)),
+    (44, "IncrementalAlterConfigs", 0, 1, Some(1)),
+    (45, "AlterPartitionReassignments", 0, 1, Some(0)),
+    (46, "ListPartitionReassignments", 0, 0, Some(0)),
+    (47, "OffsetDelete", 0, 0, None),
+    (48, "DescribeClientQuotas", 0, 1, Some(1)),
+    (49, "AlterClientQuotas", 0, 1, Some(1)),
+    (50, "DescribeUserScramCredentials", 0, 0, Some(0)),
+    (51, "AlterUserScramCredentials", 0, 0, Some(0)),
+    (55, "DescribeQuorum", 0, 2, Some(0)),
+    (57, "UpdateFeatures", 0, 2, Some(0)),
+    (60, "DescribeCluster", 0, 2, Some(0)),
+    (61, "DescribeProducers", 0, 0, Some(0)),
+    (64, "UnregisterBroker", 0, 0, Some(0)),
+    (65, "DescribeTransactions", 0, 0, Some(0)),
+    (66, "ListTransactions", 0, 2, Some(0)),
+    (68, "ConsumerGroupHeartbeat", 0, 1, Some(0)),
+    (69, "ConsumerGroupDescribe", 0, 1, Some(0)),
+    (74, "ListConfigResources", 0, 1, Some(0)),
+    (75, "DescribeTopicPartitions", 0, 0, Some(0)),
+    (76, "ShareGroupHeartbeat", 0, 1, Some(0)),
+    (77, "ShareGroupDescribe", 0, 1, Some(0)),
+    (78, "ShareFetch", 0, 2, Some(0)),
+    (79, "ShareAcknowledge", 0, 2, Some(0)),
+    (90, "DescribeShareGroupOffsets", 0, 1, Some(0)),
+    (91, "AlterShareGroupOffsets", 0, 0, Some(0)),
+    (92, "DeleteShareGroupOffsets", 0, 0, Some(0)),
+    // Kafka does not have these.
+    (32000, "DescribeNodes", 0, 0, Some(0)),
+    (32001, "AlterNodes", 0, 0, Some(0)),
+    (32002, "DescribeEvents", 0, 0, Some(0)),
+    (32003, "DescribeLags", 0, 0, Some(0)),
 ];
 
 #[test]
 fn all_required_keys_and_versions_are_supported() {
-    let tiers = |wanted| KEYS.iter().filter(|(.., tier)| *tier == wanted).count();
-    assert_eq!((tiers(Must), tiers(Should), tiers(Own)), (36, 26, 4));
     assert_eq!(ApiKey::ALL.len(), KEYS.len());
-    for (key, (number, name, low, high, flexible, _)) in ApiKey::ALL.iter().zip(KEYS) {
+    for (key, &(number, name, low, high, flexible)) in ApiKey::ALL.iter().zip(KEYS) {
         assert_eq!((key.number(), key.name()), (number, name));
         assert_eq!((key.versions(), key.flexible_from()), ((low, high), flexible), "{name}");
         assert_eq!(ApiKey::from_number(number), Some(*key));

@@ -7,7 +7,7 @@ use bytes::{Bytes, BytesMut};
 use highwater_codegen::spec::Message as Spec;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
-use highwater_protocol::message::{self, Message, Request};
+use highwater_protocol::message::{self, Message};
 use highwater_protocol::testing::Chance;
 use highwater_protocol::wire::{Reader, Writer};
 use kafka_protocol::messages as theirs;
@@ -49,86 +49,25 @@ impl Entry {
 }
 
 macro_rules! entries {
-    ($($request:ident, $response:ident;)*) => {
+    ($($request:ident, $response:ident, $origin:ident;)*) => {
         vec![$(
-            entry::<message::$request, theirs::$request>(true),
-            entry::<<message::$request as Request>::Response, theirs::$response>(false),
+            entry_of!($origin, $request, true),
+            entry_of!($origin, $response, false),
         )*]
     };
 }
 
-/// All messages by API key, each request before its response.
-pub(crate) static ALL: LazyLock<Vec<Entry>> = LazyLock::new(|| {
-    let mut all = entries! {
-        ProduceRequest, ProduceResponse;
-        FetchRequest, FetchResponse;
-        ListOffsetsRequest, ListOffsetsResponse;
-        MetadataRequest, MetadataResponse;
-        OffsetCommitRequest, OffsetCommitResponse;
-        OffsetFetchRequest, OffsetFetchResponse;
-        FindCoordinatorRequest, FindCoordinatorResponse;
-        JoinGroupRequest, JoinGroupResponse;
-        HeartbeatRequest, HeartbeatResponse;
-        LeaveGroupRequest, LeaveGroupResponse;
-        SyncGroupRequest, SyncGroupResponse;
-        DescribeGroupsRequest, DescribeGroupsResponse;
-        ListGroupsRequest, ListGroupsResponse;
-        SaslHandshakeRequest, SaslHandshakeResponse;
-        ApiVersionsRequest, ApiVersionsResponse;
-        CreateTopicsRequest, CreateTopicsResponse;
-        DeleteTopicsRequest, DeleteTopicsResponse;
-        DeleteRecordsRequest, DeleteRecordsResponse;
-        InitProducerIdRequest, InitProducerIdResponse;
-        OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse;
-        AddPartitionsToTxnRequest, AddPartitionsToTxnResponse;
-        AddOffsetsToTxnRequest, AddOffsetsToTxnResponse;
-        EndTxnRequest, EndTxnResponse;
-        WriteTxnMarkersRequest, WriteTxnMarkersResponse;
-        TxnOffsetCommitRequest, TxnOffsetCommitResponse;
-        DescribeAclsRequest, DescribeAclsResponse;
-        CreateAclsRequest, CreateAclsResponse;
-        DeleteAclsRequest, DeleteAclsResponse;
-        DescribeConfigsRequest, DescribeConfigsResponse;
-        AlterConfigsRequest, AlterConfigsResponse;
-        AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse;
-        DescribeLogDirsRequest, DescribeLogDirsResponse;
-        SaslAuthenticateRequest, SaslAuthenticateResponse;
-        CreatePartitionsRequest, CreatePartitionsResponse;
-        DeleteGroupsRequest, DeleteGroupsResponse;
-        ElectLeadersRequest, ElectLeadersResponse;
-        IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse;
-        AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse;
-        ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse;
-        OffsetDeleteRequest, OffsetDeleteResponse;
-        DescribeClientQuotasRequest, DescribeClientQuotasResponse;
-        AlterClientQuotasRequest, AlterClientQuotasResponse;
-        DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse;
-        AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse;
-        DescribeQuorumRequest, DescribeQuorumResponse;
-        UpdateFeaturesRequest, UpdateFeaturesResponse;
-        DescribeClusterRequest, DescribeClusterResponse;
-        DescribeProducersRequest, DescribeProducersResponse;
-        UnregisterBrokerRequest, UnregisterBrokerResponse;
-        DescribeTransactionsRequest, DescribeTransactionsResponse;
-        ListTransactionsRequest, ListTransactionsResponse;
-        ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse;
-        ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse;
-        ListConfigResourcesRequest, ListConfigResourcesResponse;
-        DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse;
-        ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse;
-        ShareGroupDescribeRequest, ShareGroupDescribeResponse;
-        ShareFetchRequest, ShareFetchResponse;
-        ShareAcknowledgeRequest, ShareAcknowledgeResponse;
-        DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse;
-        AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse;
-        DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse;
+macro_rules! entry_of {
+    (kafka, $message:ident, $is_request:expr) => {
+        entry::<message::$message, theirs::$message>($is_request)
     };
-    all.extend(own_entries::<message::DescribeNodesRequest>());
-    all.extend(own_entries::<message::AlterNodesRequest>());
-    all.extend(own_entries::<message::DescribeEventsRequest>());
-    all.extend(own_entries::<message::DescribeLagsRequest>());
-    all
-});
+    (highwater, $message:ident, $is_request:expr) => {
+        own_entry::<message::$message>($is_request)
+    };
+}
+
+/// All messages by API key, each request before its response.
+pub(crate) static ALL: LazyLock<Vec<Entry>> = LazyLock::new(|| highwater_protocol::with_all_messages!(entries));
 
 static SPECS: LazyLock<Vec<Spec>> = LazyLock::new(|| {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("specs/messages");
@@ -150,10 +89,6 @@ fn entry<M: Message, T: TheirMessage + HeaderVersion + Decodable + Encodable + D
         their_default: |version| their_bytes(&T::default(), version),
         ..own_entry::<M>(is_request)
     }
-}
-
-fn own_entries<R: Request>() -> [Entry; 2] {
-    [own_entry::<R>(true), own_entry::<R::Response>(false)]
 }
 
 /// Returns the entry of a message of which the other crate has no version.

@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::frame;
-use highwater_protocol::message::{self, Message, Request};
+use highwater_protocol::message::{self, Message};
 use highwater_protocol::testing::Chance;
 use highwater_protocol::wire::{Reader, Writer};
 
@@ -35,84 +35,17 @@ impl Entry {
 }
 
 macro_rules! entries {
-    ($($request:ident,)*) => {
+    ($($request:ident, $response:ident, $origin:ident;)*) => {
         [$(Entry {
             key: message::$request::KEY,
             request: body::<message::$request>(),
-            response: body::<<message::$request as Request>::Response>(),
+            response: body::<message::$response>(),
         },)*]
     };
 }
 
-/// Every key, by its number.
-pub(crate) static ALL: [Entry; 66] = entries! {
-    ProduceRequest,
-    FetchRequest,
-    ListOffsetsRequest,
-    MetadataRequest,
-    OffsetCommitRequest,
-    OffsetFetchRequest,
-    FindCoordinatorRequest,
-    JoinGroupRequest,
-    HeartbeatRequest,
-    LeaveGroupRequest,
-    SyncGroupRequest,
-    DescribeGroupsRequest,
-    ListGroupsRequest,
-    SaslHandshakeRequest,
-    ApiVersionsRequest,
-    CreateTopicsRequest,
-    DeleteTopicsRequest,
-    DeleteRecordsRequest,
-    InitProducerIdRequest,
-    OffsetForLeaderEpochRequest,
-    AddPartitionsToTxnRequest,
-    AddOffsetsToTxnRequest,
-    EndTxnRequest,
-    WriteTxnMarkersRequest,
-    TxnOffsetCommitRequest,
-    DescribeAclsRequest,
-    CreateAclsRequest,
-    DeleteAclsRequest,
-    DescribeConfigsRequest,
-    AlterConfigsRequest,
-    AlterReplicaLogDirsRequest,
-    DescribeLogDirsRequest,
-    SaslAuthenticateRequest,
-    CreatePartitionsRequest,
-    DeleteGroupsRequest,
-    ElectLeadersRequest,
-    IncrementalAlterConfigsRequest,
-    AlterPartitionReassignmentsRequest,
-    ListPartitionReassignmentsRequest,
-    OffsetDeleteRequest,
-    DescribeClientQuotasRequest,
-    AlterClientQuotasRequest,
-    DescribeUserScramCredentialsRequest,
-    AlterUserScramCredentialsRequest,
-    DescribeQuorumRequest,
-    UpdateFeaturesRequest,
-    DescribeClusterRequest,
-    DescribeProducersRequest,
-    UnregisterBrokerRequest,
-    DescribeTransactionsRequest,
-    ListTransactionsRequest,
-    ConsumerGroupHeartbeatRequest,
-    ConsumerGroupDescribeRequest,
-    ListConfigResourcesRequest,
-    DescribeTopicPartitionsRequest,
-    ShareGroupHeartbeatRequest,
-    ShareGroupDescribeRequest,
-    ShareFetchRequest,
-    ShareAcknowledgeRequest,
-    DescribeShareGroupOffsetsRequest,
-    AlterShareGroupOffsetsRequest,
-    DeleteShareGroupOffsetsRequest,
-    DescribeNodesRequest,
-    AlterNodesRequest,
-    DescribeEventsRequest,
-    DescribeLagsRequest,
-};
+/// Every key, ordered by number. The first byte of an input is an index into this table.
+pub(crate) static ALL: [Entry; ApiKey::ALL.len()] = highwater_protocol::with_all_messages!(entries);
 
 const fn body<M: Message>() -> Body {
     Body {

@@ -1,6 +1,6 @@
 //! Every API version that the broker advertises works.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
@@ -11,69 +11,22 @@ use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
 use tempfile::TempDir;
 
-/// What Apache Kafka 4.4.0 answers for the keys that are served here, with 3.9's minimum where that is lower.
-const EXPECTED: &[(i16, i16, i16)] = &[
-    (0, 0, 13),
-    (1, 4, 18),
-    (2, 0, 11),
-    (3, 0, 13),
-    (8, 1, 10),
-    (9, 1, 10),
-    (10, 0, 6),
-    (11, 0, 9),
-    (12, 0, 4),
-    (13, 0, 5),
-    (14, 0, 5),
-    (15, 0, 6),
-    (16, 0, 5),
-    (17, 0, 1),
-    (18, 0, 5),
-    (19, 0, 7),
-    (20, 0, 6),
-    (21, 0, 2),
-    (22, 0, 5),
-    (23, 0, 4),
-    (24, 0, 5),
-    (25, 0, 4),
-    (26, 0, 5),
-    (27, 0, 2),
-    (28, 0, 6),
-    (29, 0, 3),
-    (30, 0, 3),
-    (31, 0, 3),
-    (32, 0, 4),
-    (33, 0, 2),
-    (34, 0, 2),
-    (35, 0, 5),
-    (36, 0, 2),
-    (37, 0, 3),
-    (42, 0, 3),
-    (43, 0, 2),
-    (44, 0, 1),
-    (45, 0, 1),
-    (46, 0, 0),
-    (47, 0, 0),
-    (48, 0, 1),
-    (49, 0, 1),
-    (50, 0, 0),
-    (51, 0, 0),
-    (55, 0, 2),
-    (57, 0, 2),
-    (60, 0, 2),
-    (61, 0, 0),
-    (64, 0, 0),
-    (65, 0, 0),
-    (66, 0, 2),
-    (68, 0, 1),
-    (69, 0, 1),
-    (74, 0, 1),
-    (75, 0, 0),
-    // Only Highwater has these.
-    (32000, 0, 0),
-    (32001, 0, 0),
-    (32002, 0, 0),
-    (32003, 0, 0),
+/// The keys that `highwater-protocol` knows and the broker does not serve.
+const NOT_SERVED: &[ApiKey] = &[
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::ShareGroupDescribe,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
+    ApiKey::DescribeShareGroupOffsets,
+    ApiKey::AlterShareGroupOffsets,
+    ApiKey::DeleteShareGroupOffsets,
 ];
+
+/// Returns the keys that the broker must advertise. `protocol/tests/proofs/coverage.rs` checks their versions against
+/// Kafka's.
+fn served_keys() -> impl Iterator<Item = ApiKey> {
+    ApiKey::ALL.iter().copied().filter(|key| !NOT_SERVED.contains(key))
+}
 
 fn node() -> (TempDir, Process, Wire) {
     let dir = tempfile::tempdir().expect("a directory");
@@ -90,13 +43,14 @@ fn the_keys_and_versions_are_those_of_kafka() {
         client_software_version: "1".to_owned(),
         ..ApiVersionsRequest::default()
     };
+    let served: Vec<_> = served_keys().map(|key| (key.number(), key.advertised().0, key.advertised().1)).collect();
     for version in 0..=5 {
         let answer = wire.call(&request, version).expect("answers");
         assert_eq!(answer.error_code, 0);
         let mut found: Vec<_> =
             answer.api_keys.iter().map(|key| (key.api_key, key.min_version, key.max_version)).collect();
         found.sort_unstable();
-        assert_eq!(found, EXPECTED, "in version {version}");
+        assert_eq!(found, served, "in version {version}");
         let supported = answer.supported_features.iter().map(|of| (of.name.as_str(), of.min_version, of.max_version));
         // Level 0 was not read by older clients (KAFKA-17011).
         let expected = vec![("group.version", 0, 1), ("highwater.version", 1, 5), ("transaction.version", 0, 2)];
@@ -137,98 +91,59 @@ fn software_names_out_of_form_are_refused() {
     assert_eq!(ErrorCode::from_number(answer.error_code), ErrorCode::InvalidRequest);
 }
 
-/// Asks for nothing in every version, and notes that the answer decodes to its last byte.
-macro_rules! ask {
-    ($wire:expr, $asked:expr, $request:expr) => {{
-        let request = $request;
-        let key = key_of(&request);
-        let (low, high) = key.versions();
-        for version in low..=high {
-            if let Err(error) = $wire.call(&request, version) {
-                panic!("{} version {version}: {error}", key.name());
-            }
-        }
-        $asked.insert(key.number(), (low, high));
-    }};
+/// A connection, and the keys that were sent on it.
+struct Asker {
+    wire: Wire,
+    asked: BTreeSet<ApiKey>,
 }
 
-fn key_of<R: Request>(_: &R) -> ApiKey {
-    R::KEY
+impl Asker {
+    /// Sends a request in every version, and checks that the response decodes to its last byte.
+    fn ask<R: Request>(&mut self, request: &R) {
+        let (low, high) = R::KEY.versions();
+        for version in low..=high {
+            if let Err(error) = self.wire.call(request, version) {
+                panic!("{} version {version}: {error}", R::KEY.name());
+            }
+        }
+        self.asked.insert(R::KEY);
+    }
+
+    /// Sends the default request of a served key, unless the key was sent before.
+    fn ask_default<R: Request>(&mut self) {
+        if !self.asked.contains(&R::KEY) && !NOT_SERVED.contains(&R::KEY) {
+            self.ask(&R::default());
+        }
+    }
 }
 
 #[test]
 fn every_version_of_every_key_is_answered() {
-    let (_dir, _process, mut wire) = node();
-    let mut asked = BTreeMap::new();
-    ask!(wire, asked, ProduceRequest { acks: 1, ..Default::default() });
-    ask!(wire, asked, FetchRequest { session_epoch: -1, ..Default::default() });
-    ask!(wire, asked, ListOffsetsRequest { replica_id: -1, ..Default::default() });
-    ask!(wire, asked, MetadataRequest { topics: Some(Vec::new()), ..Default::default() });
-    ask!(
-        wire,
-        asked,
-        ApiVersionsRequest {
-            client_software_name: "test".to_owned(),
-            client_software_version: "1".to_owned(),
-            ..Default::default()
-        }
-    );
-    ask!(wire, asked, SaslHandshakeRequest::default());
-    ask!(wire, asked, SaslAuthenticateRequest::default());
-    ask!(wire, asked, CreateTopicsRequest { timeout_ms: 1000, ..Default::default() });
-    ask!(wire, asked, DeleteTopicsRequest::default());
-    ask!(wire, asked, DeleteRecordsRequest::default());
-    ask!(wire, asked, InitProducerIdRequest { producer_id: -1, producer_epoch: -1, ..Default::default() });
-    ask!(wire, asked, AddPartitionsToTxnRequest::default());
-    ask!(wire, asked, AddOffsetsToTxnRequest::default());
-    ask!(wire, asked, EndTxnRequest::default());
-    ask!(wire, asked, TxnOffsetCommitRequest::default());
-    ask!(wire, asked, WriteTxnMarkersRequest::default());
-    ask!(wire, asked, DescribeTransactionsRequest::default());
-    ask!(wire, asked, ListTransactionsRequest::default());
-    ask!(wire, asked, OffsetForLeaderEpochRequest { replica_id: -1, ..Default::default() });
-    ask!(wire, asked, OffsetCommitRequest::default());
-    ask!(wire, asked, OffsetFetchRequest { topics: Some(Vec::new()), ..Default::default() });
-    ask!(wire, asked, FindCoordinatorRequest::default());
-    ask!(wire, asked, JoinGroupRequest::default());
-    ask!(wire, asked, HeartbeatRequest::default());
-    ask!(wire, asked, LeaveGroupRequest::default());
-    ask!(wire, asked, SyncGroupRequest::default());
-    ask!(wire, asked, DescribeGroupsRequest::default());
-    ask!(wire, asked, ListGroupsRequest::default());
-    ask!(wire, asked, DeleteGroupsRequest::default());
-    ask!(wire, asked, OffsetDeleteRequest::default());
-    ask!(wire, asked, ConsumerGroupHeartbeatRequest::default());
-    ask!(wire, asked, ConsumerGroupDescribeRequest::default());
-    ask!(wire, asked, DescribeAclsRequest::default());
-    ask!(wire, asked, CreateAclsRequest::default());
-    ask!(wire, asked, DeleteAclsRequest::default());
-    ask!(wire, asked, DescribeClientQuotasRequest::default());
-    ask!(wire, asked, AlterClientQuotasRequest::default());
-    ask!(wire, asked, DescribeUserScramCredentialsRequest::default());
-    ask!(wire, asked, AlterUserScramCredentialsRequest::default());
-    ask!(wire, asked, DescribeConfigsRequest::default());
-    ask!(wire, asked, AlterConfigsRequest::default());
-    ask!(wire, asked, AlterReplicaLogDirsRequest::default());
-    ask!(wire, asked, DescribeLogDirsRequest::default());
-    ask!(wire, asked, CreatePartitionsRequest::default());
-    ask!(wire, asked, IncrementalAlterConfigsRequest::default());
-    ask!(wire, asked, DescribeClusterRequest { endpoint_type: 1, ..Default::default() });
-    ask!(wire, asked, DescribeProducersRequest::default());
-    ask!(wire, asked, ElectLeadersRequest::default());
-    ask!(wire, asked, AlterPartitionReassignmentsRequest::default());
-    ask!(wire, asked, ListPartitionReassignmentsRequest::default());
-    ask!(wire, asked, DescribeQuorumRequest::default());
-    ask!(wire, asked, UpdateFeaturesRequest::default());
-    ask!(wire, asked, UnregisterBrokerRequest::default());
-    ask!(wire, asked, ListConfigResourcesRequest::default());
-    ask!(wire, asked, DescribeTopicPartitionsRequest { response_partition_limit: 10, ..Default::default() });
-    ask!(wire, asked, DescribeNodesRequest::default());
-    ask!(wire, asked, AlterNodesRequest::default());
-    ask!(wire, asked, DescribeEventsRequest::default());
-    ask!(wire, asked, DescribeLagsRequest::default());
-    let keys: Vec<i16> = EXPECTED.iter().map(|(key, _, _)| *key).collect();
-    assert_eq!(asked.keys().copied().collect::<Vec<_>>(), keys, "all that is advertised was asked");
+    let (_dir, _process, wire) = node();
+    let mut asker = Asker { wire, asked: BTreeSet::new() };
+    asker.ask(&ProduceRequest { acks: 1, ..Default::default() });
+    asker.ask(&FetchRequest { session_epoch: -1, ..Default::default() });
+    asker.ask(&ListOffsetsRequest { replica_id: -1, ..Default::default() });
+    asker.ask(&MetadataRequest { topics: Some(Vec::new()), ..Default::default() });
+    asker.ask(&ApiVersionsRequest {
+        client_software_name: "test".to_owned(),
+        client_software_version: "1".to_owned(),
+        ..Default::default()
+    });
+    asker.ask(&CreateTopicsRequest { timeout_ms: 1000, ..Default::default() });
+    asker.ask(&InitProducerIdRequest { producer_id: -1, producer_epoch: -1, ..Default::default() });
+    asker.ask(&OffsetForLeaderEpochRequest { replica_id: -1, ..Default::default() });
+    asker.ask(&OffsetFetchRequest { topics: Some(Vec::new()), ..Default::default() });
+    asker.ask(&DescribeClusterRequest { endpoint_type: 1, ..Default::default() });
+    asker.ask(&DescribeTopicPartitionsRequest { response_partition_limit: 10, ..Default::default() });
+
+    macro_rules! ask_defaults {
+        ($($request:ident, $response:ident, $origin:ident;)*) => {
+            $(asker.ask_default::<$request>();)*
+        };
+    }
+    highwater_protocol::with_all_messages!(ask_defaults);
+    assert_eq!(asker.asked, served_keys().collect(), "all that is advertised was asked");
 }
 
 #[test]

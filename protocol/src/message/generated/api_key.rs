@@ -433,3 +433,80 @@ impl ApiKey {
         }
     }
 }
+
+/// Calls a macro with a row `Request, Response, origin;` for each API key, ordered by number. The origin is `kafka`, or
+/// `highwater` for a key that Kafka does not have.
+#[cfg(any(test, feature = "testing"))]
+#[macro_export]
+macro_rules! with_all_messages {
+    ($callback:ident) => {
+        $callback! {
+            ProduceRequest, ProduceResponse, kafka;
+            FetchRequest, FetchResponse, kafka;
+            ListOffsetsRequest, ListOffsetsResponse, kafka;
+            MetadataRequest, MetadataResponse, kafka;
+            OffsetCommitRequest, OffsetCommitResponse, kafka;
+            OffsetFetchRequest, OffsetFetchResponse, kafka;
+            FindCoordinatorRequest, FindCoordinatorResponse, kafka;
+            JoinGroupRequest, JoinGroupResponse, kafka;
+            HeartbeatRequest, HeartbeatResponse, kafka;
+            LeaveGroupRequest, LeaveGroupResponse, kafka;
+            SyncGroupRequest, SyncGroupResponse, kafka;
+            DescribeGroupsRequest, DescribeGroupsResponse, kafka;
+            ListGroupsRequest, ListGroupsResponse, kafka;
+            SaslHandshakeRequest, SaslHandshakeResponse, kafka;
+            ApiVersionsRequest, ApiVersionsResponse, kafka;
+            CreateTopicsRequest, CreateTopicsResponse, kafka;
+            DeleteTopicsRequest, DeleteTopicsResponse, kafka;
+            DeleteRecordsRequest, DeleteRecordsResponse, kafka;
+            InitProducerIdRequest, InitProducerIdResponse, kafka;
+            OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, kafka;
+            AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, kafka;
+            AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, kafka;
+            EndTxnRequest, EndTxnResponse, kafka;
+            WriteTxnMarkersRequest, WriteTxnMarkersResponse, kafka;
+            TxnOffsetCommitRequest, TxnOffsetCommitResponse, kafka;
+            DescribeAclsRequest, DescribeAclsResponse, kafka;
+            CreateAclsRequest, CreateAclsResponse, kafka;
+            DeleteAclsRequest, DeleteAclsResponse, kafka;
+            DescribeConfigsRequest, DescribeConfigsResponse, kafka;
+            AlterConfigsRequest, AlterConfigsResponse, kafka;
+            AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, kafka;
+            DescribeLogDirsRequest, DescribeLogDirsResponse, kafka;
+            SaslAuthenticateRequest, SaslAuthenticateResponse, kafka;
+            CreatePartitionsRequest, CreatePartitionsResponse, kafka;
+            DeleteGroupsRequest, DeleteGroupsResponse, kafka;
+            ElectLeadersRequest, ElectLeadersResponse, kafka;
+            IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, kafka;
+            AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, kafka;
+            ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, kafka;
+            OffsetDeleteRequest, OffsetDeleteResponse, kafka;
+            DescribeClientQuotasRequest, DescribeClientQuotasResponse, kafka;
+            AlterClientQuotasRequest, AlterClientQuotasResponse, kafka;
+            DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse, kafka;
+            AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, kafka;
+            DescribeQuorumRequest, DescribeQuorumResponse, kafka;
+            UpdateFeaturesRequest, UpdateFeaturesResponse, kafka;
+            DescribeClusterRequest, DescribeClusterResponse, kafka;
+            DescribeProducersRequest, DescribeProducersResponse, kafka;
+            UnregisterBrokerRequest, UnregisterBrokerResponse, kafka;
+            DescribeTransactionsRequest, DescribeTransactionsResponse, kafka;
+            ListTransactionsRequest, ListTransactionsResponse, kafka;
+            ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, kafka;
+            ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, kafka;
+            ListConfigResourcesRequest, ListConfigResourcesResponse, kafka;
+            DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, kafka;
+            ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, kafka;
+            ShareGroupDescribeRequest, ShareGroupDescribeResponse, kafka;
+            ShareFetchRequest, ShareFetchResponse, kafka;
+            ShareAcknowledgeRequest, ShareAcknowledgeResponse, kafka;
+            DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, kafka;
+            AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, kafka;
+            DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, kafka;
+            DescribeNodesRequest, DescribeNodesResponse, highwater;
+            AlterNodesRequest, AlterNodesResponse, highwater;
+            DescribeEventsRequest, DescribeEventsResponse, highwater;
+            DescribeLagsRequest, DescribeLagsResponse, highwater;
+        }
+    };
+}

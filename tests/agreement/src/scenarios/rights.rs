@@ -32,15 +32,14 @@ impl Ask for Client<'_> {
     }
 }
 
+/// Kafka has neither this key nor those with higher numbers.
+const FIRST_OWN_KEY: ApiKey = ApiKey::DescribeNodes;
+
 pub(super) fn all() -> Vec<Scenario> {
     // In the order of the questions: the last ones delete topics.
     let mut keys: Vec<ApiKey> = Vec::new();
     for question in questions::<Client<'_>>() {
-        let is_kafkas = !matches!(
-            question.key,
-            ApiKey::DescribeNodes | ApiKey::AlterNodes | ApiKey::DescribeEvents | ApiKey::DescribeLags
-        );
-        if is_kafkas && !keys.contains(&question.key) {
+        if question.key < FIRST_OWN_KEY && !keys.contains(&question.key) {
             keys.push(question.key);
         }
     }
