@@ -129,7 +129,6 @@ fn versions_outside_the_range_are_rejected() {
 
 #[test]
 fn header_versions_follow_flexible_messages() {
-    let mut compared = 0;
     for entry in ALL.iter() {
         for version in entry.versions() {
             let flexible = entry.key.flexible_from().is_some_and(|from| version >= from);
@@ -145,15 +144,8 @@ fn header_versions_follow_flexible_messages() {
                 entry.key.response_header_version(version)
             };
             assert_eq!(found, wanted, "{}", entry.at(version));
-            let (low, high) = entry.their_versions;
-            if (low..=high).contains(&version) {
-                assert_eq!(found, (entry.their_header)(version), "{}", entry.at(version));
-                compared += 1;
-            }
         }
     }
-    println!("{compared} header versions agree with the other crate");
-    assert!(compared > 400);
 }
 
 /// A client reads the response to ApiVersions before it knows the broker's versions, so its header never has tags.

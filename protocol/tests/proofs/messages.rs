@@ -10,8 +10,6 @@ use highwater_protocol::error::DecodeError;
 use highwater_protocol::message::{self, Message};
 use highwater_protocol::testing::Chance;
 use highwater_protocol::wire::{Reader, Writer};
-use kafka_protocol::messages as theirs;
-use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message as TheirMessage};
 
 /// A request or a response with functions that hide its type.
 pub(crate) struct Entry {
@@ -25,14 +23,6 @@ pub(crate) struct Entry {
     pub(crate) recode: fn(&[u8], i16) -> Result<Bytes, DecodeError>,
     /// Encodes and decodes a random value. Returns whether it is unchanged, and its encoded size.
     pub(crate) round_trips: fn(&mut Chance, i16) -> (bool, usize),
-    /// The versions that the other crate supports.
-    pub(crate) their_versions: (i16, i16),
-    /// Decodes and encodes a body with the other crate.
-    pub(crate) their_recode: fn(&[u8], i16) -> Result<Bytes, String>,
-    /// Returns the other crate's header version.
-    pub(crate) their_header: fn(i16) -> i16,
-    /// Encodes the other crate's default value.
-    pub(crate) their_default: fn(i16) -> Result<Bytes, String>,
 }
 
 impl Entry {
@@ -51,18 +41,9 @@ impl Entry {
 macro_rules! entries {
     ($($request:ident, $response:ident, $origin:ident;)*) => {
         vec![$(
-            entry_of!($origin, $request, true),
-            entry_of!($origin, $response, false),
+            entry::<message::$request>(true),
+            entry::<message::$response>(false),
         )*]
-    };
-}
-
-macro_rules! entry_of {
-    (kafka, $message:ident, $is_request:expr) => {
-        entry::<message::$message, theirs::$message>($is_request)
-    };
-    (highwater, $message:ident, $is_request:expr) => {
-        own_entry::<message::$message>($is_request)
     };
 }
 
@@ -74,25 +55,7 @@ static SPECS: LazyLock<Vec<Spec>> = LazyLock::new(|| {
     highwater_codegen::messages(&folder).expect("specs parse")
 });
 
-fn entry<M: Message, T: TheirMessage + HeaderVersion + Decodable + Encodable + Default>(is_request: bool) -> Entry {
-    Entry {
-        their_versions: (T::VERSIONS.min, T::VERSIONS.max),
-        their_recode: |bytes, version| {
-            let mut left = Bytes::copy_from_slice(bytes);
-            let value = T::decode(&mut left, version).map_err(|error| error.to_string())?;
-            if !left.is_empty() {
-                return Err(format!("{} bytes left", left.len()));
-            }
-            their_bytes(&value, version)
-        },
-        their_header: T::header_version,
-        their_default: |version| their_bytes(&T::default(), version),
-        ..own_entry::<M>(is_request)
-    }
-}
-
-/// Returns the entry of a message of which the other crate has no version.
-fn own_entry<M: Message>(is_request: bool) -> Entry {
+fn entry<M: Message>(is_request: bool) -> Entry {
     let spec = SPECS.iter().find(|spec| spec.key == M::KEY.number() && spec.is_request == is_request);
     Entry {
         key: M::KEY,
@@ -109,10 +72,6 @@ fn own_entry<M: Message>(is_request: bool) -> Entry {
             let size = bytes.len();
             (decode::<M>(BytesMut::from(&bytes[..]), version).as_ref() == Ok(&value), size)
         },
-        their_versions: (0, -1),
-        their_recode: |_, _| Err("the other crate lacks the message".to_owned()),
-        their_header: |_| -1,
-        their_default: |_| Err("the other crate lacks the message".to_owned()),
     }
 }
 
@@ -130,10 +89,4 @@ fn encode<M: Message>(value: &M, version: i16) -> Bytes {
     let bytes = writer.into_bytes();
     assert_eq!(bytes.len(), length, "the length that goes in front of a frame");
     bytes
-}
-
-fn their_bytes<T: Encodable>(value: &T, version: i16) -> Result<Bytes, String> {
-    let mut out = BytesMut::new();
-    value.encode(&mut out, version).map_err(|error| error.to_string())?;
-    Ok(out.freeze())
 }

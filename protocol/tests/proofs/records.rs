@@ -1,5 +1,5 @@
-//! Record batches: this crate and `kafka-protocol` read each other's batches in every codec; stamping does not change
-//! the CRC; damaged and hostile batches stay within their limits.
+//! Record batches: they are read back in every codec; stamping does not change the CRC; damaged and hostile batches stay
+//! within their limits.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use highwater_protocol::ids::{LeaderEpoch, Offset, Timestamp};
@@ -11,8 +11,6 @@ use highwater_protocol::records::builder::{BatchBuilder, Marker, recompress};
 use highwater_protocol::records::compression::{Compression, compress, decompress};
 use highwater_protocol::records::record::{Header, Record, records};
 use highwater_protocol::testing::Chance;
-use kafka_protocol::protocol::StrBytes;
-use kafka_protocol::records as theirs;
 
 const LIMIT: usize = 1 << 22;
 /// The header of xerial's snappy format: magic bytes and two version numbers.
@@ -27,7 +25,7 @@ fn some_bytes(chance: &mut Chance) -> Bytes {
 
 /// Returns random records with nulls, empty and long values, repeated headers, and timestamps in any order but not
 /// below the first.
-fn random_records(chance: &mut Chance, distinct_headers: bool) -> Vec<Record> {
+pub(crate) fn random_records(chance: &mut Chance, distinct_headers: bool) -> Vec<Record> {
     let base = i64::try_from(chance.below(1 << 45)).expect("small");
     let count = 1 + chance.below(30);
     (0..count)
@@ -50,7 +48,7 @@ fn random_records(chance: &mut Chance, distinct_headers: bool) -> Vec<Record> {
         .collect()
 }
 
-fn built(codec: Compression, wanted: &[Record]) -> BytesMut {
+pub(crate) fn built(codec: Compression, wanted: &[Record]) -> BytesMut {
     let mut builder = BatchBuilder::new(codec).producer(9, 1, 5).transactional();
     wanted.iter().for_each(|record| builder.push(record));
     builder.build().expect("builds")
@@ -63,7 +61,7 @@ fn one_batch(bytes: &[u8]) -> Batch {
     batch
 }
 
-fn read(bytes: &[u8]) -> Result<Vec<Record>, RecordsError> {
+pub(crate) fn read(bytes: &[u8]) -> Result<Vec<Record>, RecordsError> {
     records(&one_batch(bytes), LIMIT)?.collect()
 }
 
@@ -147,7 +145,7 @@ fn the_crc_covers_all_bytes_from_the_attributes_on() {
 }
 
 #[test]
-fn markers_are_control_batches_for_both_crates() {
+fn markers_are_control_batches() {
     for (marker, kind) in [(Marker::Abort, 0), (Marker::Commit, 1)] {
         let bytes = BatchBuilder::marker(7, 2, marker, 4, 1000).expect("builds");
         verify_crc(&bytes).expect("valid");
@@ -159,89 +157,21 @@ fn markers_are_control_batches_for_both_crates() {
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].key.as_deref(), Some(&[0, 0, 0, kind][..]));
         assert_eq!(found[0].value.as_deref(), Some(&[0, 0, 0, 0, 0, 4][..]));
-        let set = theirs::RecordBatchDecoder::decode(&mut bytes.freeze()).expect("they read it");
-        let other = &set.records[0];
-        assert_eq!((other.control, other.transactional, other.producer_id, other.producer_epoch), (true, true, 7, 2));
-        assert_eq!(other.key, found[0].key);
     }
 }
 
-fn their_codec(codec: Compression) -> theirs::Compression {
-    match codec {
-        Compression::None => theirs::Compression::None,
-        Compression::Gzip => theirs::Compression::Gzip,
-        Compression::Snappy => theirs::Compression::Snappy,
-        Compression::Lz4 => theirs::Compression::Lz4,
-        Compression::Zstd => theirs::Compression::Zstd,
-    }
-}
-
-/// The other crate stores headers in a map with text keys, so it cannot represent repeated keys or other bytes.
-fn their_record(record: &Record) -> theirs::Record {
-    theirs::Record {
-        transactional: true,
-        control: false,
-        delete_horizon: false,
-        partition_leader_epoch: -1,
-        producer_id: 9,
-        producer_epoch: 1,
-        timestamp_type: theirs::TimestampType::Creation,
-        offset: record.offset,
-        sequence: 5 + i32::try_from(record.offset).expect("small"),
-        timestamp: record.timestamp,
-        key: record.key.clone(),
-        value: record.value.clone(),
-        headers: record
-            .headers
-            .iter()
-            .map(|header| (StrBytes::try_from(header.key.clone()).expect("text"), header.value.clone()))
-            .collect(),
-    }
-}
-
-#[test]
-fn both_crates_read_each_others_batches_in_every_codec() {
-    let mut chance = Chance::new(15);
-    let mut batches = 0;
-    for round in 0..40 {
-        let wanted = random_records(&mut chance, true);
-        let as_theirs: Vec<_> = wanted.iter().map(their_record).collect();
-        for codec in Compression::ALL {
-            let ours = built(codec, &wanted);
-            let set = theirs::RecordBatchDecoder::decode(&mut Bytes::copy_from_slice(&ours)).expect("they read it");
-            assert_eq!(set.records, as_theirs, "round {round}, {codec:?}");
-
-            let mut other = BytesMut::new();
-            let options = theirs::RecordEncodeOptions { version: 2, compression: their_codec(codec) };
-            theirs::RecordBatchEncoder::encode(&mut other, &as_theirs, &options).expect("they write it");
-            validate(&other).expect("valid");
-            assert_eq!(read(&other).as_ref(), Ok(&wanted), "round {round}, {codec:?}");
-            if matches!(codec, Compression::None | Compression::Snappy) {
-                assert_eq!(other, ours, "the same bytes, round {round}, {codec:?}");
-            }
-            batches += 1;
-        }
-    }
-    println!("{batches} batches agree either way");
-    assert_eq!(batches, 200);
-}
-
-/// Several megabytes, so that every codec writes more than one block.
-#[test]
-fn large_batches_agree_in_every_codec() {
+/// Returns records of several megabytes, so that every codec writes more than one block.
+pub(crate) fn large_records() -> Vec<Record> {
     let mut chance = Chance::new(16);
     let value: Bytes = (0..400_000).map(|_| chance.below(40) as u8).collect();
-    let wanted: Vec<_> =
-        (0..4).map(|offset| Record { offset, timestamp: 1, value: Some(value.clone()), ..Record::default() }).collect();
+    (0..4).map(|offset| Record { offset, timestamp: 1, value: Some(value.clone()), ..Record::default() }).collect()
+}
+
+#[test]
+fn large_batches_are_read_back_in_every_codec() {
+    let wanted = large_records();
     for codec in Compression::ALL {
-        let ours = built(codec, &wanted);
-        assert_eq!(read(&ours).as_ref(), Ok(&wanted), "{codec:?}");
-        let set = theirs::RecordBatchDecoder::decode(&mut ours.freeze()).expect("they read it");
-        assert!(set.records.iter().all(|record| record.value.as_ref() == Some(&value)), "{codec:?}");
-        let mut other = BytesMut::new();
-        let options = theirs::RecordEncodeOptions { version: 2, compression: their_codec(codec) };
-        theirs::RecordBatchEncoder::encode(&mut other, &set.records, &options).expect("they write it");
-        assert_eq!(read(&other).as_ref(), Ok(&wanted), "{codec:?}");
+        assert_eq!(read(&built(codec, &wanted)).as_ref(), Ok(&wanted), "{codec:?}");
     }
 }
 

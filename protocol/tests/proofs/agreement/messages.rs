@@ -1,9 +1,11 @@
-//! The published `kafka-protocol` crate was generated independently from Kafka's schemas. Both crates must read and
-//! write the same bytes for every message and version that both support.
+//! Both crates must read and write the same bytes for every message and version that both support.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
+use bytes::{Bytes, BytesMut};
 use highwater_protocol::api::ApiKey;
+use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
 
 use crate::messages::{ALL, Entry};
 use crate::wire::{BodyGenerator, Shape};
@@ -13,11 +15,10 @@ const ROUNDS: u64 = 6;
 const DROPPED: &str =
     "Kafka 4.0 removed it, and so did that crate; Highwater supports the lowest versions of Kafka 3.9";
 const EARLY: &str = "the early access version of share groups, removed when they became stable";
-const OWN: &str = "only Highwater has this key";
 const NEW: &str = "newer than the schemas of that crate";
 
-/// What the other crate lacks: key, version, whether it lacks the response too, and why. There are no exceptions for
-/// versions that it has.
+/// What the other crate lacks of Kafka's keys: key, version, whether it lacks the response too, and why. There are no
+/// exceptions for versions that it has.
 const MISSING_THERE: &[(ApiKey, i16, bool, &str)] = &[
     (ApiKey::ListOffsets, 0, true, DROPPED),
     (ApiKey::ListOffsets, 11, true, NEW),
@@ -48,24 +49,89 @@ const MISSING_THERE: &[(ApiKey, i16, bool, &str)] = &[
     (ApiKey::ShareAcknowledge, 0, true, EARLY),
     (ApiKey::ShareAcknowledge, 2, true, NEW),
     (ApiKey::DescribeShareGroupOffsets, 1, true, NEW),
-    (ApiKey::DescribeNodes, 0, true, OWN),
-    (ApiKey::AlterNodes, 0, true, OWN),
-    (ApiKey::DescribeEvents, 0, true, OWN),
-    (ApiKey::DescribeLags, 0, true, OWN),
 ];
+
+/// A message of the other crate, with functions that hide its type.
+struct Theirs {
+    versions: RangeInclusive<i16>,
+    header_version: fn(i16) -> i16,
+    /// Decodes and encodes a body.
+    recode: fn(&[u8], i16) -> Result<Bytes, String>,
+    /// Encodes the default value.
+    default: fn(i16) -> Result<Bytes, String>,
+}
+
+macro_rules! their_message {
+    (kafka, $message:ident) => {
+        Some(theirs::<kafka_protocol::messages::$message>())
+    };
+    (highwater, $message:ident) => {
+        None
+    };
+}
+
+macro_rules! their_messages {
+    ($($request:ident, $response:ident, $origin:ident;)*) => {
+        [$(their_message!($origin, $request), their_message!($origin, $response),)*]
+    };
+}
+
+/// Returns each of Kafka's messages as this crate and the other one have it.
+fn messages() -> impl Iterator<Item = (&'static Entry, Theirs)> {
+    let theirs = highwater_protocol::with_all_messages!(their_messages);
+    ALL.iter().zip(theirs).filter_map(|(entry, theirs)| Some((entry, theirs?)))
+}
+
+fn theirs<T: Message + HeaderVersion + Decodable + Encodable + Default>() -> Theirs {
+    Theirs {
+        versions: T::VERSIONS.min..=T::VERSIONS.max,
+        header_version: T::header_version,
+        recode: |bytes, version| {
+            let mut left = Bytes::copy_from_slice(bytes);
+            let value = T::decode(&mut left, version).map_err(|error| error.to_string())?;
+            if !left.is_empty() {
+                return Err(format!("{} bytes left", left.len()));
+            }
+            encode(&value, version)
+        },
+        default: |version| encode(&T::default(), version),
+    }
+}
+
+fn encode<T: Encodable>(value: &T, version: i16) -> Result<Bytes, String> {
+    let mut out = BytesMut::new();
+    value.encode(&mut out, version).map_err(|error| error.to_string())?;
+    Ok(out.freeze())
+}
+
+#[test]
+fn both_crates_use_the_same_header_versions() {
+    let mut compared = 0;
+    for (entry, theirs) in messages() {
+        for version in entry.versions().filter(|version| theirs.versions.contains(version)) {
+            let ours = if entry.is_request {
+                entry.key.request_header_version(version)
+            } else {
+                entry.key.response_header_version(version)
+            };
+            assert_eq!(ours, (theirs.header_version)(version), "{}", entry.at(version));
+            compared += 1;
+        }
+    }
+    assert!(compared > 400, "{compared} header versions are too few");
+}
 
 #[test]
 fn both_crates_write_and_read_the_same_bytes() {
     let (mut pairs, mut bodies, mut lacking, mut wrong) = (0, 0, BTreeSet::new(), Vec::new());
-    for entry in ALL.iter() {
+    for (entry, theirs) in messages() {
         for version in entry.versions() {
-            let (low, high) = entry.their_versions;
-            if !(low..=high).contains(&version) {
+            if !theirs.versions.contains(&version) {
                 lacking.insert((entry.key, version, entry.is_request));
                 continue;
             }
             pairs += 1;
-            match compare(entry, version) {
+            match compare(entry, &theirs, version) {
                 Ok(count) => bodies += count,
                 Err(difference) => wrong.push(format!("{}: {difference}", entry.at(version))),
             }
@@ -86,15 +152,15 @@ fn both_crates_write_and_read_the_same_bytes() {
 }
 
 /// Compares both crates. Returns the number of equal bodies.
-fn compare(entry: &Entry, version: i16) -> Result<u64, String> {
-    let defaults = (entry.their_default)(version)?;
+fn compare(entry: &Entry, theirs: &Theirs, version: i16) -> Result<u64, String> {
+    let defaults = (theirs.default)(version)?;
     equal("defaults", &(entry.recode)(&defaults, version).map_err(|error| error.to_string())?, &defaults)?;
     for seed in 0..ROUNDS {
         let drawn = BodyGenerator::new(entry.spec, version, Shape::Any, seed).body();
         let ours = (entry.recode)(&drawn, version).map_err(|error| error.to_string())?;
-        let theirs = (entry.their_recode)(&ours, version)?;
-        equal("theirs", &theirs, &ours)?;
-        let back = (entry.recode)(&theirs, version).map_err(|error| error.to_string())?;
+        let recoded = (theirs.recode)(&ours, version)?;
+        equal("theirs", &recoded, &ours)?;
+        let back = (entry.recode)(&recoded, version).map_err(|error| error.to_string())?;
         equal("back", &back, &drawn)?;
     }
     Ok(ROUNDS)
