@@ -83,7 +83,11 @@ impl Chance {
             return Vec::new();
         }
         self.depth += 1;
-        let elements = (0..self.below(4)).map(|_| element(self)).collect();
+        // Compiled once for each array of each message, where a loop is much less code than `collect`.
+        let mut elements = Vec::new();
+        for _ in 0..self.below(4) {
+            elements.push(element(self));
+        }
         self.depth -= 1;
         elements
     }
