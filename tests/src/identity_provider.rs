@@ -4,7 +4,7 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
@@ -16,7 +16,7 @@ use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::{Value, json};
 
 use crate::certificates::{Certificates, crypto_provider};
-use crate::process::pause;
+use crate::wait;
 
 /// `iss` of its tokens.
 pub const ISSUER: &str = "https://id.example/realms/shop";
@@ -131,11 +131,8 @@ impl IdentityProvider {
 
     /// Waits until it has been asked this many times more.
     pub fn wait_for_requests(&self, more: usize) {
-        let (goal, deadline) = (self.requests() + more, Instant::now() + DEADLINE);
-        while self.requests() < goal {
-            assert!(Instant::now() < deadline, "the provider is asked for its keys");
-            pause();
-        }
+        let goal = self.requests() + more;
+        wait::until("the provider is asked for its keys", DEADLINE, || self.requests() >= goal);
     }
 }
 

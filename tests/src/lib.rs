@@ -19,6 +19,7 @@ pub mod released;
 pub mod rights;
 pub mod sasl;
 pub mod size;
+pub mod wait;
 pub mod wire;
 pub mod workload;
 pub mod writer;

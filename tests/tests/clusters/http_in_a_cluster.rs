@@ -3,12 +3,13 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_tests::caller::Caller;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::{binary, pause};
+use highwater_tests::process::binary;
+use highwater_tests::wait;
 use serde_json::json;
 
 const EXPECTED: &[&str] = &["node is silent", "fencing a silent broker", "a majority of the replicas does not answer"];
@@ -25,11 +26,7 @@ fn a_node_that_is_starting_lets_tails_reconnect_and_limits_strangers() {
     let settings = &[("http.cors.origins", "https://shop.example")];
     let cluster = Cluster::prepare(Setup { nodes: 3, has_network: false, disk_bytes: None, settings });
     cluster.start_during(0, || {
-        let deadline = Instant::now() + Duration::from_secs(30);
-        while TcpStream::connect(cluster.peer(0)).is_err() {
-            assert!(Instant::now() < deadline, "the node listens");
-            pause();
-        }
+        wait::until("the node listens", Duration::from_secs(30), || TcpStream::connect(cluster.peer(0)).is_ok());
         let http = Caller::new(cluster.http(0)).with("Last-Event-ID", "1_0_5").with("Origin", "https://shop.example");
         http.get("/v1/tail?topic=t").fails(503, "the node is starting");
         let mut tail = http.with("Accept", "text/event-stream").get("/v1/tail?topic=t");

@@ -5,15 +5,15 @@ use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_client::Tls;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http;
 use highwater_tests::load::{Load, check_records};
-use highwater_tests::process::pause;
 use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
 use tokio::runtime::Runtime;
 
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
@@ -133,11 +133,7 @@ fn nodes_fall_back_to_plaintext_only_during_the_change() {
     assert!(passed > 0 && blocked > 0, "nodes try TLS first");
     cluster.set_arguments(1, &["--tls", &certificates.text(&hosts[1]), "-D", &list]);
     cluster.start_during(1, || {
-        let deadline = Instant::now() + DEADLINE;
-        while proxy.blocked.load(Ordering::Relaxed) < blocked + 5 {
-            assert!(Instant::now() < deadline, "the node tries again");
-            pause();
-        }
+        wait::until("the node tries again", DEADLINE, || proxy.blocked.load(Ordering::Relaxed) >= blocked + 5);
     });
     assert_eq!(proxy.passed.load(Ordering::Relaxed), passed, "it never tries without TLS");
     cluster.finish(EXPECTED);

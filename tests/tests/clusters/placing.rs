@@ -6,6 +6,7 @@ use highwater_client::admin::{Admin, ConfigChange, ConfigResource, NewTopic};
 use highwater_client::{Client, Compression, Record, TopicPartition};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process;
+use highwater_tests::wait;
 use tokio::runtime::Runtime;
 
 const WITHIN: Duration = Duration::from_secs(60);
@@ -33,11 +34,7 @@ fn a_full_node_sheds_its_leaderships_and_gets_no_new_partitions() {
     cluster.operate(&["topic", "create", "t", "-r", "3"]);
     cluster.operate(&["partition", "move", "t", "0", "--to", "3", "--wait"]);
     cluster.operate(&["partition", "move", "t", "0", "--to", "3,1,2", "--wait"]);
-    let deadline = Instant::now() + WITHIN;
-    while cluster.leaders("t") == [2] {
-        assert!(Instant::now() < deadline, "the full node gives up its leadership");
-        process::pause();
-    }
+    wait::until("the full node gives up its leadership", WITHIN, || cluster.leaders("t") != [2]);
     let written = runtime.block_on(async { client.producer().build().send(Record::new("t").value("v")).await });
     written.expect("the partition takes records");
     let error = cluster.try_operate(&["partition", "transfer-leader", "t", "0", "--to", "3"]).expect_err("is rejected");

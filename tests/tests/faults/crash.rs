@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::random::Random;
@@ -12,8 +12,9 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
-use highwater_tests::process::{Process, Start, any_port, pause};
+use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::size::{Size, size};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::writer::Writer;
 
@@ -94,11 +95,7 @@ fn load_and_kill(process: Process, requests: u64, writers: &mut [Writer], churn:
             scope.spawn(|| writer.write_until_it_dies(address, &count));
         }
         scope.spawn(|| churn.lock().expect("no panic").run_until_it_dies(address));
-        let deadline = Instant::now() + LOAD_DEADLINE;
-        while count.load(Ordering::Relaxed) < requests {
-            assert!(Instant::now() < deadline, "{requests} requests within {LOAD_DEADLINE:?}");
-            pause();
-        }
+        wait::until(&format!("{requests} requests"), LOAD_DEADLINE, || count.load(Ordering::Relaxed) >= requests);
         process.as_mut().expect("it runs").kill();
     });
     process.expect("it ran")

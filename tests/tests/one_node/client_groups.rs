@@ -15,6 +15,7 @@ use highwater_client::{
 };
 use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
@@ -100,15 +101,6 @@ async fn within<T>(what: &str, future: impl Future<Output = T>) -> T {
     timeout(DEADLINE, future).await.unwrap_or_else(|_| panic!("{what}: not within {DEADLINE:?}"))
 }
 
-/// Waits for a condition.
-async fn until(what: &str, mut is_so: impl AsyncFnMut() -> bool) {
-    let deadline = Instant::now() + DEADLINE;
-    while !is_so().await {
-        assert!(Instant::now() < deadline, "{what}: not within {DEADLINE:?}");
-        tokio::task::yield_now().await;
-    }
-}
-
 type Seen = BTreeSet<(i32, i64)>;
 
 #[derive(Default)]
@@ -176,7 +168,7 @@ impl Reader {
 /// Waits until all partitions are assigned evenly.
 async fn shared(readers: &[&Reader]) {
     let share = usize::try_from(PARTITIONS).expect("small") / readers.len();
-    until("an even share", async || {
+    wait::until_async("an even share", DEADLINE, async || {
         let all: Vec<i32> = readers.iter().flat_map(|reader| reader.has()).collect();
         let once: BTreeSet<i32> = all.iter().copied().collect();
         all.len() == once.len()
@@ -192,7 +184,7 @@ fn expected(each: i64) -> Seen {
 
 /// Waits until the readers have this number of records of each partition.
 async fn seen(readers: &[&Reader], each: i64) {
-    until("every record", async || {
+    wait::until_async("every record", DEADLINE, async || {
         let all: Seen = readers.iter().flat_map(|reader| reader.seen()).collect();
         all == expected(each)
     })
@@ -220,7 +212,7 @@ async fn members_come_and_go_and_go_on_where_the_group_is() {
         assert_eq!(stand.committed().await, (0..PARTITIONS).map(|partition| (partition, 20)).collect());
         stand.send(1).await;
         let next = Reader::start(stand.consumer(protocol)).await;
-        until("the new records", async || next.count() >= 4).await;
+        wait::until_async("the new records", DEADLINE, async || next.count() >= 4).await;
         assert_eq!(next.seen(), (0..PARTITIONS).map(|partition| (partition, 20)).collect(), "only what is new");
         next.close().await;
     }
@@ -239,7 +231,7 @@ async fn what_a_dead_member_had_goes_to_the_others() {
         drop(two.stopped().await);
         stand.send(10).await;
         let of_both = async || &one.seen() | &before;
-        until("every record", async || of_both().await == expected(20)).await;
+        wait::until_async("every record", DEADLINE, async || of_both().await == expected(20)).await;
         shared(&[&one]).await;
         one.close().await;
     }
@@ -345,7 +337,7 @@ async fn a_static_member_is_restarted_and_nobody_else_moves() {
         let (heard, had) = (diary.read(), two.has());
         two.close().await;
         let two = Reader::start(builder()).await;
-        until("what it had", async || two.has() == had).await;
+        wait::until_async("what it had", DEADLINE, async || two.has() == had).await;
         stand.send(5).await;
         seen(&[&one, &two], 5).await;
         assert_eq!(diary.read(), heard, "{protocol:?}: the other one heard of nothing");
@@ -405,7 +397,7 @@ async fn manual_commits_are_where_the_next_one_begins() {
             "a close commits nothing"
         );
         let next = Reader::start(stand.consumer(protocol)).await;
-        until("the rest", async || next.count() == 7 + 4 * 3).await;
+        wait::until_async("the rest", DEADLINE, async || next.count() == 7 + 4 * 3).await;
         assert_eq!(next.seen().first(), Some(&(0, 3)));
         next.close().await;
     }
@@ -417,7 +409,7 @@ async fn commits_keep_the_order_of_their_calls() {
     const COMMITS: i64 = 20;
     let stand = Stand::new().await;
     let mut consumer = stand.consumer(GroupProtocol::Classic).commit(Commit::Manual).build().await.expect("builds");
-    until("partitions", async || {
+    wait::until_async("partitions", DEADLINE, async || {
         assert!(consumer.poll(1, LOOK).await.expect("polls").is_empty(), "nobody writes");
         !consumer.assignment().is_empty()
     })
@@ -454,7 +446,7 @@ async fn without_a_commit_the_reset_decides() {
         within("a close", none.leave()).await.expect("leaves");
         let latest = Reader::start(stand.consumer(protocol).start_from(StartFrom::Latest)).await;
         shared(&[&latest]).await;
-        until("ends", async || {
+        wait::until_async("ends", DEADLINE, async || {
             stand.send(1).await;
             latest.seen().iter().any(|(partition, _)| *partition != 2)
         })
@@ -471,7 +463,7 @@ async fn a_place_that_was_looked_up_is_where_the_next_one_begins() {
         stand.send(3).await;
         let latest = || stand.consumer(protocol).start_from(StartFrom::Latest).commit(Commit::Auto(DEADLINE));
         let mut first = latest().build().await.expect("builds");
-        until("the ends", async || {
+        wait::until_async("the ends", DEADLINE, async || {
             assert!(first.poll(1, LOOK).await.expect("polls").is_empty(), "it begins at the ends");
             first.positions().len() == 4
         })
@@ -480,7 +472,7 @@ async fn a_place_that_was_looked_up_is_where_the_next_one_begins() {
         assert_eq!(stand.committed().await, (0..PARTITIONS).map(|partition| (partition, 3)).collect());
         stand.send(2).await;
         let next = Reader::start(latest()).await;
-        until("what came in between", async || next.count() == 8).await;
+        wait::until_async("what came in between", DEADLINE, async || next.count() == 8).await;
         assert_eq!(next.seen(), &expected(5) - &expected(3));
         next.close().await;
     }
@@ -566,7 +558,8 @@ async fn a_user_that_stays_away_is_told_and_comes_back() {
         let builder = stand.consumer(protocol).max_poll_interval(Duration::from_secs(1)).listener(diary.clone());
         let mut consumer = builder.build().await.expect("builds");
         let first = within("a record", consumer.next()).await.expect("goes on").expect("no error");
-        until("the loss", async || diary.read().last().map(|(what, _)| *what) == Some("lost")).await;
+        wait::until_async("the loss", DEADLINE, async || diary.read().last().map(|(what, _)| *what) == Some("lost"))
+            .await;
         assert!(consumer.assignment().is_empty(), "it has nothing");
         let error = within("an error", consumer.next()).await.expect("goes on").expect_err("it was away");
         assert_eq!(error.kind(), Kind::Lost);
@@ -630,7 +623,10 @@ async fn the_command_line_is_a_member_and_leaves_at_a_signal() {
         assert_eq!(objects.len(), 12);
         assert_eq!(stand.committed().await, (0..PARTITIONS).map(|partition| (partition, 3)).collect());
         let mut second = run(&consume);
-        until("a member", async || stand.described().await.members.iter().any(|one| !one.partitions.is_empty())).await;
+        wait::until_async("a member", DEADLINE, async || {
+            stand.described().await.members.iter().any(|one| !one.partitions.is_empty())
+        })
+        .await;
         let shown = run(&["group", "describe", GROUP, "--json"]).wait_with_output().expect("ends");
         let shown: serde_json::Value = serde_json::from_slice(&shown.stdout).expect("an object");
         assert_eq!((&shown["type"], &shown["state"]), (&protocol.into(), &"Stable".into()), "{shown}");
@@ -660,7 +656,7 @@ async fn offsets_of_a_recreated_topic_are_committed() {
     let all_read: BTreeMap<i32, i64> = (0..PARTITIONS).map(|partition| (partition, 5)).collect();
     stand.send(5).await;
     let reader = Reader::start(stand.consumer(GroupProtocol::Consumer)).await;
-    until("offsets of the first topic", async || stand.committed().await == all_read).await;
+    wait::until_async("offsets of the first topic", DEADLINE, async || stand.committed().await == all_read).await;
     let admin = stand.client.admin();
     admin.delete_topic(TOPIC).await.expect("is deleted");
     admin.create_topic(NewTopic::new(TOPIC).partitions(PARTITIONS), false).await.expect("is created");
@@ -668,7 +664,7 @@ async fn offsets_of_a_recreated_topic_are_committed() {
     let stand = Stand { client: connected(stand.process.kafka()).await, ..stand };
     stand.send(5).await;
     let twice = 2 * 5 * usize::try_from(PARTITIONS).expect("small");
-    until("records of both topics", async || reader.count() >= twice).await;
+    wait::until_async("records of both topics", DEADLINE, async || reader.count() >= twice).await;
     reader.close().await;
     assert_eq!(stand.committed().await, all_read);
 }
@@ -683,7 +679,7 @@ async fn records_of_a_lost_partition_fail_the_commit_and_the_close() {
         let mut consumer = builder.max_poll_interval(Duration::from_secs(1)).build().await.expect("builds");
         // On a slow host, the consumer may be overdue before its first record.
         while within("a record", consumer.next()).await.expect("goes on").is_err() {}
-        until("the loss", async || consumer.assignment().is_empty()).await;
+        wait::until_async("the loss", DEADLINE, async || consumer.assignment().is_empty()).await;
         consumer
     };
     let check = async |protocol| {
@@ -714,7 +710,7 @@ async fn a_commit_fails_if_an_eager_rebalance_brings_its_records_again() {
     };
     read(&mut consumer, 4).await;
     let _other = builder().build().await.expect("builds");
-    until("half of the partitions", async || consumer.assignment().len() == 2).await;
+    wait::until_async("half of the partitions", DEADLINE, async || consumer.assignment().len() == 2).await;
     assert_eq!(consumer.commit().await.expect_err("all partitions were revoked").kind(), Kind::Lost);
     read(&mut consumer, 2).await;
     consumer.commit().await.expect("commits");

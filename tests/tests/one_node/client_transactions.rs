@@ -14,6 +14,7 @@ use highwater_protocol::api::ApiKey;
 use highwater_tests::lossy_proxy::LossyProxy;
 use highwater_tests::process::{Process, any_port};
 use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::Notify;
 
@@ -111,12 +112,17 @@ impl Stand {
 
     async fn until_processed(&self, count: i64) {
         let offsets = async || self.client.admin().group_offsets(GROUP).await.unwrap_or_default();
-        until(async || offsets().await.iter().map(|one| one.offset).sum::<i64>() >= count).await;
+        wait::until_async("the input is processed", DEADLINE, async || {
+            offsets().await.iter().map(|one| one.offset).sum::<i64>() >= count
+        })
+        .await;
     }
 
     async fn until_aborted(&self, id: &str) {
-        until(async || self.client.admin().describe_transaction(id).await.expect("exists").state == "CompleteAbort")
-            .await;
+        wait::until_async("the transaction is aborted", DEADLINE, async || {
+            self.client.admin().describe_transaction(id).await.expect("exists").state == "CompleteAbort"
+        })
+        .await;
     }
 }
 
@@ -124,12 +130,6 @@ async fn in_both_protocols(test: impl AsyncFn(&Stand)) {
     for level in [NEWER, OLDER] {
         println!("transaction.version {level}");
         tokio::time::timeout(DEADLINE, test(&Stand::new(level).await)).await.expect("the test ends in time");
-    }
-}
-
-async fn until(condition: impl AsyncFn() -> bool) {
-    while !condition().await {
-        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -362,7 +362,7 @@ async fn results_for_a_partition_that_moved_meanwhile_are_not_committed() {
             let (mut fast, mut visitor) = (stand.producer("fast").await, member().await);
             fast.process(&mut visitor, 20, stand.until_processed(10), copy).await.expect("copies a partition");
             visitor.close().await.expect("leaves");
-            until(async || consumer.assignment().len() == 2).await;
+            wait::until_async("two partitions are assigned", DEADLINE, async || consumer.assignment().len() == 2).await;
 
             assert_eq!(transaction.add_offsets(&consumer).await.expect_err("fails").kind(), Kind::Lost);
             assert_eq!(transaction.commit().await.expect_err("fails").kind(), Kind::Aborted);
@@ -394,7 +394,10 @@ async fn the_next_owner_of_a_partition_waits_for_offsets_in_an_open_transaction(
                 .process(&mut consumer, 4, stopped, async |records, transaction| copy(records, transaction).await)
                 .await
         });
-        until(async || stand.proxy.responses(ApiKey::OffsetFetch) >= lookups + 2).await;
+        wait::until_async("the offsets are fetched again", DEADLINE, async || {
+            stand.proxy.responses(ApiKey::OffsetFetch) >= lookups + 2
+        })
+        .await;
         transaction.commit().await.expect("commits");
         stand.until_processed(10).await;
         stop.notify_one();
@@ -444,7 +447,7 @@ async fn the_example_survives_being_killed() {
         for key in [ApiKey::Produce, ApiKey::TxnOffsetCommit, ApiKey::EndTxn] {
             stand.proxy.lose(key, usize::MAX);
             let running = Running(example.spawn().expect("starts"));
-            until(async || stand.proxy.pending_losses() < usize::MAX).await;
+            wait::until_async("a response is lost", DEADLINE, async || stand.proxy.pending_losses() < usize::MAX).await;
             drop(running);
             stand.proxy.lose(key, 0);
         }

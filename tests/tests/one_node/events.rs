@@ -5,13 +5,14 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use highwater_protocol::message::{DescribeEventsRequest, OffsetCommitRequest};
 use highwater_tests::calls;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::{Process, Start, any_port, binary, pause};
+use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use serde_json::{Value, json};
 
@@ -42,14 +43,6 @@ fn events(address: &str, flags: &[&str]) -> Vec<Value> {
 /// Returns all events with this message.
 fn named(address: &str, message: &str) -> Vec<Value> {
     events(address, &["--since", "0"]).into_iter().filter(|event| event["message"] == message).collect()
-}
-
-fn wait_until(what: &str, mut is_true: impl FnMut() -> bool) {
-    let deadline = Instant::now() + WITHIN;
-    while !is_true() {
-        assert!(Instant::now() < deadline, "not within {WITHIN:?}: {what}");
-        pause();
-    }
 }
 
 /// A command that keeps running, with the objects that it prints.
@@ -95,7 +88,7 @@ fn events_are_the_lines_of_the_log_and_survive_a_kill_and_a_torn_line() {
         serde_json::from_str(&process.wait_for_log("node is ready", WITHIN).expect("logs")).expect("JSON");
     succeed(&address, &["topic", "create", "orders"]);
     let stored = || std::fs::read_to_string(dir.path().join(FILE)).unwrap_or_default();
-    wait_until("the file has the change", || stored().contains("topic:orders"));
+    wait::until("the file has the change", WITHIN, || stored().contains("topic:orders"));
     process.kill();
     let mut file = std::fs::OpenOptions::new().append(true).open(dir.path().join(FILE)).expect("opens");
     file.write_all(b"\0\0\xff\n{\"sequence\":17,\"timest").expect("writes");
@@ -223,7 +216,7 @@ fn a_noisy_client_displaces_only_its_own_events() {
             |event: &&Value| event["fields"]["client"].as_str().is_some_and(|client| client.starts_with(host));
         named(&address, "connection closed").iter().filter(is_from).count()
     };
-    wait_until("the other client has its event", || count("127.0.0.3:") == 1);
+    wait::until("the other client has its event", WITHIN, || count("127.0.0.3:") == 1);
     assert_eq!((count("127.0.0.2:"), count("10.0.0.1:")), (5, 1));
     assert!(process.stop().success());
     assert!(std::fs::metadata(&path).expect("is there").len() < 800 << 10);
@@ -260,7 +253,7 @@ fn nodes_of_one_process_have_their_own_events() {
     let follower = Running::start(&["cluster", "events", "--json", "--follow", "-b", &address]);
     follower.until(|event| event["message"] == "node is ready");
     succeed(&address, &["topic", "create", "first", "-p", "3"]);
-    wait_until("all nodes have the topic", || {
+    wait::until("all nodes have the topic", WITHIN, || {
         named(&address, "topics created").iter().any(|event| event["nodes"] == json!([1, 2, 3]))
     });
     assert_eq!(named(&address, "topics created").len(), 1);
@@ -285,14 +278,14 @@ fn events_tell_of_a_silent_node_and_its_successors() {
     let lost = cluster.leaders("orders")[0];
     let leads = |event: &&Value| event["fields"]["partitions"].as_str().is_some_and(|names| names.contains("orders-0"));
     cluster.kill(&[lost]);
-    wait_until("another node leads", || {
+    wait::until("another node leads", WITHIN, || {
         named(&address, "this node now leads more partitions").iter().any(|event| leads(&event))
     });
     let others: Vec<usize> = (1..=3).filter(|id| *id != lost + 1).collect();
     let is_seen = |event: &Value| {
         event["nodes"] == json!(others) && event["fields"]["node_id"] == (lost + 1).to_string().as_str()
     };
-    wait_until("both others miss it", || {
+    wait::until("both others miss it", WITHIN, || {
         named(&address, "node is silent; its partitions elect new leaders if they have a majority").iter().any(is_seen)
     });
     assert!(events(&address, &["--level", "warn"]).iter().all(|event| event["level"] != "INFO"));

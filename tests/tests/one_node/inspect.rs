@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_tests::calls;
-use highwater_tests::process::{Process, Start, any_port, binary, pause};
+use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::writer::Writer;
 use serde_json::Value;
@@ -51,11 +52,7 @@ fn a_directory_is_looked_at_while_a_node_writes_it_and_after_it_was_killed() {
         });
         let mut seen = 0;
         for look in 0..LOOKS {
-            let deadline = Instant::now() + DEADLINE;
-            while count.load(Ordering::Relaxed) < seen + 50 {
-                assert!(Instant::now() < deadline, "the writer goes on within {DEADLINE:?}");
-                pause();
-            }
+            wait::until("the writer goes on", DEADLINE, || count.load(Ordering::Relaxed) >= seen + 50);
             seen = count.load(Ordering::Relaxed);
             let more: &[&str] = if look % 2 == 0 { &[] } else { &["--records", "--log", "orders-1", "--to", "100"] };
             let lines = inspect(dir.path(), more);

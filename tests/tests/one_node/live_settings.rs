@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_core::config::{find, table};
 use highwater_protocol::error_code::ErrorCode;
@@ -14,7 +14,8 @@ use highwater_protocol::message::{
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
-use highwater_tests::process::{Process, Start, any_port, binary, pause};
+use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http};
 use tempfile::TempDir;
@@ -82,14 +83,6 @@ impl Node {
     }
 }
 
-fn wait_until(what: &str, mut is_true: impl FnMut() -> bool) {
-    let deadline = Instant::now() + WITHIN;
-    while !is_true() {
-        assert!(Instant::now() < deadline, "not within {WITHIN:?}: {what}");
-        pause();
-    }
-}
-
 /// The limits were stored and shown, but the node kept those of its start.
 #[test]
 fn limits_of_connections_change_at_once() {
@@ -98,7 +91,7 @@ fn limits_of_connections_change_at_once() {
     let open = [2, 2, 2, 3].map(|host| node.connect_from(host));
     assert_eq!(open.each_ref().map(Option::is_some), [true, true, false, true]);
     assert_eq!(node.alter(4, "max.connections", "4", false).0, ErrorCode::None);
-    wait_until("the command's connections are closed", || node.metric("highwater_connections ") == 4);
+    wait::until("the command's connections are closed", WITHIN, || node.metric("highwater_connections ") == 4);
     assert!(node.connect_from(4).is_none());
     assert_eq!(node.alter(4, "max.connections", "2", false).0, ErrorCode::None);
 
@@ -108,7 +101,7 @@ fn limits_of_connections_change_at_once() {
     let mut node = Node::start_in(dir, &[]);
     assert!(node.connect_from(2).zip(node.connect_from(3)).is_none());
     node.wire.stream().shutdown(std::net::Shutdown::Both).expect("closes");
-    wait_until("no client is connected", || node.metric("highwater_connections ") == 0);
+    wait::until("no client is connected", WITHIN, || node.metric("highwater_connections ") == 0);
     node.change("1 --unset max.connections --set max.connections.per.ip=100");
     assert!([2; 5].map(|host| node.connect_from(host)).iter().all(Option::is_some));
 }
@@ -126,7 +119,9 @@ fn defaults_of_topics_apply_to_existing_topics() {
     node.change("--unset message.max.bytes --set log.segment.bytes=1MiB");
     (0..3).for_each(|_| assert_eq!(node.produce(700_000), ErrorCode::None));
     node.change("--set log.retention.bytes=1");
-    wait_until("old records are deleted", || calls::fetch(&mut node.wire, "t", 0, 0).expect("answers").error_code != 0);
+    wait::until("old records are deleted", WITHIN, || {
+        calls::fetch(&mut node.wire, "t", 0, 0).expect("answers").error_code != 0
+    });
 }
 
 /// The cleaner finished a pause, and a whole compaction, with the settings that they had begun with.
@@ -142,10 +137,10 @@ fn the_cleaner_gets_new_settings_while_it_waits_and_while_it_works() {
     let read = |thread: &std::path::Path, file| std::fs::read_to_string(thread.join(file)).unwrap_or_default();
     let cleaner = threads.find(|thread| read(thread, "comm") == "cleaner\n").expect("a cleaner");
     node.change("--set log.cleaner.backoff.ms=10");
-    wait_until("the cleaner reads the log", || !read(&cleaner, "io").starts_with("rchar: 0\n"));
+    wait::until("the cleaner reads the log", WITHIN, || !read(&cleaner, "io").starts_with("rchar: 0\n"));
     assert_eq!(node.metric("highwater_compactions_total "), 0);
     node.change("--set log.cleaner.io.max.bytes.per.second=1e12");
-    wait_until("the log is compacted", || node.metric("highwater_compactions_total ") > 0);
+    wait::until("the log is compacted", WITHIN, || node.metric("highwater_compactions_total ") > 0);
 }
 
 #[test]
@@ -154,7 +149,7 @@ fn groups_get_a_new_assignment_interval() {
     let mut node = Node::start(&settings);
     calls::create_topic(&mut node.wire, "t", 4, &[]).expect("answers").expect("creates");
     let find = highwater_protocol::message::FindCoordinatorRequest { key: "g".to_owned(), ..Default::default() };
-    wait_until("the group has a coordinator", || node.wire.call(&find, 3).expect("answers").error_code == 0);
+    wait::until("the group has a coordinator", WITHIN, || node.wire.call(&find, 3).expect("answers").error_code == 0);
     let join = |node: &mut Node, member: &str| {
         let request = ConsumerGroupHeartbeatRequest {
             group_id: "g".to_owned(),
@@ -165,7 +160,7 @@ fn groups_get_a_new_assignment_interval() {
             ..Default::default()
         };
         let mut epoch = None;
-        wait_until("the member joins", || {
+        wait::until("the member joins", WITHIN, || {
             let response = node.wire.call(&request, 1).expect("answers");
             epoch = (response.error_code == 0).then_some(response.member_epoch);
             epoch.is_some()

@@ -7,9 +7,9 @@ use highwater_protocol::message::MetadataRequest;
 use highwater_tests::certificates::Certificates;
 use highwater_tests::identity_provider::{AUDIENCE, ISSUER, IdentityProvider, Reply, SigningKey, published};
 use highwater_tests::login_node::{LoginNode, is_closed};
-use highwater_tests::process::pause;
 use highwater_tests::sasl;
 use highwater_tests::size::scaled;
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use serde_json::json;
 
@@ -113,11 +113,7 @@ fn old_keys_stay_until_the_identity_provider_has_new_ones() {
         assert!(is_good(&node, &old_token), "{reason}");
     }
     provider.set(Reply::Keys(published(&[&new])));
-    let deadline = Instant::now() + DEADLINE;
-    while !is_good(&node, &new_token) {
-        assert!(Instant::now() < deadline, "the new key is known");
-        pause();
-    }
+    wait::until("the new key is known", DEADLINE, || is_good(&node, &new_token));
     assert!(!is_good(&node, &old_token), "the old one was withdrawn");
     provider.set(Reply::Silent);
     provider.wait_for_requests(1);

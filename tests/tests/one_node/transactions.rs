@@ -2,7 +2,7 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
@@ -20,8 +20,9 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::{Process, Start, any_port, pause};
+use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, http};
 
@@ -46,18 +47,6 @@ fn now_ms() -> i64 {
     i64::try_from(now.as_millis()).expect("soon")
 }
 
-/// Repeats a request until it succeeds.
-fn until<T>(mut ask: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + DEADLINE;
-    loop {
-        if let Some(done) = ask() {
-            return done;
-        }
-        assert!(Instant::now() < deadline, "it succeeds within {DEADLINE:?}");
-        pause();
-    }
-}
-
 /// Writes a value in a new transaction, which also commits an offset. Returns the producer id and epoch.
 fn write(wire: &mut Wire, id: &str, value: &str, offset: i64) -> (i64, i16) {
     write_at(wire, id, value, offset, now_ms())
@@ -66,7 +55,9 @@ fn write(wire: &mut Wire, id: &str, value: &str, offset: i64) -> (i64, i16) {
 fn find_coordinators(wire: &mut Wire, id: &str) {
     for (key_type, key) in [(0, GROUP), (1, id)] {
         let request = FindCoordinatorRequest { key_type, coordinator_keys: vec![key.to_owned()], ..Default::default() };
-        until(|| (wire.call(&request, 4).expect("answers").coordinators[0].error_code == 0).then_some(()));
+        wait::until("a coordinator is found", DEADLINE, || {
+            wire.call(&request, 4).expect("answers").coordinators[0].error_code == 0
+        });
     }
 }
 
@@ -78,7 +69,7 @@ fn write_at(wire: &mut Wire, id: &str, value: &str, offset: i64, timestamp: i64)
         producer_id: -1,
         producer_epoch: -1,
     };
-    let (producer, epoch) = until(|| {
+    let (producer, epoch) = wait::until_some("the producer gets an id", DEADLINE, || {
         let answer = wire.call(&init, 4).expect("answers");
         (answer.error_code == 0).then_some((answer.producer_id, answer.producer_epoch))
     });
@@ -109,9 +100,9 @@ fn end(wire: &mut Wire, id: &str, (producer_id, producer_epoch): (i64, i16), com
     let request = EndTxnRequest { transactional_id: id.to_owned(), producer_id, producer_epoch, committed };
     assert_eq!(wire.call(&request, 5).expect("answers").error_code, 0);
     let request = DescribeTransactionsRequest { transactional_ids: vec![id.to_owned()] };
-    until(|| {
+    wait::until("the transaction is complete", DEADLINE, || {
         let state = wire.call(&request, 0).expect("answers").transaction_states.remove(0).transaction_state;
-        state.starts_with("Complete").then_some(())
+        state.starts_with("Complete")
     });
 }
 
@@ -194,14 +185,16 @@ fn old_records_fill_segments_as_others_do() {
 
 /// Checks everything, and commits the open transaction.
 fn finish(wire: &mut Wire) {
-    until(|| (calls::list_offset(wire, TOPIC, 0, -1).expect("answers").error_code == 0).then_some(()));
+    wait::until("the partition serves", DEADLINE, || {
+        calls::list_offset(wire, TOPIC, 0, -1).expect("answers").error_code == 0
+    });
     let request = DescribeTransactionsRequest { transactional_ids: vec!["open".to_owned()] };
-    let open = until(|| {
+    let open = wait::until_some("the open transaction is described", DEADLINE, || {
         let found = wire.call(&request, 0).expect("answers").transaction_states.remove(0);
         (found.error_code == 0).then_some(found)
     });
     assert_eq!((open.transaction_state.as_str(), open.topics.len()), ("Ongoing", 2));
-    until(|| offset(wire, false).is_ok().then_some(()));
+    wait::until("the offset is fetched", DEADLINE, || offset(wire, false).is_ok());
     check(wire);
     end(wire, "open", (open.producer_id, open.producer_epoch), true);
     assert_eq!((fetch(wire, READ_COMMITTED).last_stable_offset, offset(wire, true)), (6, Ok(3)));
@@ -245,7 +238,9 @@ fn a_live_transaction_is_in_the_metrics_and_cannot_be_aborted_in_one_partition()
     let producer = write(&mut wire, "live", "a", 1);
     assert_eq!(write_abort_marker(&mut wire, producer), ErrorCode::TransactionCoordinatorFenced);
     assert_eq!(metric(&process, "highwater_transactions_open"), 1.0);
-    until(|| (metric(&process, "highwater_transaction_oldest_seconds") > 0.0).then_some(()));
+    wait::until("the metrics show the transaction", DEADLINE, || {
+        metric(&process, "highwater_transaction_oldest_seconds") > 0.0
+    });
     end(&mut wire, "live", producer, true);
     for name in
         ["highwater_transactions_open", "highwater_transaction_oldest_seconds", "highwater_transaction_markers_pending"]
@@ -270,7 +265,7 @@ fn a_delayed_commit_does_not_end_the_next_transaction() {
         producer_epoch,
         group_id: GROUP.to_owned(),
     };
-    until(|| (new.call(&begin, 3).expect("answers").error_code == 0).then_some(()));
+    wait::until("the transaction begins", DEADLINE, || new.call(&begin, 3).expect("answers").error_code == 0);
     assert_eq!(old.call(&commit, 3).expect_err("is closed").kind(), std::io::ErrorKind::UnexpectedEof);
     assert_eq!(new.call(&EndTxnRequest { committed: false, ..commit }, 3).expect("answers").error_code, 0);
 }
@@ -311,9 +306,11 @@ fn transactions_that_no_coordinator_knows_are_aborted() {
     lead_on_first_node(&cluster);
 
     let mut wire = connect(&cluster);
-    until(|| (write_abort_marker(&mut wire, first) == ErrorCode::None).then_some(()));
+    wait::until("the marker is written", DEADLINE, || write_abort_marker(&mut wire, first) == ErrorCode::None);
     // The broker finds the other one, and both in the group's partition.
-    until(|| (metric(cluster.process(0), "highwater_hanging_transactions_aborted_total") >= 3.0).then_some(()));
+    wait::until("hanging transactions are aborted", DEADLINE, || {
+        metric(cluster.process(0), "highwater_hanging_transactions_aborted_total") >= 3.0
+    });
     let read = fetch(&mut wire, READ_COMMITTED);
     assert_eq!((read.last_stable_offset, read.aborted_transactions.map(|aborted| aborted.len())), (4, Some(2)));
     assert_eq!(offset(&mut wire, true), Ok(-1));
@@ -328,9 +325,9 @@ fn a_node_without_its_peers_names_one_of_them_as_the_coordinator() {
     let mut wire = Wire::connect(cluster.process(0).kafka()).expect("connects");
     find_coordinators(&mut wire, "any");
     cluster.kill(&[1, 2]);
-    until(|| {
+    wait::until("the partition has no leader", DEADLINE, || {
         let topics = calls::metadata(&mut wire, Some(&["__consumer_offsets"])).expect("answers");
-        (topics[0].partitions[0].leader_id < 0).then_some(())
+        topics[0].partitions[0].leader_id < 0
     });
     let found = wire.call(&FindCoordinatorRequest { key: GROUP.to_owned(), ..Default::default() }, 2).expect("answers");
     assert!(found.error_code == 0 && found.node_id > 1, "{found:?}");

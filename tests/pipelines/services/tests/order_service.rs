@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::ops::Range;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::stream::{self, FuturesUnordered, StreamExt};
 use highwater_client::admin::NewTopic;
 use highwater_client::{Client, ConsumerRecord, Isolation, Record, StartFrom};
 use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::wait;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -44,8 +45,10 @@ impl Broker {
 
     async fn until_processed(&self, count: i64) {
         let offsets = async || self.client.admin().group_offsets("payments").await.unwrap_or_default();
-        until("orders are processed", async || offsets().await.iter().map(|one| one.offset).sum::<i64>() >= count)
-            .await;
+        wait::until_async("orders are processed", DEADLINE, async || {
+            offsets().await.iter().map(|one| one.offset).sum::<i64>() >= count
+        })
+        .await;
     }
 
     /// Returns all committed records of a topic by key. No key may appear twice.
@@ -55,7 +58,7 @@ impl Broker {
         let builder = self.client.consumer().topic(topic).start_from(StartFrom::Earliest);
         let mut consumer = builder.isolation(Isolation::ReadCommitted).build().await.expect("builds");
         let mut found = BTreeMap::new();
-        until("the topic is read", async || {
+        wait::until_async("the topic is read", DEADLINE, async || {
             for record in consumer.poll(usize::MAX, POLL_INTERVAL).await.expect("polls") {
                 assert_eq!(found.insert(text(record.key.as_deref()), record), None, "a duplicate in {topic}");
             }
@@ -108,7 +111,7 @@ impl Service {
     }
 
     async fn assert_clean_exit(mut self) {
-        until("the process ends", async || self.child.try_wait().expect("waits").is_some()).await;
+        wait::until_async("the process ends", DEADLINE, async || self.child.try_wait().expect("waits").is_some()).await;
         assert!(self.child.wait().expect("waits").success());
     }
 }
@@ -118,14 +121,6 @@ impl Drop for Service {
         // It may have ended already.
         drop(self.child.kill());
         drop(self.child.wait());
-    }
-}
-
-async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    let deadline = Instant::now() + DEADLINE;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "not within {DEADLINE:?}: {what}");
-        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -208,7 +203,7 @@ async fn a_full_buffer_rejects_orders_and_a_shutdown_finishes_those_in_it() {
         assert_eq!(responses.next().await.expect("a response").0, 503);
     }
     web.terminate();
-    until("it stops listening", async || TcpStream::connect(web.address()).await.is_err()).await;
+    wait::until_async("it stops listening", DEADLINE, async || TcpStream::connect(web.address()).await.is_err()).await;
     broker.process.resume();
     let mut accepted: Vec<_> = responses.collect().await;
     web.assert_clean_exit().await;
