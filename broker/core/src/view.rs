@@ -12,9 +12,14 @@ pub trait ReaderView: Clone + Send + Sync {
     fn unstable_from(&self) -> Option<Offset> {
         None
     }
+
+    /// Asserts the invariant of the view, before it is published.
+    fn assert_offsets_in_order(&self) {}
 }
 
 /// The offsets that may be read, of a log with offsets: in both the data and the group machine.
+///
+/// Invariant: `log_start <= last_stable_offset <= high_watermark`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct View {
     /// High watermark: the offset after the last committed record.
@@ -28,6 +33,11 @@ pub struct View {
 impl ReaderView for View {
     fn unstable_from(&self) -> Option<Offset> {
         (self.last_stable_offset < self.high_watermark).then_some(self.last_stable_offset)
+    }
+
+    fn assert_offsets_in_order(&self) {
+        let is_in_order = self.log_start <= self.last_stable_offset && self.last_stable_offset <= self.high_watermark;
+        assert!(is_in_order, "offsets out of order: {self:?}");
     }
 }
 

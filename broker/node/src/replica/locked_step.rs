@@ -15,6 +15,8 @@
 //! An entry can be read through `raft::Storage` before Raft learns of it. It counts as durable only once it is flushed
 //! or, with `flush.mode=os`, written to the page cache. A follower's messages confirm durable entries and therefore
 //! wait for the flush. A leader's entries are sent at once.
+//!
+//! Invariant after each Ready: applied ≤ committed ≤ folded = the last entry of the log.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Weak};
@@ -63,16 +65,23 @@ impl<M: Machine> Replica<M> {
         let mut inner = self.inner.lock();
         let done = self.catch_panic(&mut inner, outbox, |replica, inner, outbox| {
             replica.take_flush_results(inner, outbox);
-            // After a start, committed membership changes have to be applied first.
+            // The action must see the current voters. After a start, committed membership changes are still to be
+            // applied, and a tick before that would campaign among the old voters (safety rule 2).
             replica.handle_readys(inner, outbox);
+
             replica.throttle_learners(inner);
             let done = act(replica, inner, outbox);
             replica.handle_readys(inner, outbox);
+
+            // Last, because each step above may move the commit index or end the leadership.
             replica.publish(inner, outbox);
             done
         });
         self.queue_cold_reads(&mut inner, outbox);
         self.update_deadline(&mut inner);
+
+        // Unlock first, then look. The flusher writes first, then tries the lock. So one of the two always handles a
+        // result, and the flusher never waits (safety rule 15).
         drop(inner);
         self.handle_mailbox(outbox);
         done
@@ -122,12 +131,21 @@ impl<M: Machine> Replica<M> {
 
     /// Takes the flusher's results: durable Readys, a truncation that may happen now, or a failure.
     pub(crate) fn take_flush_results(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
+        // A failure comes first: it takes the replica offline, so that nothing below is acknowledged any more.
         if let Some(error) = self.mailbox.take_failure()
             && inner.offline.is_none()
         {
             self.handle_failure(inner, Err(error.into()), outbox);
         }
-        inner.unpersisted.flushed(self.mailbox.take_flushed() + u64::from(planted!(FlushCountsForLater)));
+
+        let mut flushed = self.mailbox.take_flushed();
+        if planted!(FlushCountsForLater) {
+            flushed += 1;
+        }
+        inner.unpersisted.flushed(flushed);
+
+        // A stalled Ready continues before Raft hears of the flush, because Raft gets no input until then
+        // (safety rule 4).
         if self.mailbox.take_truncated() && inner.offline.is_none() {
             let done = self.resume_stalled(inner, outbox);
             self.handle_failure(inner, done, outbox);
@@ -139,6 +157,7 @@ impl<M: Machine> Replica<M> {
     fn resume_stalled(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
         let Some(StalledReady { ready, truncation }) = inner.stalled.take() else { return Ok(()) };
         if !inner.raw.mut_store().log.truncate(&truncation)? {
+            // The plan is out of date, and nothing was removed.
             return self.handle_ready(inner, ready, outbox);
         }
         inner.rebuild_after_truncation()?;
@@ -175,12 +194,13 @@ impl<M: Machine> Replica<M> {
         if inner.why_not_serving().is_none()
             && let Some(number) = inner.read_indexes.start()
         {
-            let name = if planted!(ConfirmationNamedAgain) {
-                [0; 3]
-            } else {
-                [inner.raw.raft.term, self.context().heartbeats.incarnation, number]
-            };
-            inner.raw.read_index(name.map(u64::to_be_bytes).concat());
+            // The context is unique across terms and restarts, so that a late confirmation of an earlier ReadIndex
+            // cannot count for this one (safety rule 19).
+            let mut context = [inner.raw.raft.term, self.context().heartbeats.incarnation, number];
+            if planted!(ConfirmationNamedAgain) {
+                context = [0; 3];
+            }
+            inner.raw.read_index(context.map(u64::to_be_bytes).concat());
         }
     }
 
@@ -189,30 +209,41 @@ impl<M: Machine> Replica<M> {
         if let Some(first) = ready.entries().first().map(|entry| Index(entry.index))
             && first <= inner.folded.index
         {
+            let applied = inner.raw.raft.raft_log.applied;
+            assert!(first.0 > applied, "a Ready replaces entry {}, but {applied} is applied", first.0);
+
+            // A background sync can make the entries durable between plan and truncation. Then the plan is made again.
             loop {
                 let truncation = inner.raw.store().log.plan_truncation(first)?;
                 if truncation.waits_for_record {
-                    self.queue_flush(
-                        PendingChanges {
-                            changes: vec![truncation.change()],
-                            waiter: FlushWaiter::Truncation,
-                            ..PendingChanges::default()
-                        },
-                        outbox,
-                    );
-                    inner.stalled = Some(StalledReady { ready, truncation });
+                    self.stall(inner, StalledReady { ready, truncation }, outbox);
                     return Ok(());
                 }
                 if inner.raw.mut_store().log.truncate(&truncation)? {
                     break;
                 }
             }
+            // The new entries must be folded into a machine that has forgotten the old ones.
             inner.rebuild_after_truncation()?;
         }
+
         self.process_ready(inner, ready, outbox)?;
         Ok(())
     }
 
+    /// Holds a Ready back until the journal has its truncation. If the files were shortened first, a start after a
+    /// crash would take them for damaged (safety rule 4).
+    fn stall(&self, inner: &mut Inner<M>, stalled: StalledReady, outbox: &mut dyn Outbox) {
+        assert!(inner.stalled.is_none(), "Raft returned a Ready while another one waits for its truncation");
+        let changes = vec![stalled.truncation.change()];
+        self.queue_flush(
+            PendingChanges { changes, waiter: FlushWaiter::Truncation, ..PendingChanges::default() },
+            outbox,
+        );
+        inner.stalled = Some(stalled);
+    }
+
+    /// Carries out a Ready whose entries continue the log.
     fn process_ready(
         &self,
         inner: &mut Inner<M>,
@@ -220,50 +251,79 @@ impl<M: Machine> Replica<M> {
         outbox: &mut dyn Outbox,
     ) -> Result<(), StorageError> {
         let number = ready.number();
+
+        // The entries come first: once Raft has the Ready back, it reads them from the log.
         self.append_entries(inner, ready.take_entries())?;
-        let applied = ready.take_committed_entries();
-        // After a restart, the commit index decides which replicas vote. So a committed change is flushed, or removed
-        // replicas would be asked for votes.
-        let changes_members = applied.iter().any(|entry| entry.get_entry_type() != EntryType::EntryNormal);
+
+        // After a restart, the commit index decides which replicas vote. So the commit of a membership change is
+        // flushed, or removed replicas would be asked for votes (safety rule 2).
+        let committed = ready.take_committed_entries();
+        let changes_members = committed.iter().any(|entry| entry.get_entry_type() != EntryType::EntryNormal);
         if changes_members {
             inner.membership_ready = number;
         }
-        let mut elects = false;
+
+        let mut has_new_vote = false;
         if let Some(state) = ready.hs() {
-            elects = inner.term_and_vote != (state.term, state.vote);
+            has_new_vote = inner.term_and_vote != (state.term, state.vote);
             inner.term_and_vote = (state.term, state.vote);
             inner.unqueued_hard_state = Some(state.clone());
         }
+
         for confirmed in ready.take_read_states() {
             inner.read_indexes.confirm(read_index_number(&confirmed.request_ctx), outbox);
         }
-        let mut held = ready.take_persisted_messages();
-        let leaving = ready.take_messages();
-        if !(held.is_empty() && leaving.is_empty()) {
-            inner.wake();
-        }
-        if elects || inner.unpersisted.has_new_vote() {
-            // Others learn of a leader's term only once it is durable.
-            held.extend(leaving);
-        } else {
-            self.send(inner, leaving, outbox);
-        }
+
+        let mut held = self.send_or_hold(inner, &mut ready, has_new_vote, outbox);
         inner.raw.advance_append_async(ready);
-        self.apply(inner, applied, outbox);
-        let is_pressing = elects && !planted!(VoteNotFlushed) || changes_members && !planted!(MembersNotFlushed);
-        let is_for_flusher = self.flush_ready(inner, number, is_pressing, outbox);
-        let is_for_flusher = is_for_flusher && !planted!(FlushNotAwaited);
+        self.apply(inner, committed, outbox);
+        inner.assert_indexes_in_order();
+
+        // Term, vote and membership are flushed in every flush mode (safety rules 2, 3 and 13).
+        let mut must_flush = has_new_vote || changes_members;
+        if planted!(VoteNotFlushed) {
+            must_flush = changes_members;
+        }
+        if planted!(MembersNotFlushed) {
+            must_flush = has_new_vote;
+        }
+        let mut needs_flush = self.flush_ready(inner, number, must_flush, outbox);
+        if planted!(FlushNotAwaited) {
+            needs_flush = false;
+        }
         if planted!(HeldMessagesLeave) {
             self.send(inner, std::mem::take(&mut held), outbox);
         }
-        inner.unpersisted.push(UnpersistedReady {
-            number,
-            needs_flush: is_for_flusher,
-            has_new_vote: elects,
-            messages: held,
-        });
+
+        // A Ready without a flush of its own joins the queue too: its messages may confirm the entries of an earlier
+        // one. If there is none, it is durable at once.
+        inner.unpersisted.push(UnpersistedReady { number, needs_flush, has_new_vote, messages: held });
         self.report_durable(inner, outbox);
         Ok(())
+    }
+
+    /// Sends the messages of a Ready that may leave before its flush. Returns the others.
+    fn send_or_hold(
+        &self,
+        inner: &mut Inner<M>,
+        ready: &mut Ready,
+        has_new_vote: bool,
+        outbox: &mut dyn Outbox,
+    ) -> Vec<Message> {
+        let mut held = ready.take_persisted_messages();
+        let from_leader = ready.take_messages();
+        if !(held.is_empty() && from_leader.is_empty()) {
+            inner.wake();
+        }
+
+        // A leader replicates while it flushes, but not before its term is durable. After a power loss, it could lead
+        // the same term again with other entries (safety rule 3).
+        if has_new_vote || inner.unpersisted.has_new_vote() {
+            held.extend(from_leader);
+        } else {
+            self.send(inner, from_leader, outbox);
+        }
+        held
     }
 
     /// Appends entries to the log and folds them into the machine.
@@ -278,10 +338,12 @@ impl<M: Machine> Replica<M> {
 
     /// Queues Raft messages for the nodes of their receivers.
     pub(crate) fn send(&self, inner: &Inner<M>, messages: Vec<Message>, outbox: &mut dyn Outbox) {
-        // Rule 21: to Raft, the messages of a node that may not vote yet are lost on the way.
+        // A node is silent until its peers have compared its directory (safety rule 21). To Raft, the messages are
+        // lost on the way.
         if messages.is_empty() || !self.context().progress.may_vote() {
             return;
         }
+
         let held_by_all = inner.held_by_all(&self.context().heartbeats);
         for mut message in messages {
             inner.add_fingerprint(&mut message);
@@ -301,8 +363,9 @@ impl<M: Machine> Replica<M> {
         let Some(last) = committed.last().map(|entry| Index(entry.index)) else { return };
         for entry in committed {
             if entry.get_entry_type() == EntryType::EntryConfChangeV2 {
-                // A snapshot contains the membership as of its roll.
+                // Earlier rolls come first, because a snapshot contains the membership as of its roll (safety rule 10).
                 self.queue_snapshots(inner, Index(entry.index - 1), outbox);
+
                 inner.membership_index = Index(entry.index);
                 let change = membership::decode_change(&entry.data).expect("Raft accepted this entry, so it decodes");
                 if planted!(JointSkipped) {
@@ -312,32 +375,37 @@ impl<M: Machine> Replica<M> {
                 inner.raw.apply_conf_change(&change).expect("a committed membership change can be applied");
             }
         }
+
         inner.raw.advance_apply_to(last.0);
+        // A snapshot is saved only now. A start takes everything below it for committed (safety rule 10).
         self.queue_snapshots(inner, last, outbox);
     }
 
     /// Queues the snapshots of all rolls up to `last` for saving.
     fn queue_snapshots(&self, inner: &mut Inner<M>, last: Index, outbox: &mut dyn Outbox) {
-        while inner.rolls.front().is_some_and(|snapshot| snapshot.id.index <= last) {
-            if let Some(mut snapshot) = inner.rolls.pop_front() {
-                let members = inner.raw.raft.prs().conf().to_conf_state();
-                snapshot.membership = Membership::from(&members).to_bytes();
-                self.context().snapshots.lock().push_back((self.log_id(), snapshot));
-                outbox.notify_maintenance();
-            }
+        while let Some(mut snapshot) = inner.rolls.pop_front_if(|snapshot| snapshot.id.index <= last) {
+            let members = inner.raw.raft.prs().conf().to_conf_state();
+            snapshot.membership = Membership::from(&members).to_bytes();
+            self.context().snapshots.lock().push_back((self.log_id(), snapshot));
+            outbox.notify_maintenance();
         }
     }
 
     /// Queues what has to be flushed for this Ready. Returns whether something does; with `flush.mode=os` the page
-    /// cache is enough.
-    fn flush_ready(&self, inner: &mut Inner<M>, number: u64, is_pressing: bool, outbox: &mut dyn Outbox) -> bool {
+    /// cache is enough. `must_flush` says that the hard state has to become durable even without entries.
+    fn flush_ready(&self, inner: &mut Inner<M>, number: u64, must_flush: bool, outbox: &mut dyn Outbox) -> bool {
         let mut changes = inner.raw.mut_store().log.take_changes();
         let bytes = changes.iter().map(appended_bytes).sum();
+
+        // The mode comes from the machine, so that all replicas change it at the same entry (safety rule 13).
         let to_page_cache = inner.machine.flush_mode() == FlushMode::Os;
         if to_page_cache {
             inner.unjournalled |= !changes.is_empty();
             changes.retain(|change| !matches!(change, Change::Append(_)));
         }
+
+        // The journal gets the boot id before the first acknowledgement from the page cache. Only so can a later start
+        // tell that acknowledged entries were lost (safety rule 13).
         if to_page_cache != inner.is_open {
             changes.push(if to_page_cache {
                 Change::UnsyncedSince(self.context().boot.unwrap_or_default())
@@ -346,19 +414,29 @@ impl<M: Machine> Replica<M> {
             });
             inner.is_open = to_page_cache;
         }
-        let is_behind_cut = std::mem::take(&mut inner.has_truncated) && to_page_cache && !planted!(CutForgetsPageCache);
-        if !is_pressing && !is_behind_cut && changes.is_empty() {
+
+        // Replay removes everything behind a truncation (safety rule 1). If the journal does not get the new entries, a
+        // checkpoint has to cover them.
+        let has_truncated = std::mem::take(&mut inner.has_truncated);
+        let mut needs_checkpoint = has_truncated && to_page_cache;
+        if planted!(CutForgetsPageCache) {
+            needs_checkpoint = false;
+        }
+
+        // A new commit index alone is not worth a flush. It goes along with the next one.
+        if !must_flush && !needs_checkpoint && changes.is_empty() {
             return false;
         }
         if let Some(state) = inner.unqueued_hard_state.take() {
             changes.push(Change::HardState(journal_hard_state(&state)));
         }
-        let sync_segments = is_behind_cut || (!to_page_cache && std::mem::take(&mut inner.unjournalled));
-        let urgency = if M::LINGERS && !is_pressing { Urgency::CanWait } else { Urgency::Urgent };
-        self.queue_flush(
-            PendingChanges { changes, waiter: FlushWaiter::Ready(number), bytes, sync_segments, urgency },
-            outbox,
-        );
+
+        // After a change back to `flush.mode=fsync`, the entries from before it are in no journal record.
+        let leaves_page_cache = !to_page_cache && std::mem::take(&mut inner.unjournalled);
+        let sync_segments = needs_checkpoint || leaves_page_cache;
+        let urgency = if M::LINGERS && !must_flush { Urgency::CanWait } else { Urgency::Urgent };
+        let waiter = FlushWaiter::Ready(number);
+        self.queue_flush(PendingChanges { changes, waiter, bytes, sync_segments, urgency }, outbox);
         true
     }
 
@@ -378,40 +456,35 @@ impl<M: Machine> Replica<M> {
 
     /// Publishes the newest committed view and sends the replies that waited for it.
     pub(crate) fn publish(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
+        // A read error was hidden from Raft, which would panic. It takes effect here (safety rule 17).
         if let Some(error) = inner.raw.mut_store().take_failure() {
             self.entries_unreadable(inner, error, outbox);
         }
         if inner.offline.is_some() {
             return;
         }
-        let committed = if planted!(ViewBeforeCommit) { inner.folded.index } else { inner.committed() };
-        // While a truncation waits, the commit index may already count the new entries, but these views belong to the
-        // old ones.
-        let is_cutting = inner.stalled.is_some() && !planted!(CutTailShown);
-        let mut reached = None;
-        let (mut readable, mut stable) = (0, 0);
-        while !is_cutting && inner.views.front().is_some_and(|pending| pending.index <= committed) {
-            if let Some(pending) = inner.views.pop_front() {
-                readable += pending.bytes;
-                stable += inner.unstable.add(pending.bytes, pending.view.unstable_from());
-                reached = Some(pending.view);
-            }
-        }
-        let is_news = reached.is_some();
+
+        // The view comes before everything that announces it. A client that is told of a leader, woken or answered
+        // must find at least this view.
+        let CommittedViews { newest, readable_bytes, stable_bytes } = inner.take_committed_views();
+        let has_new_view = newest.is_some();
         let leads_in = inner.why_not_serving().is_none().then(|| inner.epoch());
-        if is_news || leads_in.is_some() != self.published.is_serving() {
-            let began = self.published.set(reached, leads_in);
+        if has_new_view || leads_in.is_some() != self.published.is_serving() {
+            let began = self.published.set(newest, leads_in);
             if let Some(epoch) = leads_in.filter(|_| began) {
                 self.context().leaders.announce_leader(self.key(), epoch, &self.context().peers, outbox);
                 self.context().leader_watchers.wake(outbox);
             }
         }
-        if is_news && self.is_controller {
+
+        if has_new_view && self.is_controller {
             outbox.image_changed();
         }
-        if readable > 0 {
-            self.waiters().add_bytes(readable, stable, outbox);
+        if readable_bytes > 0 {
+            self.waiters().add_bytes(readable_bytes, stable_bytes, outbox);
         }
+
+        // Replies and effects leave only once their entries are committed (safety rule 8, transaction rule 2).
         if leads_in.is_some() {
             inner.release_replies(outbox);
             self.release_effects(inner, outbox);
@@ -431,6 +504,7 @@ impl<M: Machine> Replica<M> {
         }
     }
 
+    /// Drops what only a leader has: the machine's soft state, and the replies and effects that wait.
     fn step_down(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         if let Some(term) = inner.elected_in.take() {
             if term == inner.raw.raft.term {
@@ -445,11 +519,11 @@ impl<M: Machine> Replica<M> {
             }
             self.waiters().wake_all(outbox);
         }
+
         let rejection = Rejection::NotLeader { epoch: inner.epoch() };
-        if !planted!(ReplyByIndex) {
-            inner.replies.fail_all(&rejection, outbox);
-        }
+        inner.fail_replies_of_lost_term(&rejection, outbox);
         inner.read_indexes.fail_all(&rejection, outbox);
+        // The next leader derives the effects from its state (transaction rule 2).
         inner.effects.clear();
     }
 
@@ -474,6 +548,7 @@ impl<M: Machine> Replica<M> {
         }
     }
 
+    /// Takes the replica offline if a step has failed. A failed write or sync is never retried.
     pub(crate) fn handle_failure(&self, inner: &mut Inner<M>, done: Result<(), NodeError>, outbox: &mut dyn Outbox) {
         let Err(error) = done else { return };
         let reason = error.to_string();
@@ -484,7 +559,9 @@ impl<M: Machine> Replica<M> {
         self.go_offline(inner, Rejection::Offline { reason }, outbox);
     }
 
+    /// Stops this replica for good, and rejects everything that waits for it.
     pub(crate) fn go_offline(&self, inner: &mut Inner<M>, rejection: Rejection, outbox: &mut dyn Outbox) {
+        // The view goes first, so that the fetches which are woken below find that the replica no longer serves.
         if self.is_controller {
             // The image stays visible. Without it no topic would exist, and clients would give up theirs.
             self.published.set(None, None);
@@ -493,10 +570,16 @@ impl<M: Machine> Replica<M> {
         }
         inner.replies.fail_all(&rejection, outbox);
         inner.read_indexes.fail_all(&rejection, outbox);
-        if inner.raw.raft.state == StateRole::Leader && !planted!(ResignedInSilence) {
-            // Without this, the followers of a hibernating partition would not notice.
+
+        // The followers of a hibernating partition would not notice that their leader is gone (safety rule 16).
+        let mut must_resign = inner.raw.raft.state == StateRole::Leader;
+        if planted!(ResignedInSilence) {
+            must_resign = false;
+        }
+        if must_resign {
             self.context.leaders.announce_resignation(&self.key, inner.epoch(), &self.context.peers, outbox);
         }
+
         if let Rejection::Offline { reason } = &rejection {
             self.context.problems.error(&self.key, "replica went offline", Some(reason.clone()));
             let ReplicaKey { topic_id, partition, .. } = self.key;
@@ -509,6 +592,7 @@ impl<M: Machine> Replica<M> {
                 self.context.offline.lock().insert(self.log.id(), broken);
             }
         }
+
         inner.offline = Some(rejection);
         self.waiters.wake_all(outbox);
         self.context.deadlines.set(self.log.id(), None, Weak::<Self>::new());
@@ -525,26 +609,98 @@ pub(crate) struct PendingChanges {
     pub(crate) urgency: Urgency,
 }
 
+/// The views whose entries were committed since the last step.
+struct CommittedViews<V> {
+    newest: Option<V>,
+    /// Bytes that became readable.
+    readable_bytes: usize,
+    /// Bytes that became readable for consumers of committed records.
+    stable_bytes: usize,
+}
+
 impl<M: Machine> Inner<M> {
-    /// Whether Raft may get input. It may not while a Ready waits for a truncation.
+    /// Whether Raft may get input. It may not while a Ready waits for a truncation (safety rule 4).
     pub(crate) fn takes_input(&self) -> bool {
         self.offline.is_none() && self.stalled.is_none()
     }
 
+    /// Asserts the invariant of this module. It holds once the entries of a Ready are appended.
+    fn assert_indexes_in_order(&self) {
+        let (applied, committed) = (self.raw.raft.raft_log.applied, self.raw.raft.raft_log.committed);
+        let (folded, last) = (self.folded.index.0, self.raw.store().last().index.0);
+        assert!(
+            applied <= committed && committed <= folded && folded == last,
+            "indexes out of order: applied {applied}, committed {committed}, folded {folded}, last {last}"
+        );
+    }
+
+    /// Takes the views that readers may see now (safety rule 9, transaction rule 11).
+    fn take_committed_views(&mut self) -> CommittedViews<M::View> {
+        let mut views = CommittedViews { newest: None, readable_bytes: 0, stable_bytes: 0 };
+
+        // While a truncation waits, the commit index may already count the new entries, but the views belong to the
+        // old ones.
+        let mut waits_for_truncation = self.stalled.is_some();
+        if planted!(CutTailShown) {
+            waits_for_truncation = false;
+        }
+        if waits_for_truncation {
+            return views;
+        }
+
+        let mut committed = self.committed();
+        if planted!(ViewBeforeCommit) {
+            committed = self.folded.index;
+        }
+        while let Some(pending) = self.views.pop_front_if(|pending| pending.index <= committed) {
+            pending.view.assert_offsets_in_order();
+            views.readable_bytes += pending.bytes;
+            views.stable_bytes += self.unstable.add(pending.bytes, pending.view.unstable_from());
+            views.newest = Some(pending.view);
+        }
+        views
+    }
+
+    /// Fails the replies of a leader that steps down. Its successor may replace their entries (safety rule 8).
+    fn fail_replies_of_lost_term(&mut self, rejection: &Rejection, outbox: &mut dyn Outbox) {
+        if planted!(ReplyByIndex) {
+            return;
+        }
+        self.replies.fail_all(rejection, outbox);
+    }
+
     /// Rebuilds the machine and drops all state that came from the removed entries.
     fn rebuild_after_truncation(&mut self) -> Result<(), NodeError> {
-        let store = self.raw.mut_store();
-        let last = store.last();
-        store.drop_memberships_after(last.index);
-        if !planted!(MachineOutlivesCut) {
-            self.machine = rebuild::<M>(&store.log, last.index)?.machine;
-        }
+        let last = self.raw.store().last();
+        self.raw.mut_store().drop_memberships_after(last.index);
+        self.rebuild_machine(last.index)?;
         self.folded = last;
         self.has_truncated = true;
-        self.rolls.retain(|snapshot| snapshot.id.index <= last.index || planted!(RollsOutliveCut));
-        self.views.retain(|pending| pending.index <= last.index || planted!(ViewsOutliveCut));
+
+        // Other entries will commit at these indexes, and must not bring old snapshots and views into force
+        // (safety rules 9 and 10).
+        let (mut last_roll, mut last_view) = (last.index, last.index);
+        if planted!(RollsOutliveCut) {
+            last_roll = Index(u64::MAX);
+        }
+        if planted!(ViewsOutliveCut) {
+            last_view = Index(u64::MAX);
+        }
+        self.rolls.retain(|snapshot| snapshot.id.index <= last_roll);
+        self.views.retain(|pending| pending.index <= last_view);
+
+        // A start queues one view for all uncommitted entries. If that one was dropped, this one takes its place.
         let view = self.machine.view();
         self.views.push_back(PendingView { index: last.index, view, bytes: 0 });
+        Ok(())
+    }
+
+    /// Folds the log again from its newest snapshot, because a machine cannot undo an entry.
+    fn rebuild_machine(&mut self, last: Index) -> Result<(), NodeError> {
+        if planted!(MachineOutlivesCut) {
+            return Ok(());
+        }
+        self.machine = rebuild::<M>(&self.raw.store().log, last)?.machine;
         Ok(())
     }
 
@@ -575,6 +731,9 @@ impl<M: Machine> Inner<M> {
             Frame::Internal { kind, .. } => (self.machine.fold(entry.id, Entry::Other), kind == FrameKind::Roll),
         };
         self.folded = entry.id;
+
+        // View and snapshot are taken now, because the machine moves on. Both wait until this entry is committed
+        // (safety rules 9 and 10).
         if let Some(view) = view {
             self.views.push_back(PendingView { index: entry.id.index, view, bytes: entry.frame.len() });
         }
@@ -591,6 +750,7 @@ impl<M: Machine> Inner<M> {
         Snapshot { id, next_offset, membership: Bytes::new(), machine: Bytes::from(machine) }
     }
 
+    /// Sends the replies whose conditions are met (safety rules 8, 19 and 20).
     fn release_replies(&mut self, outbox: &mut dyn Outbox) {
         let epoch = self.epoch();
         let raft = &self.raw.raft;
