@@ -504,6 +504,8 @@ impl SharedLog {
     /// Syncs segments and names; starts again if a truncation came in between.
     fn sync(&self) -> Result<Checkpoint, StorageError> {
         loop {
+            // The checkpoint is taken before the syncs, so that it claims nothing that is appended during them. It
+            // covers the whole log, so older segments and their names are synced too (safety rule 4).
             let (segments, checkpoint) = self.unsynced_segments();
             for (segment, end) in &segments {
                 if planted!(SegmentNotSynced) {
@@ -516,6 +518,7 @@ impl SharedLog {
                     segment.file()?.sync_data().context("sync", &segment.path)?;
                 }
             }
+
             let mut has_new_names = self.has_new_names.swap(false, Ordering::AcqRel);
             if planted!(NamesNotSynced) {
                 has_new_names = false;
@@ -523,6 +526,9 @@ impl SharedLog {
             if has_new_names {
                 self.sync_names()?;
             }
+
+            // After a truncation, the same positions may hold other bytes, which are not synced. The lock keeps the next
+            // truncation out until the segments are marked.
             let state = self.state.read();
             if state.truncations != checkpoint.truncations {
                 continue;

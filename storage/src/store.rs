@@ -20,7 +20,7 @@ use std::sync::{Arc, OnceLock};
 use highwater_protocol::ids::EntryId;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 
-use crate::disk::{Disk, Space};
+use crate::disk::{Disk, DiskFile, Space};
 use crate::error::{Context, StorageError};
 use crate::journal::record::{Boot, Change, HardState, LogChanges, LogId};
 use crate::journal::{self, Journal, LogState, ReplayedLog};
@@ -163,16 +163,23 @@ impl Store {
         create_dirs(disk.as_ref(), root, [root, &journal_dir, &logs_dir])?;
         let files = OpenFiles::new(disk, options.open_files, options.index_bytes);
         let disk = Arc::clone(files.disk());
+
         let mut replay = journal::replay(&disk, &journal_dir)?;
         // Logs are created only after the journal has its first record. Logs without any record mean that the journal
         // was lost.
         replay.all_damaged |= replay.sequence == 0;
+
+        // The logs become durable before the journal restarts, because its old records may be the only durable copy of
+        // their entries (safety rules 6 and 7).
         let unsynced = Arc::new(AtomicU64::new(0));
         let mut opening = Opening::recover_all(&files, &logs_dir, options.is_log, &unsynced, &mut replay)?;
-        let (carried, logs, unknown_dirs) = (opening.initial_journal_state()?, opening.logs, opening.unknown_dirs);
+        let carried = opening.initial_journal_state()?;
+        let (logs, unknown_dirs) = (opening.logs, opening.unknown_dirs);
+
         let space = disk.space(root).context("get the free space of", root)?;
         let file_bytes = journal_file_bytes(&options, space);
         let journal = Journal::start(Arc::clone(&disk), &journal_dir, file_bytes, &replay, &carried, lap_ids(random))?;
+
         let handles = logs.iter().map(|opened| (opened.log.id(), opened.log.handle())).collect();
         let store = Arc::new(Self {
             disk,
@@ -289,6 +296,9 @@ impl Store {
         if planted!(TakenOverInSilence) {
             log_dir::rename_received(self.disk.as_ref(), &logs, name)?;
         }
+
+        // The record comes before the rename. After a crash between the two, a start finishes the switch; without the
+        // record, it keeps the old log (safety rule 11).
         {
             // No other record about either log may come in between.
             let _one_at_a_time = self.flushing.lock();
@@ -299,15 +309,23 @@ impl Store {
             }
             self.write_journal_locked(&record)?;
         }
-        let before = before.as_ref().map(|before| self.detach(before));
-        if !planted!(TakenOverInSilence) {
-            log_dir::rename_received(self.disk.as_ref(), &logs, name)?;
-        }
-        drop(before);
+
+        let detached = before.as_ref().map(|before| self.detach(before));
+        self.rename_received(&logs, name)?;
+        drop(detached);
+
         let replayed = ReplayedLog { state, ..ReplayedLog::default() };
         let found = recovery::recover(&self.files, &logs.join(name), id, name, &replayed, false, &self.unsynced)?;
         self.logs.write().insert(id, found.log.handle());
         Ok(OpenedLog { log: found.log, hard_state, unsynced_since, damage: found.damage })
+    }
+
+    /// Gives a received log its real name, once the journal says that it replaces the old one.
+    fn rename_received(&self, logs: &Path, name: &str) -> Result<(), StorageError> {
+        if planted!(TakenOverInSilence) {
+            return Ok(());
+        }
+        log_dir::rename_received(self.disk.as_ref(), logs, name)
     }
 
     fn find_by_name(&self, name: &str) -> Option<LogHandle> {
@@ -360,6 +378,7 @@ impl Store {
     /// of deleted logs are left out: a late checkpoint would bring the log back.
     pub fn write_journal(&self, changes: &[LogChanges]) -> Result<(), StorageError> {
         let _one_at_a_time = self.flushing.lock();
+
         let counts = |changed: &&LogChanges| {
             self.logs.read().contains_key(&changed.log) || changed.changes.contains(&Change::Drop)
         };
@@ -372,11 +391,15 @@ impl Store {
 
     /// Same as [`Store::write_journal`]; the caller holds the `flushing` lock.
     fn write_journal_locked(&self, changes: &[LogChanges]) -> Result<(), StorageError> {
+        assert!(self.flushing.is_locked(), "journal records are written one at a time");
         if let Some(reason) = self.journal_failure.get() {
             return Err(StorageError::Poisoned { what: "the journal".to_owned(), reason: reason.clone() });
         }
+
         self.is_busy.store(true, Ordering::Release);
         self.write_record(changes).inspect_err(|error| drop(self.journal_failure.set(error.to_string())))?;
+
+        // A log learns of its checkpoint only once that is durable, because it then trims and compacts below it.
         for changed in changes {
             if let Some(log) = self.handle(changed.log) {
                 log.note_journalled(&changed.changes);
@@ -385,6 +408,7 @@ impl Store {
         Ok(())
     }
 
+    /// Appends a record and syncs it. The journal is not locked during the sync, so that others can read its state.
     fn write_record(&self, changes: &[LogChanges]) -> Result<(), StorageError> {
         let (sequence, file, path) = {
             let mut journal = self.journal.lock();
@@ -392,9 +416,11 @@ impl Store {
             self.full_journal_files.store(journal.full_files(), Ordering::Relaxed);
             (sequence, journal.file(), journal.path().to_owned())
         };
-        if !planted!(RecordNotSynced) {
-            file.sync_data().context("sync", &path)?;
-        }
+
+        sync_record(file.as_ref(), &path)?;
+
+        // Both only after the sync: the journal reuses files by this number (safety rule 5), and peers remember it as
+        // a mark that this directory has reached (safety rule 21).
         self.journal.lock().synced(sequence);
         self.durable_sequence.store(sequence, Ordering::Release);
         Ok(())
@@ -418,8 +444,11 @@ impl Store {
     /// Whether callers should stop accepting records: too much is unsynced, or too many journal files wait for
     /// checkpoints.
     pub fn above_unsynced_limit(&self) -> bool {
-        self.unsynced_bytes() > self.options.unsynced_limit_bytes
-            || (self.full_journal_files.load(Ordering::Relaxed) > FULL_JOURNAL_FILES && !planted!(FullFilesNotCounted))
+        let mut has_too_many_files = self.full_journal_files.load(Ordering::Relaxed) > FULL_JOURNAL_FILES;
+        if planted!(FullFilesNotCounted) {
+            has_too_many_files = false;
+        }
+        has_too_many_files || self.unsynced_bytes() > self.options.unsynced_limit_bytes
     }
 
     /// Sets how many segment files may stay open.
@@ -442,32 +471,45 @@ impl Store {
     /// logs are listed with their ids.
     pub fn maintain(&self) -> Result<Vec<(LogId, StorageError)>, StorageError> {
         self.measure_space()?;
-        let mut failed = Vec::new();
+
         let mut due = self.logs_with_much_unsynced();
-        due.extend({
-            let at_a_time = if self.files.is_crowded() { CROWDED_SYNCS } else { IDLE_SYNCS };
-            let mut idle = self.idle.lock();
-            let kept = idle.len().saturating_sub(at_a_time);
-            idle.split_off(kept)
-        });
-        let holding_up = self.journal.lock().logs_blocking_reuse();
-        due.extend(holding_up.iter().filter_map(|id| self.handle(*id)));
+        due.extend(self.next_idle_logs());
+        let blocking_reuse = self.journal.lock().logs_blocking_reuse();
+        due.extend(blocking_reuse.iter().filter_map(|id| self.handle(*id)));
         due.sort_unstable_by_key(LogHandle::id);
         due.dedup_by_key(|log| log.id());
+
+        // A journal file is freed only after newer records have replaced all that it holds: a checkpoint for each log
+        // that can be synced, and a copy of the entries for the others (safety rule 5).
+        let mut failed = Vec::new();
         self.checkpoint(&due, &mut failed)?;
-        let is_stuck = |id: &LogId| self.handle(*id).is_none() || failed.iter().any(|(log, _)| log == id);
-        holding_up.into_iter().filter(is_stuck).try_for_each(|log| self.repeat_in_journal(log))?;
+        for log in blocking_reuse {
+            if self.handle(log).is_none() || failed.iter().any(|(id, _)| *id == log) {
+                self.repeat_in_journal(log)?;
+            }
+        }
         {
             let mut journal = self.journal.lock();
             journal.recycle()?;
             self.full_journal_files.store(journal.full_files(), Ordering::Relaxed);
         }
+
         self.prepare_spare()?;
         self.repair_indexes();
+
+        // A start takes a damaged last record for a torn tail. An empty record behind it proves that it was durable.
         if !self.is_busy.swap(false, Ordering::AcqRel) && self.journal.lock().needs_proof() {
             self.write_journal(&[])?;
         }
         Ok(failed)
+    }
+
+    /// Takes the idle logs to sync in this round.
+    fn next_idle_logs(&self) -> Vec<LogHandle> {
+        let at_a_time = if self.files.is_crowded() { CROWDED_SYNCS } else { IDLE_SYNCS };
+        let mut idle = self.idle.lock();
+        let kept = idle.len().saturating_sub(at_a_time);
+        idle.split_off(kept)
     }
 
     /// Syncs every log and journals its checkpoint, so that the next start has nothing to replay. Errors are those of
@@ -572,8 +614,10 @@ impl Store {
             // directory.
             return Ok(());
         }
+
         let changes = self.journal.lock().changes_to_repeat(log)?;
         self.write_journal_locked(&[changes])?;
+        // The old files are released only now that the copy is durable (safety rule 5).
         self.journal.lock().release(log);
         Ok(())
     }
@@ -641,6 +685,14 @@ impl Store {
     pub fn journal_state(&self, id: LogId) -> Option<LogState> {
         self.journal.lock().state(id)
     }
+}
+
+/// Makes the newest journal record durable. Every acknowledgement of its entries rests on this call.
+fn sync_record(file: &dyn DiskFile, path: &Path) -> Result<(), StorageError> {
+    if planted!(RecordNotSynced) {
+        return Ok(());
+    }
+    file.sync_data().context("sync", path)
 }
 
 /// Creates the missing ones of these directories, durably.

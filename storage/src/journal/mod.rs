@@ -95,12 +95,16 @@ impl Journal {
     ) -> Result<Self, StorageError> {
         let mut old = open_existing(&disk, dir)?;
         let next_number = old.iter().map(|file| file.number + 1).max().unwrap_or(0);
+
+        // The old records stay intact until the new first record is durable, so that a crash in between can replay
+        // them again (safety rule 6).
         let current = match take_unused(&mut old, after, file_bytes)? {
             Some(unused) => unused,
             None if old.is_empty() => create_file(&disk, dir, next_number, FIRST_JOURNAL_BYTES.min(file_bytes))?,
             None => create_file(&disk, dir, next_number, 0)?,
         };
         disk.sync_dir(dir).context("sync the directory", dir)?;
+
         let lap = after.next_lap.unwrap_or_else(&mut random);
         let next_lap = random();
         let mut journal = Self {
@@ -122,6 +126,8 @@ impl Journal {
             random,
         };
         journal.write_first_record(&carried.changes)?;
+
+        // Only now does nothing in the old files count any more.
         journal.remove_oversized()?;
         journal.remove_surplus()?;
         Ok(journal)
@@ -140,9 +146,11 @@ impl Journal {
         if planted!(WrongRecordProven) {
             self.newest = logs.iter().filter_map(|log| Some((log.log, self.states.get(&log.log)?.last))).collect();
         }
+
         let (mut pieces, length) = encode(self.header(), &self.newest, logs);
         if self.position + length > self.current.length && self.position > 0 {
             self.switch_file(length, holds_entries(logs))?;
+            // The new file has another lap, and its first record has taken the sequence number.
             (pieces, _) = encode(self.header(), &self.newest, logs);
         }
         self.write(&pieces, logs)
@@ -150,6 +158,7 @@ impl Journal {
 
     /// Notes that all records up to this one are durable.
     pub fn synced(&mut self, sequence: u64) {
+        assert!(sequence < self.sequence, "record {sequence} is reported durable, but was never written");
         self.durable = self.durable.max(sequence);
     }
 
@@ -215,7 +224,12 @@ impl Journal {
         let count = self.full.iter().take_while(|file| self.logs_needing(file).is_empty()).count();
         for mut file in self.full.drain(..count) {
             file.entries.clear();
-            file.usable_after = if planted!(RecycledTooEarly) { 0 } else { self.sequence };
+            // The next record is the first to say that this file no longer counts. If the file were overwritten before
+            // that record is durable, a start would miss its records and report damage (safety rule 5).
+            file.usable_after = self.sequence;
+            if planted!(RecycledTooEarly) {
+                file.usable_after = 0;
+            }
             self.free.push(file);
         }
         self.remove_surplus()
@@ -272,10 +286,15 @@ impl Journal {
         }
     }
 
+    /// Writes an encoded record to the page cache, and returns its sequence number.
     fn write(&mut self, pieces: &[Bytes], logs: &[LogChanges]) -> Result<u64, StorageError> {
+        // Replay takes each record as proof that the one before it was durable.
+        assert_eq!(self.durable + 1, self.sequence, "a record is written before the previous one is durable");
+
         let slices: Vec<&[u8]> = pieces.iter().map(|piece| &piece[..]).collect();
         let length: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
         self.current.file.write_at(&slices, self.position).context("write", &self.current.path)?;
+
         self.current.length = self.current.length.max(self.position + length);
         self.position += length;
         self.sequence += 1;
@@ -311,59 +330,88 @@ impl Journal {
     /// Continues in another file, which begins with the state of every log. Entries must leave one free file for
     /// checkpoints.
     fn switch_file(&mut self, least: u64, is_for_entries: bool) -> Result<(), StorageError> {
+        // The first record of the next file proves that all of this one is durable.
         self.current.file.sync_data().context("sync", &self.current.path)?;
         self.durable = self.sequence - 1;
-        let is_usable = |file: &JournalFile| file.usable_after <= self.durable;
-        let fits = |file: &JournalFile| is_usable(file) && file.length >= least + self.file_bytes / 2;
-        let may_take = self.free.iter().filter(|file| is_usable(file)).count() > usize::from(is_for_entries);
-        let place = self.free.iter().position(fits).or_else(|| self.free.iter().position(is_usable));
-        let next = match place.filter(|_| may_take) {
-            Some(place) => self.free.swap_remove(place),
-            None => {
-                let number = self.next_number;
-                self.next_number += 1;
-                let made = create_file(&self.disk, &self.dir, number, 0)?;
-                if !planted!(JournalNameNotSynced) {
-                    self.disk.sync_dir(&self.dir).context("sync the directory", &self.dir)?;
-                }
-                made
-            }
+
+        let next = match self.take_free_file(least, is_for_entries) {
+            Some(file) => file,
+            None => self.create_next_file()?,
         };
+        let is_unneeded = next.entries.is_empty() && next.usable_after <= self.durable;
+        assert!(is_unneeded, "{} is reused while a start would still read it", next.path.display());
+
         let before = std::mem::replace(&mut self.current, next);
         self.full.push(before);
         self.current.length = self.current.length.max(self.file_bytes);
         self.position = 0;
+
+        // A new lap sets the new records apart from what is left in the file (safety rule 6).
         self.lap = self.next_lap;
         self.next_lap = (self.random)();
         self.write_first_record(&BTreeMap::new())
     }
 
+    /// Takes a free file that may be overwritten, preferably with room for `least` bytes and more. Entries never get
+    /// the last one: the checkpoints that free other files need it (safety rule 5).
+    fn take_free_file(&mut self, least: u64, is_for_entries: bool) -> Option<JournalFile> {
+        let is_usable = |file: &JournalFile| file.usable_after <= self.durable;
+        let usable = self.free.iter().filter(|file| is_usable(file)).count();
+        let reserved = usize::from(is_for_entries);
+        if usable <= reserved {
+            return None;
+        }
+
+        let fits = |file: &JournalFile| is_usable(file) && file.length >= least + self.file_bytes / 2;
+        let index = self.free.iter().position(fits).or_else(|| self.free.iter().position(is_usable))?;
+        Some(self.free.swap_remove(index))
+    }
+
+    /// Creates an empty file. Its name is durable on return, or a power loss could take synced records with it.
+    fn create_next_file(&mut self) -> Result<JournalFile, StorageError> {
+        let number = self.next_number;
+        self.next_number += 1;
+        let file = create_file(&self.disk, &self.dir, number, 0)?;
+
+        if planted!(JournalNameNotSynced) {
+            return Ok(file);
+        }
+        self.disk.sync_dir(&self.dir).context("sync the directory", &self.dir)?;
+        Ok(file)
+    }
+
     /// Writes the first record of a file: the state of every log, and the carried changes of some. Durable on return.
     fn write_first_record(&mut self, carried: &BTreeMap<LogId, Vec<Change>>) -> Result<(), StorageError> {
-        let states: Vec<LogChanges> = self
-            .states
-            .iter()
-            .map(|(log, state)| {
-                let mut changes = state.changes();
-                changes.extend(carried.get(log).into_iter().flatten().cloned());
-                LogChanges { log: *log, changes }
-            })
-            .collect();
+        // With every state repeated here, no older file holds the only copy of a vote or checkpoint (safety rule 5).
+        let mut states = Vec::with_capacity(self.states.len());
+        for (log, state) in &self.states {
+            let mut changes = state.changes();
+            changes.extend(carried.get(log).into_iter().flatten().cloned());
+            states.push(LogChanges { log: *log, changes });
+        }
+
         self.current.first = self.sequence;
         let (pieces, _) = encode(self.header(), &self.newest, &states);
         self.durable = self.write(&pieces, &states)?;
+
         if planted!(FirstRecordNotSynced) {
             return Ok(());
         }
         self.current.file.sync_data().context("sync", &self.current.path)
     }
 
+    /// Returns the logs with entries or truncations in a file that no checkpoint covers.
     fn logs_needing(&self, file: &JournalFile) -> Vec<LogId> {
-        let above = |(log, (truncations, index)): (&LogId, &(u64, Index))| {
-            let is_covered = self.states.get(log)?.covers(*truncations, *index) || planted!(RecycledWithoutCheckpoint);
-            (!is_covered).then_some(*log)
-        };
-        file.entries.iter().filter_map(above).collect()
+        if planted!(RecycledWithoutCheckpoint) {
+            return Vec::new();
+        }
+        let mut logs = Vec::new();
+        for (log, (truncations, index)) in &file.entries {
+            if self.states.get(log).is_some_and(|state| !state.covers(*truncations, *index)) {
+                logs.push(*log);
+            }
+        }
+        logs
     }
 }
 

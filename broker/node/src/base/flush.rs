@@ -1,7 +1,7 @@
 //! The queue of entries that are not yet durable, and the flush that makes them durable for all replicas together.
 //!
 //! At most one flush runs at a time, and new requests wait for the next. The flusher never waits for a replica's lock:
-//! it leaves the number of the durable Ready in the replica's mailbox and only tries the lock.
+//! it leaves the number of the durable Ready in the replica's mailbox and only tries the lock (safety rule 15).
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -19,8 +19,8 @@ use crate::limits::{SEGMENT_SYNC_BYTES, UNFLUSHED_BYTES};
 
 /// A replica that requested a flush.
 pub(crate) trait FlushTarget: Send + Sync {
-    /// All Readys up to this number are durable. `has_cut` says whether the journal record of a truncation is, too.
-    fn flushed(self: Arc<Self>, ready: u64, has_cut: bool, outbox: &mut dyn Outbox);
+    /// All Readys up to this number are durable. `has_truncation` says whether the record of a truncation is, too.
+    fn flushed(self: Arc<Self>, ready: u64, has_truncation: bool, outbox: &mut dyn Outbox);
     /// Syncing the segments failed, so the log can no longer be trusted.
     fn log_failed(self: Arc<Self>, error: StorageError, outbox: &mut dyn Outbox);
 }
@@ -75,6 +75,7 @@ pub(crate) struct FlushQueue {
 
 impl FlushQueue {
     pub(crate) fn push(&self, unflushed: FlushRequest) {
+        // Count first: a flush subtracts the bytes of every request that it finds.
         self.bytes.fetch_add(unflushed.bytes, Ordering::AcqRel);
         self.waiting.lock().push(unflushed);
     }
@@ -121,33 +122,55 @@ impl FlushQueue {
     /// Makes all queued changes durable. Returns `None` if there were none.
     pub(crate) fn flush(&self, store: &Store, outbox: &mut dyn Outbox) -> Result<Option<FlushReport>, Fatal> {
         let _running = self.running.lock();
+
+        // After a failed sync, the kernel may have dropped the bytes, and would report the next sync as a success.
         if let Some(reason) = self.failure.get() {
             return Err(Fatal::Journal(StorageError::Poisoned {
                 what: "the journal".to_owned(),
                 reason: reason.clone(),
             }));
         }
+
         let taken = std::mem::take(&mut *self.waiting.lock());
         if taken.is_empty() {
             return Ok(None);
         }
         let bytes = taken.iter().map(|unflushed| unflushed.bytes).sum();
         let mut report = FlushReport { writes: taken.len(), bytes, ..FlushReport::default() };
+
+        // Segments are synced before the record is written, because its checkpoints say that they are (safety rule 4).
         let mut record = Vec::new();
-        let mut durable = Vec::new();
-        for (id, group) in group_by_log(taken) {
+        let mut to_notify = Vec::new();
+        for (log, mut flush) in group_by_log(taken) {
             report.logs += 1;
-            if let Some(group) = sync_or_journal(id, group, &mut record, &mut report, outbox) {
-                durable.push(group);
+            if flush.sync_segments || flush.bytes >= SEGMENT_SYNC_BYTES {
+                // A segment's failure takes only its own replica offline.
+                if let Err(error) = flush.replace_entries_by_checkpoint() {
+                    flush.target.log_failed(error, outbox);
+                    continue;
+                }
+                report.segments_synced += 1;
             }
+
+            if !flush.changes.is_empty() {
+                record.push(LogChanges { log, changes: flush.changes });
+            }
+            to_notify.push((flush.target, flush.ready, flush.has_truncation));
         }
+
         if !record.is_empty() {
             store.write_journal(&record).map_err(|error| self.fail(error))?;
         }
+
+        // The record holds the bytes of the entries. They are freed before they stop counting.
         drop(record);
-        self.bytes.fetch_sub(bytes, Ordering::AcqRel);
-        for (target, ready, has_cut) in durable {
-            target.flushed(ready, has_cut, outbox);
+        let counted = self.bytes.fetch_sub(bytes, Ordering::AcqRel);
+        assert!(counted >= bytes, "{bytes} bytes were flushed, but only {counted} were queued");
+
+        // Only now may the replicas acknowledge: the record is durable. This holds for synced segments too, because the
+        // record has their hard states and truncations (safety rules 3 and 4).
+        for (target, ready, has_truncation) in to_notify {
+            target.flushed(ready, has_truncation, outbox);
         }
         Ok(Some(report))
     }
@@ -158,63 +181,52 @@ struct LogFlush {
     target: Arc<dyn FlushTarget>,
     log: LogHandle,
     changes: Vec<Change>,
+    /// The newest Ready that waits for this flush, or 0.
     ready: u64,
-    has_cut: bool,
+    /// A truncation waits for this flush.
+    has_truncation: bool,
     bytes: usize,
     sync_segments: bool,
 }
 
+impl LogFlush {
+    /// Syncs the segments, so that the journal needs only a checkpoint instead of the entries.
+    fn replace_entries_by_checkpoint(&mut self) -> Result<(), StorageError> {
+        let checkpoint = self.log.sync()?;
+        self.changes.retain(|change| !matches!(change, Change::Append(_)));
+
+        // A truncation that waits for this record has not happened yet. The checkpoint still includes the entries that
+        // it removes, and so has to come before it (safety rule 4).
+        let is_still_to_come =
+            |change: &Change| matches!(change, Change::Truncate(end) if end.truncations > checkpoint.truncations);
+        let position = self.changes.iter().position(is_still_to_come).unwrap_or(self.changes.len());
+        self.changes.insert(position, Change::Checkpoint(checkpoint));
+        Ok(())
+    }
+}
+
+/// Merges the requests of each log. Its changes keep their order, in which replay applies them.
 fn group_by_log(taken: Vec<FlushRequest>) -> BTreeMap<LogId, LogFlush> {
     let mut groups: BTreeMap<LogId, LogFlush> = BTreeMap::new();
     for unflushed in taken {
-        let FlushRequest { target, log, changes, waiter: wants, bytes, sync_segments } = unflushed;
+        let FlushRequest { target, log, changes, waiter, bytes, sync_segments } = unflushed;
         let group = groups.entry(log.id()).or_insert_with(|| LogFlush {
             target,
             log,
             changes: Vec::new(),
             ready: 0,
-            has_cut: false,
+            has_truncation: false,
             bytes: 0,
             sync_segments: false,
         });
         group.changes.extend(changes);
-        match wants {
+        match waiter {
             FlushWaiter::Nobody => {}
             FlushWaiter::Ready(ready) => group.ready = group.ready.max(ready),
-            FlushWaiter::Truncation => group.has_cut = true,
+            FlushWaiter::Truncation => group.has_truncation = true,
         }
         group.bytes += bytes;
         group.sync_segments |= sync_segments;
     }
     groups
-}
-
-/// Syncs the segments of a log where that is cheaper, and adds its other changes to the journal record.
-fn sync_or_journal(
-    id: LogId,
-    mut group: LogFlush,
-    record: &mut Vec<LogChanges>,
-    report: &mut FlushReport,
-    outbox: &mut dyn Outbox,
-) -> Option<(Arc<dyn FlushTarget>, u64, bool)> {
-    if group.sync_segments || group.bytes >= SEGMENT_SYNC_BYTES {
-        match group.log.sync() {
-            Ok(checkpoint) => {
-                report.segments_synced += 1;
-                group.changes.retain(|change| !matches!(change, Change::Append(_)));
-                // A truncation that waits for this record comes after the checkpoint.
-                let is_to_come = |change: &Change| matches!(change, Change::Truncate(end) if end.truncations > checkpoint.truncations);
-                let at = group.changes.iter().position(is_to_come).unwrap_or(group.changes.len());
-                group.changes.insert(at, Change::Checkpoint(checkpoint));
-            }
-            Err(error) => {
-                group.target.log_failed(error, outbox);
-                return None;
-            }
-        }
-    }
-    if !group.changes.is_empty() {
-        record.push(LogChanges { log: id, changes: group.changes });
-    }
-    Some((group.target, group.ready, group.has_cut))
 }

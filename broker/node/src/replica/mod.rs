@@ -416,9 +416,9 @@ impl<M: Machine> Inner<M> {
 }
 
 impl<M: Machine> FlushTarget for Replica<M> {
-    fn flushed(self: Arc<Self>, ready: u64, has_cut: bool, outbox: &mut dyn Outbox) {
+    fn flushed(self: Arc<Self>, ready: u64, has_truncation: bool, outbox: &mut dyn Outbox) {
         self.mailbox.put_flushed(ready);
-        if has_cut {
+        if has_truncation {
             self.mailbox.put_truncated();
         }
         self.handle_mailbox(outbox);
