@@ -39,20 +39,33 @@ fn make_all_durable(
     recovered: Vec<Result<RecoveredLog, StorageError>>,
     witness: Option<&dyn DiskFile>,
 ) -> Vec<Result<RecoveredLog, StorageError>> {
-    let good: Vec<&RecoveredLog> = recovered.iter().flatten().collect();
-    let is_synced_as_one = witness.is_some_and(|witness| {
-        let written = map_in_parallel(disk.parallel_syncs(), &good, |one| one.rewrite_tail());
-        written.iter().all(Result::is_ok) && (planted!(TailNotSynced) || witness.sync_file_system().is_ok())
-    });
-    let synced = map_in_parallel(disk.parallel_syncs(), &good, |one| {
-        if is_synced_as_one {
-            one.mark_durable();
+    let logs: Vec<&RecoveredLog> = recovered.iter().flatten().collect();
+    let is_synced = witness.is_some_and(|witness| sync_together(disk, &logs, witness));
+
+    // A failed sync of the file system does not say which log it hit. Then each log is written and synced on its own.
+    let results = map_in_parallel(disk.parallel_syncs(), &logs, |log| {
+        if is_synced {
+            log.mark_durable();
             return Ok(());
         }
-        one.make_durable()
+        log.make_durable()
     });
-    let mut synced = synced.into_iter();
-    recovered.into_iter().map(|one| one.and_then(|one| synced.next().unwrap_or(Ok(())).map(|()| one))).collect()
+
+    let mut results = results.into_iter();
+    let mut with_result = |log| results.next().expect("each recovered log has a result").map(|()| log);
+    recovered.into_iter().map(|log| log.and_then(&mut with_result)).collect()
+}
+
+/// Writes the tails of all logs again, then syncs their file system (safety rule 7). Returns whether all of it worked.
+fn sync_together(disk: &dyn Disk, logs: &[&RecoveredLog], witness: &dyn DiskFile) -> bool {
+    let written = map_in_parallel(disk.parallel_syncs(), logs, |log| log.rewrite_tail());
+    if written.iter().any(Result::is_err) {
+        return false;
+    }
+    if planted!(TailNotSynced) {
+        return true;
+    }
+    witness.sync_file_system().is_ok()
 }
 
 /// What the new journal has to begin with.
@@ -75,9 +88,17 @@ impl<'a> Opening<'a> {
         replay: &'a mut Replay,
     ) -> Result<Self, StorageError> {
         let disk = files.disk().as_ref();
-        // The journal mentions a received log only once it has replaced another.
-        let counts = |id| replay.logs.get(&id).is_some_and(|known| !known.is_dropped) || planted!(ReceivedCounts);
-        log_dir::clean_up(disk, logs_dir, is_log, counts)?;
+
+        // Interrupted transfers are finished or deleted before the logs are listed. The journal mentions a received log
+        // only once it has replaced another (safety rule 11).
+        let is_installed = |id| {
+            if planted!(ReceivedCounts) {
+                return true;
+            }
+            replay.logs.get(&id).is_some_and(|known| !known.is_dropped)
+        };
+        log_dir::clean_up(disk, logs_dir, is_log, is_installed)?;
+
         let dirs = disk.list(logs_dir).context("list", logs_dir)?.into_iter().filter(|entry| entry.is_dir);
         let (dirs, unknown_dirs): (Vec<_>, Vec<_>) = dirs.partition(|entry| is_log(&entry.name));
         let unknown_dirs = unknown_dirs.into_iter().map(|entry| entry.name).collect();
@@ -86,6 +107,7 @@ impl<'a> Opening<'a> {
             // does so.
             drop(remove_if_there(disk, &logs_dir.join(&entry.name).join(TEMPORARY_SEGMENT)));
         }
+
         let mut opening =
             Self { files, logs_dir, unsynced, replay, logs: Vec::new(), unknown_dirs, states: BTreeMap::new() };
         let (mut named, mut unnamed) = (Vec::new(), Vec::new());
@@ -95,6 +117,8 @@ impl<'a> Opening<'a> {
                 Err(error) => unnamed.push((entry.name, error)),
             }
         }
+
+        // Logs with an id come first, so that the highest id in use is known below.
         unnamed.extend(opening.open(named)?);
         for (name, error) in unnamed {
             // Use an id that the journal does not know, so that nothing done to this log affects another.
@@ -102,6 +126,8 @@ impl<'a> Opening<'a> {
             let id = LogId(opening.replay.highest_log);
             opening.add_offline(&name, id, error);
         }
+
+        // The new journal does not mention deleted logs, so their directories must not come back (safety rule 6).
         disk.sync_dir(logs_dir).context("sync the directory", logs_dir)?;
         Ok(opening)
     }
@@ -127,6 +153,7 @@ impl<'a> Opening<'a> {
                 kept.push((name, id));
             }
         }
+
         let (replay, nothing) = (&*self.replay, ReplayedLog::default());
         let recover = |(name, id): &(String, LogId)| {
             let replayed = replay.logs.get(id).unwrap_or(&nothing);
@@ -140,6 +167,9 @@ impl<'a> Opening<'a> {
         };
         let recovered = map_in_parallel(disk.parallel_syncs(), &kept, recover);
         let recovered = make_all_durable(disk, recovered, witness.as_deref());
+
+        // A log's journalled entries are dropped only if its segments are durable. Otherwise the new journal repeats
+        // them (safety rule 6).
         for ((name, id), recovered) in kept.into_iter().zip(recovered) {
             match recovered {
                 Ok(recovered) => {

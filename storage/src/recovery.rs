@@ -5,6 +5,8 @@
 //! truncated. Otherwise entries after the journal's last one are kept as long as they are contiguous and pass their
 //! CRC. Everything kept above the checkpoint is written again and synced, because the page cache may show bytes that a
 //! failed sync never stored. Damage below the durable watermark is reported, and the files stay unchanged.
+//!
+//! All that this module reads comes from the disk. So a contradiction is damage, and never a failed assertion.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -90,16 +92,25 @@ pub(crate) fn recover_unsynced(
     unsynced: &Arc<AtomicU64>,
 ) -> Result<RecoveredLog, StorageError> {
     let files = LogFiles { open_files, disk: open_files.disk(), dir };
+
+    // Replay comes first: above the checkpoint, the files may lack acknowledged entries, or hold those of another
+    // history (safety rule 1).
     files.replay(&replayed.changes)?;
     let names = files.segments()?;
-    let (state, bad) = files.read(&names, replayed)?;
+    let (state, corruption) = files.read(&names, replayed)?;
+
+    // Damage is ruled out before anything is removed. A replica that lost durable entries and took them for a torn
+    // tail would go on voting without them (safety rule 12).
     let last_durable = replayed.durable_watermark();
-    let damage =
-        damage(dir, replayed, all_damaged, last_durable, &state, bad.as_ref()).filter(|_| !planted!(DamageCut));
+    let mut damage = find_damage(dir, replayed, all_damaged, last_durable, &state, corruption.as_ref());
+    if planted!(DamageCut) {
+        damage = None;
+    }
+
     let LogState { hard_state, unsynced_since, .. } = replayed.state;
     let mut log_state = LogState { hard_state, unsynced_since, ..LogState::default() };
     if damage.is_none() {
-        if bad.is_some() {
+        if corruption.is_some() {
             files.truncate_after(&state)?;
         }
         files.remove_merged(&names, &state)?;
@@ -107,12 +118,14 @@ pub(crate) fn recover_unsynced(
         log_state.last = state.last;
         log_state.truncations = state.truncations;
     } else {
+        // The new journal keeps the old watermark, so that the next start finds the damage again.
         files.sync_damaged()?;
         log_state.checkpoint = replayed.state.checkpoint;
         log_state.truncations = replayed.state.checkpoint.truncations;
         log_state.last = last_durable;
         log_state.is_damaged = true;
     }
+
     let log = Log::new(open_files, id, dir, name, unsynced, state);
     log.shared.checkpointed_index.store(log_state.checkpoint.last.index.0, Ordering::Release);
     if let Some(damage) = &damage {
@@ -128,12 +141,21 @@ impl RecoveredLog {
         if self.damage.is_some() {
             return Ok(());
         }
+
+        // Raft takes its whole log for durable. A sync alone would skip pages that an earlier sync failed to write,
+        // so the write comes first (safety rule 7).
         self.rewrite_tail()?;
-        let segments = self.log.shared.state.read().segments.clone();
+
         // Sync even if nothing was kept: a truncation may be in the page cache only, and must not come undone.
-        let written = segments.iter().filter(|segment| segment.base_offset >= self.checkpoint.base_offset);
-        written.filter(|_| !planted!(TailNotSynced)).try_for_each(|segment| segment.sync_file())?;
+        let segments = self.log.shared.state.read().segments.clone();
+        for segment in segments.iter().filter(|segment| segment.base_offset >= self.checkpoint.base_offset) {
+            if planted!(TailNotSynced) {
+                break;
+            }
+            segment.sync_file()?;
+        }
         self.log.shared.sync_names()?;
+
         self.mark_durable();
         Ok(())
     }
@@ -146,12 +168,16 @@ impl RecoveredLog {
         }
         for segment in &self.log.shared.state.read().segments {
             let end = segment.content.read().end;
-            match segment.base_offset.cmp(&self.checkpoint.base_offset) {
-                std::cmp::Ordering::Less => {}
-                std::cmp::Ordering::Equal if planted!(AllWrittenAnew) => segment.rewrite(0, end)?,
-                std::cmp::Ordering::Equal => segment.rewrite(self.checkpoint.position.0.min(end), end)?,
-                std::cmp::Ordering::Greater => segment.rewrite(0, end)?,
+            // Bytes below the checkpoint are left alone: the journal has no copy to repair a torn write of them.
+            let mut from = match segment.base_offset.cmp(&self.checkpoint.base_offset) {
+                std::cmp::Ordering::Less => continue,
+                std::cmp::Ordering::Equal => self.checkpoint.position.0.min(end),
+                std::cmp::Ordering::Greater => 0,
+            };
+            if planted!(AllWrittenAnew) {
+                from = 0;
             }
+            segment.rewrite(from, end)?;
         }
         Ok(())
     }
@@ -170,22 +196,22 @@ impl RecoveredLog {
 }
 
 /// Checks whether durable entries are missing or were replaced by others.
-fn damage(
+fn find_damage(
     dir: &Path,
     replayed: &ReplayedLog,
     all_damaged: bool,
     last_durable: EntryId,
     state: &State,
-    bad: Option<&Corruption>,
+    corruption: Option<&Corruption>,
 ) -> Option<Damage> {
-    let good = state.last;
-    let is_other = || {
+    let last_good = state.last;
+    let has_other_term = || {
         let is_inside = state.segments.first().is_some_and(|first| first.first_index <= last_durable.index);
         is_inside && state.terms.at_index(last_durable.index) != Some(last_durable.term)
     };
-    let reason = if last_durable.index > good.index {
+    let reason = if last_durable.index > last_good.index {
         "durable entries are missing"
-    } else if is_other() {
+    } else if has_other_term() {
         "the last durable entry has another term"
     } else if replayed.state.is_damaged {
         "the journal lost a record of this log, or the log was already damaged"
@@ -194,11 +220,12 @@ fn damage(
     } else {
         return None;
     };
-    let (path, position, reason) = match bad {
-        Some(bad) => (bad.path.clone(), bad.position, format!("{reason}: {}", bad.reason)),
+
+    let (path, position, reason) = match corruption {
+        Some(first) => (first.path.clone(), first.position, format!("{reason}: {}", first.reason)),
         None => (dir.to_owned(), 0, reason.to_owned()),
     };
-    Some(Damage { path, position, reason, last_durable, last_good: good })
+    Some(Damage { path, position, reason, last_durable, last_good })
 }
 
 /// The first invalid position.
@@ -220,7 +247,7 @@ impl LogFiles<'_> {
         self.dir.join(file_name(base_offset))
     }
 
-    fn bad(&self, base_offset: Offset, position: u64, reason: impl Into<String>) -> Corruption {
+    fn corruption(&self, base_offset: Offset, position: u64, reason: impl Into<String>) -> Corruption {
         Corruption { path: self.path(base_offset), position, reason: reason.into() }
     }
 
@@ -235,34 +262,48 @@ impl LogFiles<'_> {
     fn replay(&self, changes: &PendingChanges) -> Result<(), StorageError> {
         let mut is_truncated = false;
         let mut written = BTreeMap::new();
-        let mut compared = None;
+        let mut open_segment = None;
         changes.visit(&mut |change| {
             match change {
                 Change::Append(run) => {
                     let expected = run.bytes.concat();
-                    if self.read_run(&run, expected.len(), &mut compared)? == expected {
+                    if self.read_run(&run, expected.len(), &mut open_segment)? == expected {
                         return Ok(());
                     }
+
                     if planted!(ReplayWritesFirst) {
                         self.write_run(&run, &expected)?;
                     }
-                    if !is_truncated && !planted!(ReplayKeepsTail) {
+                    if planted!(ReplayKeepsTail) {
+                        is_truncated = true;
+                    }
+
+                    // Truncate, sync, and only then write (safety rule 1). Once is enough: after that, the files hold
+                    // nothing behind what replay has written.
+                    if !is_truncated {
                         self.truncate(run.start)?;
-                        (is_truncated, compared) = (true, None);
+                        is_truncated = true;
+                        open_segment = None;
                     }
                     let file = self.write_run(&run, &expected)?;
                     written.insert(run.start.base_offset, file);
                 }
                 Change::Truncate(end) => {
                     self.truncate(end.end)?;
-                    (is_truncated, compared) = (true, None);
+                    is_truncated = true;
+                    // The truncation may have deleted that file.
+                    open_segment = None;
                 }
                 _ => {}
             }
             Ok(())
         })?;
+
         // Sync even below the checkpoint: those bytes are not rewritten later.
-        written.iter().try_for_each(|(base_offset, file)| file.sync_data().context("sync", &self.path(*base_offset)))
+        for (base_offset, file) in &written {
+            file.sync_data().context("sync", &self.path(*base_offset))?;
+        }
+        Ok(())
     }
 
     /// Reads what the files hold at the position of a run. `open` keeps the segment for the next run.
@@ -283,12 +324,14 @@ impl LogFiles<'_> {
                 }
             }
         };
+
         let mut actual = vec![0; length];
         let read = file.read_at(&mut actual, run.start.position.0).context("read", path)?;
         actual.truncate(read);
         Ok(actual)
     }
 
+    /// Writes a run to its segment, which is created if it is missing. Returns the file, which is not synced yet.
     fn write_run(&self, run: &Run, expected: &[u8]) -> Result<Arc<dyn DiskFile>, StorageError> {
         let path = self.path(run.start.base_offset);
         let file = match self.disk.open(&path, OpenMode::ReadWrite) {
@@ -302,7 +345,7 @@ impl LogFiles<'_> {
         Ok(file)
     }
 
-    /// Deletes the files of a segment.
+    /// Deletes the files of a segment. The index goes first, so that it never outlives the bytes that it describes.
     fn remove(&self, base_offset: Offset) -> Result<(), StorageError> {
         let path = self.path(base_offset);
         remove_if_there(self.disk.as_ref(), &index_path(&path))?;
@@ -310,7 +353,7 @@ impl LogFiles<'_> {
     }
 
     /// Durably removes everything after a position, newest segment first, so that it cannot reappear after the next
-    /// writes.
+    /// writes (safety rule 1).
     fn truncate(&self, position: SegmentPosition) -> Result<(), StorageError> {
         for base_offset in self.segments()?.into_iter().rev().take_while(|base| *base > position.base_offset) {
             if planted!(ReplayKeepsSegments) {
@@ -318,12 +361,17 @@ impl LogFiles<'_> {
             }
             self.remove(base_offset)?;
         }
+
+        // The index describes bytes that are about to change.
         let path = self.path(position.base_offset);
         remove_if_there(self.disk.as_ref(), &index_path(&path))?;
         if position.position.0 == 0 {
             remove_if_there(self.disk.as_ref(), &path)?;
             return self.sync_names();
         }
+
+        // The deletions are durable before the file shrinks. Otherwise a power loss could bring back the index or a
+        // later segment beside the shorter file.
         self.sync_names()?;
         match self.disk.open(&path, OpenMode::ReadWrite) {
             Ok(file) => {
@@ -348,48 +396,62 @@ impl LogFiles<'_> {
     fn read(&self, segments: &[Offset], replayed: &ReplayedLog) -> Result<(State, Option<Corruption>), StorageError> {
         let mut state = State { truncations: replayed.state.truncations, ..State::default() };
         let mut reached = None;
-        let mut bad = None;
+        let mut corruption = None;
         let snapshot = snapshots::newest(self.disk.as_ref(), self.dir)?.unwrap_or(Index(u64::MAX - 1));
         let checkpoint = replayed.state.checkpoint.end;
+
         for base_offset in segments.iter().copied() {
-            if bad.is_some() {
-                break;
-            }
+            // A crash during compaction leaves segments behind that the previous one already contains.
             let is_merged = |reached: Cursor| base_offset < reached.offset && base_offset < checkpoint.base_offset;
             if reached.is_some_and(is_merged) {
                 continue;
             }
             if reached.is_some_and(|reached: Cursor| reached.offset != base_offset) {
-                bad = Some(self.bad(base_offset, 0, "the segment does not continue the previous one"));
+                corruption = Some(self.corruption(base_offset, 0, "the segment does not continue the previous one"));
                 break;
             }
-            let (segment, stop) = self.open(base_offset, &replayed.state, reached)?;
-            if reached.is_none() && segment.first_index > snapshot.next() && !planted!(HoleNotSeen) {
-                bad =
-                    Some(self.bad(base_offset, 0, "entries between the newest snapshot and this segment are missing"));
+
+            // The machine is rebuilt from the newest snapshot, and needs every entry after it.
+            let (segment, invalid) = self.open(base_offset, &replayed.state, reached)?;
+            let mut lacks_first_entries = reached.is_none() && segment.first_index > snapshot.next();
+            if planted!(HoleNotSeen) {
+                lacks_first_entries = false;
+            }
+            if lacks_first_entries {
+                let reason = "entries between the newest snapshot and this segment are missing";
+                corruption = Some(self.corruption(base_offset, 0, reason));
                 break;
             }
-            bad = stop;
-            let behind = {
+
+            let end = {
                 let content = segment.content.read();
                 state.terms.join(&content.terms);
                 content.next_cursor()
             };
-            if behind.position == 0 {
-                bad = bad.or_else(|| Some(self.bad(base_offset, 0, "the segment is empty")));
+            if end.position == 0 {
+                corruption = invalid.or_else(|| Some(self.corruption(base_offset, 0, "the segment is empty")));
                 break;
             }
-            if let Some(before) = state.segments.last() {
-                before.content.write().is_sealed = true;
-                if before.base_offset < checkpoint.base_offset {
-                    before.write_large_index();
+
+            // A segment is sealed only now that its successor has a valid entry. Otherwise it is the active one.
+            if let Some(previous) = state.segments.last() {
+                previous.content.write().is_sealed = true;
+                if previous.base_offset < checkpoint.base_offset {
+                    previous.write_large_index();
                 }
             }
-            state.last = EntryId { index: Index(behind.index.0 - 1), term: behind.term };
-            state.next_offset = behind.offset;
+
+            state.last = EntryId { index: Index(end.index.0 - 1), term: end.term };
+            state.next_offset = end.offset;
             state.segments.push(Arc::new(segment));
-            reached = Some(Cursor { position: 0, ..behind });
+            reached = Some(Cursor { position: 0, ..end });
+
+            if invalid.is_some() {
+                corruption = invalid;
+                break;
+            }
         }
+
         match state.segments.last() {
             Some(active) => active.reopen()?,
             None => {
@@ -398,7 +460,7 @@ impl LogFiles<'_> {
                 }
             }
         }
-        Ok((state, bad))
+        Ok((state, corruption))
     }
 
     /// Reads one segment: from its index as far as possible, then only headers below the checkpoint, and complete
@@ -412,21 +474,23 @@ impl LogFiles<'_> {
         let path = self.path(base_offset);
         let file = self.disk.open(&path, OpenMode::ReadWrite).context("open", &path)?;
         let length = file.length().context("get the length of", &path)?;
+
+        // Bytes below the checkpoint were synced, and cannot be torn (safety rule 4).
         let checkpoint = state.checkpoint.end;
         let known_good = match base_offset.cmp(&checkpoint.base_offset) {
             std::cmp::Ordering::Less => u64::MAX,
             std::cmp::Ordering::Equal => checkpoint.position.0,
             std::cmp::Ordering::Greater => 0,
         };
-        let fits = |segment: &Segment| {
+
+        let continues_log = |segment: &Segment| {
             let begins = segment.content.read().terms.terms().first().copied();
             reached.is_none_or(|reached| {
                 segment.first_index == reached.index && begins.is_some_and(|begins| begins.epoch >= reached.term)
             })
         };
-        let indexed =
-            Segment::from_index(Arc::clone(self.open_files), &path, base_offset, known_good.min(length)).filter(fits);
-        let segment = match indexed {
+        let indexed = Segment::from_index(Arc::clone(self.open_files), &path, base_offset, known_good.min(length));
+        let segment = match indexed.filter(continues_log) {
             Some(segment) if segment.content.read().end == length => return Ok((segment, None)),
             Some(segment) => {
                 segment.reopen()?;
@@ -442,10 +506,13 @@ impl LogFiles<'_> {
                 Segment::new(Arc::clone(self.open_files), path, base_offset, first_index, Some(file))
             }
         };
-        let bad = self.walk(&segment, reached, length, known_good)?;
+
+        let mut corruption = self.walk(&segment, reached, length, known_good)?;
         let is_short = known_good != u64::MAX && segment.content.read().end < known_good;
-        let short = || self.bad(base_offset, length, "the file is shorter than when it was last synced");
-        Ok((segment, bad.or_else(|| is_short.then(short))))
+        if corruption.is_none() && is_short {
+            corruption = Some(self.corruption(base_offset, length, "the file is shorter than when it was last synced"));
+        }
+        Ok((segment, corruption))
     }
 
     /// Reads the remaining frames of a segment.
@@ -460,7 +527,13 @@ impl LogFiles<'_> {
             let content = segment.content.read();
             if content.end > 0 { content.next_cursor() } else { reached.unwrap_or(segment.start()) }
         };
-        let checked_from = if planted!(TailNotChecked) { u64::MAX } else { known_good };
+
+        // Above the checkpoint, a power loss may have kept a frame's header without its body. Only the CRC shows that.
+        let mut checked_from = known_good;
+        if planted!(TailNotChecked) {
+            checked_from = u64::MAX;
+        }
+
         let walked = segment.walk(start, length, checked_from, &mut |found, _| {
             let mut content = segment.content.write();
             content.add_frame(found.position, found.total, found.id, &found.frame);
@@ -505,16 +578,19 @@ impl LogFiles<'_> {
     /// Deletes segments that compaction has merged into the one before them. Once that one is trimmed, they would look
     /// like part of the log.
     fn remove_merged(&self, segments: &[Offset], state: &State) -> Result<(), StorageError> {
+        if planted!(MergedStay) {
+            return Ok(());
+        }
         for base_offset in segments.iter().copied() {
             let is_part = state.segments.binary_search_by_key(&base_offset, |segment| segment.base_offset).is_ok();
-            if !is_part && !planted!(MergedStay) {
+            if !is_part {
                 self.remove(base_offset)?;
             }
         }
         Ok(())
     }
 
-    /// Syncs a damaged log without changing it. What replay has written must outlive the old journal.
+    /// Syncs a damaged log without changing it. What replay has written must outlive the old journal (safety rule 6).
     fn sync_damaged(&self) -> Result<(), StorageError> {
         for base_offset in self.segments()? {
             let path = self.path(base_offset);

@@ -76,10 +76,11 @@ pub fn replay(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Replay, StorageError> 
             files.push(scan(disk.as_ref(), &dir.join(&entry.name), &mut |_, _| {})?);
         }
     }
-    if let Some((file, last)) = records_in_order(&files, u64::MAX).last()
-        && !planted!(NewestRecordNotWrittenAnew)
-    {
-        rewrite_record(disk, file, last)?;
+
+    // Only the newest record can be unsynced, since each record proves the one before it. If recovery acted on it and
+    // a power loss then took it back, the segments would contradict the journal (safety rules 4 and 6).
+    if let Some((file, newest)) = records_in_order(&files, u64::MAX).last() {
+        rewrite_record(disk, file, newest)?;
     }
     combine(&files)
 }
@@ -95,35 +96,54 @@ pub(crate) fn combine(files: &[ScannedFile]) -> Result<Replay, StorageError> {
         highest_log: newest.newest_log,
         ..Replay::default()
     };
+
+    // Records of the next lap are newer than the "newest" one. So their file has lost its first record, and with it an
+    // unknown number of others (safety rule 6).
     for file in files {
-        if has_record_of(file, newest.next_lap)? && !planted!(NextLapNotSearched) {
+        let mut lacks_first_record = has_record_of(file, newest.next_lap)?;
+        if planted!(NextLapNotSearched) {
+            lacks_first_record = false;
+        }
+        if lacks_first_record {
             replay.all_damaged = true;
             replay.gaps.push(MissingRecords { path: file.file.path.clone(), position: 0, count: None });
         }
     }
-    let needed_from = if planted!(VoidRecordsCount) { 1 } else { newest.needed_from };
+
     // If a first record is bad, its file may have held records that count.
     if !replay.all_damaged {
         let is_unused = |file: &&ScannedFile| file.newest.is_none_or(|last| last.sequence < newest.needed_from);
         replay.unused_files = files.iter().filter(is_unused).map(|file| file.file.path.clone()).collect();
     }
+
+    // Older records were replaced by newer ones, and gaps among them mean nothing (safety rules 5 and 6).
+    let mut needed_from = newest.needed_from;
+    if planted!(VoidRecordsCount) {
+        needed_from = 1;
+    }
+
     let mut expected = needed_from;
-    let mut before = None;
+    let mut end_of_previous = None;
     let mut window = None;
     for (file, place) in records_in_order(files, needed_from) {
         if place.sequence >= needed_from {
-            let missing = if planted!(GapsNotSeen) { 0 } else { place.sequence.saturating_sub(expected) };
+            // A record before a valid one was durable, so a gap is damage and no torn tail (safety rule 6).
+            let mut missing = place.sequence.saturating_sub(expected);
+            if planted!(GapsNotSeen) {
+                missing = 0;
+            }
             if missing > 0 {
-                let (path, position) = before.unwrap_or((&file.path, 0));
+                let (path, position) = end_of_previous.unwrap_or((&file.path, 0));
                 replay.gaps.push(MissingRecords { path: path.clone(), position, count: Some(missing) });
             }
+            // This record lists the logs of the one before it, but of no earlier one.
             replay.all_damaged |= missing > 1;
             expected = place.sequence.saturating_add(1);
 
             window.take_if(|window: &mut Window<'_>| !Arc::ptr_eq(window.file, file));
             replay.add_record(window.get_or_insert_with(|| Window::new(file)), place, missing == 1)?;
         }
-        before = Some((&file.path, place.position + place.length));
+        end_of_previous = Some((&file.path, place.position + place.length));
     }
     Ok(replay)
 }
@@ -179,6 +199,9 @@ impl Replay {
         let (file, position) = (window.file, place.position);
         let read = window.record(position, None)?.filter(|(record, _)| record.header.sequence == place.sequence);
         let (DecodedRecord { proven, logs, places, .. }, bytes) = read.ok_or_else(|| file.changed(position))?;
+
+        // The proof is about the previous record. So it comes before this record's truncations, which may lower the
+        // watermark again.
         for (log, last) in proven {
             let known = self.logs.entry(log).or_default();
             known.watermark = last;
@@ -232,9 +255,12 @@ impl ReplayedLog {
             }
             Change::Checkpoint(checkpoint) => {
                 self.watermark = self.state.last.min(self.watermark.max(checkpoint.last));
-                if !planted!(SyncIsNoCheckpoint) {
-                    self.changes.cover(checkpoint);
+                if planted!(SyncIsNoCheckpoint) {
+                    return true;
                 }
+                // Replay starts behind the checkpoint. Older entries could overwrite the only copy of the synced ones
+                // (safety rule 4).
+                self.changes.cover(checkpoint);
             }
             Change::DurableWatermark(id) => self.watermark = *id,
             Change::Reset => self.changes.clear(),
@@ -245,7 +271,11 @@ impl ReplayedLog {
     }
 }
 
+/// Writes a record again and syncs it. A sync alone would skip pages that an earlier sync failed to write.
 fn rewrite_record(disk: &Arc<dyn Disk>, read_from: &OpenFile, place: &RecordPlace) -> Result<(), StorageError> {
+    if planted!(NewestRecordNotWrittenAnew) {
+        return Ok(());
+    }
     let path = &read_from.path;
     let file = disk.open(path, OpenMode::ReadWrite).context("open", path)?;
     let bytes = read_from.read(place.position, usize::try_from(place.length).unwrap_or_default())?;
