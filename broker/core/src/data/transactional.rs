@@ -66,12 +66,15 @@ impl DataMachine {
             out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::MarkerWritten));
             return;
         };
+
         self.producers.note_active(marker.ends.id, at.now);
         out.append = Some(Append::Batch(batch));
         out.replies.push((token, Until::Committed(Wait::NewEntry), Reply::MarkerWritten));
+
         if planted!(MarkerLeavesQueue) {
             return;
         }
+        // A batch that still waits would otherwise join the producer's next transaction (transaction rule 8).
         for waiting in self.verifications.end(marker.ends) {
             let code = if waiting.adds { ErrorCode::InvalidProducerEpoch } else { ErrorCode::InvalidTxnState };
             let message = format!("the transaction of producer {} has ended", marker.ends.id);

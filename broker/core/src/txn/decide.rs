@@ -1,7 +1,7 @@
 //! What a request of a client means for the state of its transactional id.
 //!
 //! A decision looks only at the replicated state, and results in at most one record. So nothing can come between its parts:
-//! fence, new epoch and end of a transaction are the same record.
+//! fence, new epoch and end of a transaction are the same record (transaction rule 1).
 
 use std::sync::Arc;
 
@@ -71,7 +71,7 @@ impl TxnMachine {
     }
 
     /// InitProducerId. A transaction that is still open is aborted first, and the epoch that its marker takes is given to
-    /// nobody: the aborted producer could take it for the answer to its own EndTxn.
+    /// nobody: the aborted producer could take it for the answer to its own EndTxn (transaction rule 5).
     fn init(
         &self,
         at: &LeaderContext<'_>,
@@ -83,18 +83,19 @@ impl TxnMachine {
         let Some(known) = self.transactions.get(&**id) else {
             let Some(new_id) = unused_id else { return Verdict::Reply(Reply::NeedsProducerId) };
             let producer = ProducerIdAndEpoch { id: new_id, epoch: 0 };
-            return Verdict::Change(
-                Arc::clone(id),
-                Transaction::new(producer, timeout_ms, at.wall),
-                Reply::Producer(producer),
-            );
+            let new = Transaction::new(producer, timeout_ms, at.wall);
+            return Verdict::Change(Arc::clone(id), new, Reply::Producer(producer));
         };
+
+        // A zombie is rejected before it can abort the transaction of its successor.
         let is_current = named == Some(known.announced());
         let is_last = named.is_some() && named == known.last;
         if named.is_some() && !is_current && !is_last {
             return rejected(ErrorCode::ProducerFenced);
         }
+
         match known.phase {
+            // A new instance must not read before the last commit of the old one is readable (transaction rule 6).
             Phase::Prepared(_) => return Verdict::Wait(Arc::clone(id)),
             Phase::Ongoing => {
                 // Only the producer itself knows its id and epoch, and may go on with it.
@@ -105,17 +106,25 @@ impl TxnMachine {
                 }
                 return Verdict::ChangeAndWait(Arc::clone(id), Transaction { last, ..fenced });
             }
-            // The answer to the same request was lost.
+            // The answer to the same request was lost (transaction rule 5).
             Phase::Empty if is_last => return Verdict::Reply(Reply::Producer(known.producer)),
-            _ if planted!(InitRepeatsEnd) && is_last => return Verdict::Reply(Reply::Producer(known.producer)),
             Phase::Empty | Phase::Complete(_) => {}
         }
-        let producer = match unused_id {
-            _ if !known.is_used_up() => ProducerIdAndEpoch { epoch: known.producer.epoch + 1, ..known.producer },
-            _ if planted!(LastEpochGivenOut) => ProducerIdAndEpoch { epoch: i16::MAX, ..known.producer },
-            Some(new_id) => ProducerIdAndEpoch { id: new_id, epoch: 0 },
-            None => return Verdict::Reply(Reply::NeedsProducerId),
+        if planted!(InitRepeatsEnd) && is_last {
+            return Verdict::Reply(Reply::Producer(known.producer));
+        }
+
+        // No client gets the last epoch, so that one is left to fence it with (transaction rule 5).
+        let mut producer = if known.is_used_up() {
+            unused_id.map(|id| ProducerIdAndEpoch { id, epoch: 0 })
+        } else {
+            Some(ProducerIdAndEpoch { epoch: known.producer.epoch + 1, ..known.producer })
         };
+        if planted!(LastEpochGivenOut) && known.is_used_up() {
+            producer = Some(ProducerIdAndEpoch { epoch: i16::MAX, ..known.producer });
+        }
+        let Some(producer) = producer else { return Verdict::Reply(Reply::NeedsProducerId) };
+
         let new = Transaction { last: named, ..Transaction::new(producer, timeout_ms, at.wall) };
         Verdict::Change(Arc::clone(id), new, Reply::Producer(producer))
     }
@@ -130,23 +139,34 @@ impl TxnMachine {
         renews_epoch: bool,
     ) -> Verdict {
         let Some(known) = self.transactions.get(&**id) else { return rejected(ErrorCode::InvalidProducerIdMapping) };
-        // This comes before the checks of the producer, which may not be in force yet.
+
+        // The next transaction waits for the markers of the last one (transaction rule 6). This comes before the check
+        // of the producer, which may not be in force yet.
         if matches!(known.phase, Phase::Prepared(_)) {
             return Verdict::Wait(Arc::clone(id));
         }
         if let Err(code) = check(known, producer) {
             return rejected(code);
         }
-        let is_new =
-            |partition: &&ListedPartition| !known.partitions.contains_key(&(partition.topic_id, partition.partition));
+
+        // Topics are compared by id: a new topic of the same name needs a marker of its own (transaction rule 16).
         let is_open = known.phase == Phase::Ongoing;
-        let new: Vec<&ListedPartition> = partitions.iter().filter(|one| !is_open || is_new(one)).collect();
-        let has_name = |one: &&ListedPartition| {
-            known.partitions.values().any(|old| old.topic == one.topic && old.partition == one.partition)
-        };
-        if is_open && (new.is_empty() || planted!(TopicsMatchedByName) && new.iter().all(has_name)) {
+        let mut added: Vec<&ListedPartition> = partitions.iter().collect();
+        if is_open {
+            added.retain(|listed| !known.partitions.contains_key(&(listed.topic_id, listed.partition)));
+        }
+        if planted!(TopicsMatchedByName) && is_open {
+            let has_name = |new: &&ListedPartition| {
+                known.partitions.values().any(|old| old.topic == new.topic && old.partition == new.partition)
+            };
+            if added.iter().all(has_name) {
+                added.clear();
+            }
+        }
+        if is_open && added.is_empty() {
             return Verdict::Reply(Reply::Verified(known.began.into()));
         }
+
         let mut state = if is_open {
             known.clone()
         } else {
@@ -160,16 +180,22 @@ impl TxnMachine {
             }
         };
         state.changed = at.wall;
-        state.partitions.extend(new.into_iter().map(|one| ((one.topic_id, one.partition), one.clone())));
+        for listed in added {
+            state.partitions.insert((listed.topic_id, listed.partition), listed.clone());
+        }
+        // The whole state has to fit into one entry (transaction rule 21).
         if state.partitions.len() > MAX_PARTITIONS {
             return rejected(ErrorCode::PolicyViolation);
         }
+
+        // By this entry, a partition tells whether the transaction began after its last marker (transaction rule 8).
         let entry = EntryId { index: at.folded.index.next(), term: at.epoch };
         let began = if is_open { known.began } else { entry };
         Verdict::Change(Arc::clone(id), state, Reply::Verified(began.into()))
     }
 
-    /// Checks for a partition's leader that the client has added the partition.
+    /// Checks for a partition's leader that the client has added the partition, so that it will get a marker
+    /// (transaction rule 7).
     fn verify(&self, id: &str, producer: ProducerIdAndEpoch, partition: &(Uuid, i32)) -> Reply {
         let code = match self.transactions.get(id) {
             None => ErrorCode::InvalidProducerIdMapping,
@@ -224,6 +250,7 @@ fn end_with_same_epoch(
     {
         return ended;
     }
+
     if let Err(code) = check(known, producer) {
         return rejected(code);
     }
@@ -232,6 +259,7 @@ fn end_with_same_epoch(
             let new = known.prepare(result, false, None, now);
             Verdict::Change(Arc::clone(id), new, Reply::Ended(producer))
         }
+        // A repeated request gets the first answer (transaction rule 5).
         Phase::Prepared(decided) | Phase::Complete(decided) if decided == result => ended,
         _ => rejected(ErrorCode::InvalidTxnState),
     }
@@ -246,6 +274,8 @@ fn end_with_new_epoch(
     unused_id: Option<i64>,
     now: Timestamp,
 ) -> Verdict {
+    // A repeated request names the epoch before the current one. So it is recognized before the check below would fence
+    // it, and gets the first answer (transaction rule 5).
     if known.last == Some(producer) {
         return match known.phase {
             Phase::Prepared(decided) | Phase::Complete(decided) if decided == result => {
@@ -257,21 +287,32 @@ fn end_with_new_epoch(
             Phase::Empty | Phase::Ongoing => rejected(ErrorCode::ProducerFenced),
         };
     }
+
+    // This ends the next transaction, which waits for the markers of the last one (transaction rule 6).
     if matches!(known.phase, Phase::Prepared(_)) && producer == known.announced() {
         return Verdict::Wait(Arc::clone(id));
     }
     if let Err(code) = check(known, producer) {
         return rejected(code);
     }
-    let next = match unused_id {
-        _ if !known.is_used_up() => None,
-        None => return Verdict::Reply(Reply::NeedsProducerId),
-        next => next,
-    };
+
+    // The producer id that takes over is in the same record as the result, so that the next coordinator can repeat the
+    // answer (transaction rule 5).
+    let mut next = None;
+    if known.is_used_up() {
+        let Some(unused_id) = unused_id else { return Verdict::Reply(Reply::NeedsProducerId) };
+        next = Some(unused_id);
+    }
+
     // Without an open transaction, its end is empty: no partition gets a marker.
-    let new = known.prepare(result, !planted!(EndKeepsEpoch), next, now);
-    let reply = Reply::Ended(new.announced());
-    Verdict::Change(Arc::clone(id), new, reply)
+    let mut new = known.prepare(result, true, next, now);
+    if planted!(EndKeepsEpoch) {
+        new = known.prepare(result, false, next, now);
+    }
+
+    let announced = new.announced();
+    assert!(announced.epoch < i16::MAX, "transactional id {id} would get the epoch that is kept for a fence");
+    Verdict::Change(Arc::clone(id), new, Reply::Ended(announced))
 }
 
 /// Repeats the answer to an EndTxn. If the server has ended the transaction and used the last epoch for that, the producer
@@ -291,7 +332,12 @@ impl Transaction {
     /// Aborts the open transaction because it took too long. A client that gets a new epoch with every transaction can go on
     /// after that; others are fenced.
     pub(super) fn abort_by_server(&self, now: Timestamp) -> Self {
-        let aborted = self.prepare(Marker::Abort, !planted!(TimeoutKeepsEpoch), None, now);
+        // The epoch always rises. Otherwise the producer could miss the abort, and commit the second half of its
+        // transaction (transaction rule 1).
+        let mut aborted = self.prepare(Marker::Abort, true, None, now);
+        if planted!(TimeoutKeepsEpoch) {
+            aborted = self.prepare(Marker::Abort, false, None, now);
+        }
         Self { last: aborted.last.filter(|_| self.renews_epoch), ..aborted }
     }
 }

@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_protocol::coordinator_record::{Key, TransactionLogKey, kind};
+use highwater_protocol::coordinator_record::{Key, TransactionLogKey, TransactionLogValue, kind};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset};
 use prost::Message;
@@ -77,6 +77,8 @@ impl Machine for TxnMachine {
         match request {
             Request::MarkersWritten { id, decision, partitions } => {
                 out.replies.push((token, Until::Appended(Wait::LastFolded), Reply::Noted));
+
+                // A late answer about an earlier decision says nothing about the current one (transaction rule 3).
                 let is_current =
                     |known: &Transaction| known.decision() == decision && matches!(known.phase, Phase::Prepared(_));
                 if self.transactions.get(&*id).is_some_and(is_current) {
@@ -97,17 +99,23 @@ impl Machine for TxnMachine {
             let reply = Reply::Rejected(ErrorCode::ConcurrentTransactions);
             out.replies.push((waiting.token, Until::Committed(Wait::LastFolded), reply));
         }
+
+        // Each call appends at most one entry, and the node calls again while more is due. Completions come first,
+        // because the waiting requests depend on them (transaction rule 6).
         self.complete_transactions(at, out);
         while out.append.is_none()
             && let Some(waiting) = self.soft.next_ready_request(&self.transactions)
         {
             self.decide_or_wait(at, waiting, out);
         }
+
+        // The timeout is checked in the step that aborts, so that no commit can come in between (transaction rule 1).
         while out.append.is_none()
             && let Some(id) = self.soft.next_timeout(at.now)
         {
             self.abort_timed_out(at, &id, out);
         }
+
         for id in self.soft.due_markers(at.now) {
             self.send_markers(at, &id, Wait::LastFolded, out);
         }
@@ -118,26 +126,24 @@ impl Machine for TxnMachine {
 
     fn elected(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
         self.deposed();
+        // This leader does not know the producers' last connections, so it trusts only new ones (transaction rule 19).
         self.soft.connections = Connections::since(at.now);
         self.soft.next_expiry = Some(at.now.after_ms(EXPIRY_CHECK_MS));
+
         let mut prepared = Vec::new();
         for (id, known) in &self.transactions {
             match known.phase {
-                Phase::Ongoing => {
-                    // The clock of the last coordinator may be hours ahead of this one.
-                    let began = known
-                        .started
-                        .filter(|started| *started <= at.wall || planted!(TimeoutFollowsClock))
-                        .unwrap_or(at.wall);
-                    let left = i64::from(known.timeout_ms).saturating_sub(at.wall.0.saturating_sub(began.0));
-                    let left = u64::try_from(left).unwrap_or(0).max(MIN_TIMEOUT_MS);
-                    self.soft.timeouts.set(id, Some(at.now.after_ms(left)));
-                }
+                Phase::Ongoing => self.soft.timeouts.set(id, Some(inherited_timeout(known, at))),
                 Phase::Prepared(_) => prepared.push(id.clone()),
                 Phase::Empty | Phase::Complete(_) => {}
             }
         }
-        for id in prepared.iter().filter(|_| !planted!(MarkersNotSentAgain)) {
+
+        if planted!(MarkersNotSentAgain) {
+            return;
+        }
+        // The log does not say which markers have arrived, so all of them leave again (transaction rule 2).
+        for id in &prepared {
             self.send_markers(at, id, Wait::LastFolded, out);
         }
     }
@@ -215,7 +221,9 @@ impl TxnMachine {
     fn decide_or_wait(&mut self, at: &LeaderContext<'_>, waiting: WaitingRequest, out: &mut Outcome<Reply>) {
         let token = waiting.token;
         match self.verdict(at, &waiting.request) {
+            // The state behind this reply may not be committed yet, even if it is a rejection (safety rule 8).
             Verdict::Reply(reply) => out.replies.push((token, Until::Committed(Wait::LastFolded), reply)),
+            // A delayed request must not change the producer's next transaction (transaction rule 19).
             Verdict::Change(id, ..) if self.may_be_delayed(&id, &waiting) => {
                 out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::OutdatedConnection));
             }
@@ -239,27 +247,39 @@ impl TxnMachine {
 
     /// Whether a request may belong to an earlier transaction of the same epoch.
     fn may_be_delayed(&self, id: &str, waiting: &WaitingRequest) -> bool {
-        matches!(waiting.request, Request::Add { renews_epoch: false, .. } | Request::End { renews_epoch: false, .. })
-            && waiting.connection.is_some_and(|connection| self.soft.connections.is_outdated(id, connection))
-            && !planted!(OldConnectionCounts)
+        if planted!(OldConnectionCounts) {
+            return false;
+        }
+        let keeps_epoch = matches!(
+            waiting.request,
+            Request::Add { renews_epoch: false, .. } | Request::End { renews_epoch: false, .. }
+        );
+        keeps_epoch && waiting.connection.is_some_and(|connection| self.soft.connections.is_outdated(id, connection))
     }
 
     /// Records the new state of an id, and starts what follows from it.
     fn change(&mut self, at: &LeaderContext<'_>, id: &str, new: &Transaction, out: &mut Outcome<Reply>) {
+        // The map keeps the old state until the new entry is folded.
+        let old_phase = self.transactions.get(id).map(|known| known.phase);
+        let was_prepared = matches!(old_phase, Some(Phase::Prepared(_)));
+
+        // Neither a transaction nor a producer begins before the last markers have arrived (transaction rule 6).
+        let begins = matches!(new.phase, Phase::Empty | Phase::Ongoing);
+        assert!(!(was_prepared && begins), "transactional id {id} becomes {:?} while markers are missing", new.phase);
+
         self.append(at, vec![new.to_change(id)], out);
+
         match new.phase {
+            // Adding a partition does not extend the timeout.
+            Phase::Ongoing if old_phase == Some(Phase::Ongoing) => {}
             Phase::Ongoing => {
-                let is_new = self.transactions.get(id).is_none_or(|known| known.phase != Phase::Ongoing);
-                if is_new {
-                    let timeout_ms = u64::try_from(new.timeout_ms).unwrap_or(0);
-                    self.soft.timeouts.set(id, Some(at.now.after_ms(timeout_ms)));
-                }
+                let timeout_ms = u64::try_from(new.timeout_ms).unwrap_or(0);
+                self.soft.timeouts.set(id, Some(at.now.after_ms(timeout_ms)));
             }
             Phase::Prepared(_) => {
                 self.soft.timeouts.set(id, None);
-                let was_prepared =
-                    self.transactions.get(id).is_some_and(|known| matches!(known.phase, Phase::Prepared(_)));
                 if !was_prepared {
+                    // The new entry is the decision, and gives the markers their number (transaction rule 3).
                     let decided = EntryId { index: at.folded.index.next(), term: at.epoch };
                     self.send(at, id, &Transaction { decided, ..new.clone() }, Wait::NewEntry, out);
                 }
@@ -268,7 +288,10 @@ impl TxnMachine {
         }
     }
 
+    /// Makes these records the entry of the current decision.
     fn append(&self, at: &LeaderContext<'_>, changes: Vec<Change>, out: &mut Outcome<Reply>) {
+        // A second entry would replace the first, whose replies and markers would still leave (transaction rule 1).
+        assert!(out.append.is_none(), "one decision is one entry");
         out.append = Some(Append::Batch(records::batch(changes, None, self.next_offset, at.epoch, at.wall)));
     }
 
@@ -281,9 +304,23 @@ impl TxnMachine {
         }
     }
 
+    /// Same as [`Self::send_markers`], for a state that may not be folded yet. `wait` must include its entry.
     fn send(&mut self, at: &LeaderContext<'_>, id: &str, known: &Transaction, wait: Wait, out: &mut Outcome<Reply>) {
-        let Phase::Prepared(result) = known.phase else { return };
+        let Phase::Prepared(result) = known.phase else {
+            unreachable!("markers are sent for transactional id {id}, whose result is not decided");
+        };
         self.soft.resend.set(id, Some(at.now.after_ms(RESEND_MS)));
+
+        let mut partitions = Vec::new();
+        for (partition, listed) in &known.partitions {
+            if !self.soft.has_marker(id, partition) {
+                partitions.push(listed.clone());
+            }
+        }
+        if partitions.is_empty() {
+            return;
+        }
+
         let marker = WriteMarker {
             ends: ProducerIdAndEpoch { epoch: known.ended_epoch, ..known.producer },
             epoch: known.producer.epoch,
@@ -291,13 +328,8 @@ impl TxnMachine {
             decision: known.decision(),
             coordinator_epoch: at.epoch.0,
         };
-        let is_missing = |partition: &(uuid::Uuid, i32)| !self.soft.has_marker(id, partition);
-        let partitions = known.partitions.iter().filter(|(partition, _)| is_missing(partition));
-        let partitions: Vec<_> = partitions.map(|(_, listed)| listed.clone()).collect();
-        if partitions.is_empty() {
-            return;
-        }
         let effect = WriteMarkers { transactional_id: Arc::from(id), marker, partitions };
+        // No marker leaves before the decision is committed: a successor could decide otherwise (transaction rule 2).
         out.effects.push((Until::Committed(wait), Effect::WriteMarkers(effect)));
     }
 
@@ -306,11 +338,12 @@ impl TxnMachine {
         if out.append.is_some() {
             return;
         }
+
         let mut changes = Vec::new();
         for id in self.soft.with_all_markers(&self.transactions, MAX_RECORDS) {
-            if let Some(known) = self.transactions.get(&id) {
-                changes.push(known.complete(at.wall).to_change(&id));
-            }
+            let known = self.transactions.get(&id).expect("an id with all its markers has a prepared transaction");
+            changes.push(known.complete(at.wall).to_change(&id));
+            // These confirmations must not count for the id's next transaction.
             self.soft.forget_markers(&id);
         }
         if !changes.is_empty() {
@@ -333,25 +366,40 @@ impl TxnMachine {
 
     /// Forgets ids that were not used for `transactional.id.expiration.ms`.
     fn forget_unused(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
-        let longest = at.cluster.transaction_config.id_expiration_ms;
-        let is_unused = |known: &Transaction| {
-            matches!(known.phase, Phase::Empty | Phase::Complete(_))
-                && at.wall.0.saturating_sub(known.changed.0) >= longest
-        };
-        let unused = self.transactions.iter().filter(|(_, known)| is_unused(known)).take(MAX_RECORDS);
-        let tombstone = |(id, _): (&String, &Transaction)| {
-            Change::new::<_, highwater_protocol::coordinator_record::TransactionLogValue>(
-                &TransactionLogKey { transactional_id: id.clone() },
-                None,
-            )
-        };
-        let tombstones: Vec<Change> = unused.map(tombstone).collect();
+        let expiration_ms = at.cluster.transaction_config.id_expiration_ms;
+        let mut tombstones = Vec::new();
+        for (id, known) in &self.transactions {
+            // An id with an unfinished transaction stays, or its partitions would never get their markers.
+            let is_finished = matches!(known.phase, Phase::Empty | Phase::Complete(_));
+            if is_finished && at.wall.0.saturating_sub(known.changed.0) >= expiration_ms {
+                let key = TransactionLogKey { transactional_id: id.clone() };
+                tombstones.push(Change::new::<_, TransactionLogValue>(&key, None));
+            }
+            if tombstones.len() == MAX_RECORDS {
+                break;
+            }
+        }
+
         let pause_ms = if tombstones.len() == MAX_RECORDS { 0 } else { EXPIRY_CHECK_MS };
         self.soft.next_expiry = Some(at.now.after_ms(pause_ms));
         if !tombstones.is_empty() {
             self.append(at, tombstones, out);
         }
     }
+}
+
+/// Returns when a new coordinator aborts a transaction that it finds open.
+fn inherited_timeout(transaction: &Transaction, at: &LeaderContext<'_>) -> Monotonic {
+    // The clock of the last coordinator may be hours ahead of this one, and must not extend the timeout
+    // (transaction rule 1).
+    let started = transaction.started.unwrap_or(at.wall);
+    let mut elapsed_ms = at.wall.0.saturating_sub(started.0).max(0);
+    if planted!(TimeoutFollowsClock) {
+        elapsed_ms = at.wall.0.saturating_sub(started.0);
+    }
+
+    let left_ms = i64::from(transaction.timeout_ms).saturating_sub(elapsed_ms);
+    at.now.after_ms(u64::try_from(left_ms).unwrap_or(0).max(MIN_TIMEOUT_MS))
 }
 
 /// A snapshot. Fields may be added, but never changed or removed.

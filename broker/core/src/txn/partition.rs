@@ -95,15 +95,24 @@ impl Transactions {
         log_start: Offset,
         next_offset: Offset,
     ) -> Option<BytesMut> {
-        if marker.decision <= self.decision(marker.ends.id) && !planted!(RepeatedMarkerCounts) {
+        // A late copy of a marker must not end the producer's next transaction (transaction rule 3).
+        let mut is_repeated = marker.decision <= self.decision(marker.ends.id);
+        if planted!(RepeatedMarkerCounts) {
+            is_repeated = false;
+        }
+        if is_repeated {
             return None;
         }
-        if planted!(EmptyMarkerSkipped) && !self.has_open(marker.ends.id)
-            || planted!(CoordinatorEpochDecides)
-                && self.iter().any(|(_, known)| known.coordinator_epoch > marker.coordinator_epoch)
+
+        if planted!(EmptyMarkerSkipped) && !self.has_open(marker.ends.id) {
+            return None;
+        }
+        if planted!(CoordinatorEpochDecides)
+            && self.iter().any(|(_, known)| known.coordinator_epoch > marker.coordinator_epoch)
         {
             return None;
         }
+        // Even without records here, the marker keeps a late batch from opening the transaction (transaction rule 4).
         Some(self.build_marker(marker, at, log_start, next_offset))
     }
 
@@ -131,9 +140,18 @@ impl Transactions {
         next_offset: Offset,
     ) -> Option<BytesMut> {
         let known = self.get(hanging.producer.id)?;
-        let is_unchanged = hanging.term == at.epoch
+
+        // The coordinators' answers are about the log as it was when they were asked (transaction rule 17).
+        let mut is_unchanged = hanging.term == at.epoch
             && known.first_offset == Some(hanging.first_offset)
             && known.last_offset.is_none_or(|last| last < hanging.log_end);
+        if planted!(HangingNotCheckedAgain) {
+            is_unchanged = true;
+        }
+        if !is_unchanged {
+            return None;
+        }
+
         let marker = WriteMarker {
             ends: hanging.producer,
             epoch: known.epoch,
@@ -141,8 +159,7 @@ impl Transactions {
             decision: known.decision,
             coordinator_epoch: known.coordinator_epoch,
         };
-        (is_unchanged || planted!(HangingNotCheckedAgain))
-            .then(|| self.build_marker(&marker, at, log_start, next_offset))
+        Some(self.build_marker(&marker, at, log_start, next_offset))
     }
 
     fn build_marker(
@@ -156,6 +173,9 @@ impl Transactions {
         let first_offset = open.and_then(|known| known.first_offset);
         let timestamp = open.map(|known| known.timestamp).filter(|timestamp| *timestamp >= 0);
         let last_stable_offset = self.last_stable_offset_without(marker.ends.id, log_start, Offset(next_offset.0 + 1));
+
+        // The marker says which transaction it ends, so that the index of aborted transactions can be rebuilt from the
+        // log alone (transaction rule 12).
         let record = TransactionMarker {
             producer_id: marker.ends.id,
             producer_epoch: marker.epoch,
@@ -227,9 +247,12 @@ impl Transactions {
         }
     }
 
-    /// Forgets a producer without an open transaction.
+    /// Forgets a producer, unless it has an open transaction (transaction rule 10).
     pub(crate) fn remove(&mut self, producer: i64) {
-        if !self.has_open(producer) || planted!(OpenProducerExpires) {
+        if !self.has_open(producer) {
+            self.producers.remove(&producer);
+        }
+        if planted!(OpenProducerExpires) {
             self.producers.remove(&producer);
         }
     }
@@ -262,6 +285,7 @@ impl Transactions {
         self.producers.entry(producer).or_insert(new)
     }
 
+    /// Returns the producers for a snapshot. The log may no longer have their first batches (transaction rule 10).
     pub(crate) fn save(&self) -> Vec<SavedTransaction> {
         if planted!(SnapshotWithoutTransactions) {
             return Vec::new();

@@ -135,7 +135,10 @@ impl Transaction {
             topic.partition_ids.push(*partition);
         }
         let partitions = (self.phase != Phase::Empty).then(|| topics.into_values().collect());
-        let value = TransactionLogValue {
+
+        // The last and the next producer are part of the record, so that a new coordinator gives a repeated request
+        // the first answer (transaction rule 5).
+        let mut value = TransactionLogValue {
             producer_id: self.producer.id,
             producer_epoch: self.producer.epoch,
             transaction_timeout_ms: self.timeout_ms,
@@ -144,11 +147,18 @@ impl Transaction {
             transaction_last_update_timestamp_ms: self.changed.0,
             transaction_start_timestamp_ms: self.started.map_or(-1, |started| started.0),
             previous_producer_id: self.last.map_or(-1, |last| last.id),
-            next_producer_id: self.next.filter(|_| !planted!(NextNotWritten)).unwrap_or(-1),
+            next_producer_id: self.next.unwrap_or(-1),
             client_transaction_version: if self.renews_epoch { 2 } else { 0 },
-            last_producer_epoch: self.last.filter(|_| !planted!(LastNotWritten)).map_or(-1, |last| last.epoch),
+            last_producer_epoch: self.last.map_or(-1, |last| last.epoch),
             ended_epoch: self.ended_epoch,
         };
+        if planted!(NextNotWritten) {
+            value.next_producer_id = -1;
+        }
+        if planted!(LastNotWritten) {
+            value.last_producer_epoch = -1;
+        }
+
         let key = TransactionLogKey { transactional_id: transactional_id.to_owned() };
         Change::new(&key, Some((&value, RECORD_VERSION)))
     }
@@ -166,9 +176,18 @@ impl Transaction {
                 partitions.insert((topic_id, partition), listed);
             }
         }
-        let was = |wanted: fn(&Phase) -> bool| before.filter(|before| wanted(&before.phase));
-        let is_ongoing = |phase: &Phase| *phase == Phase::Ongoing;
-        let is_prepared = |phase: &Phase| matches!(phase, Phase::Prepared(_));
+
+        // Later records of a transaction keep its two numbers. A marker that is sent again must have the same one as
+        // before, or a partition would take it for new (transaction rule 3).
+        let (mut began, mut decided) = (at, at);
+        if let Some(before) = before {
+            match before.phase {
+                Phase::Ongoing => began = before.began,
+                Phase::Prepared(_) => decided = before.decided,
+                Phase::Empty | Phase::Complete(_) => {}
+            }
+        }
+
         Self {
             producer: ProducerIdAndEpoch { id: value.producer_id, epoch: value.producer_epoch },
             next: (value.next_producer_id >= 0).then_some(value.next_producer_id),
@@ -182,14 +201,8 @@ impl Transaction {
                 .then_some(Timestamp(value.transaction_start_timestamp_ms)),
             changed: Timestamp(value.transaction_last_update_timestamp_ms),
             partitions,
-            began: match was(is_ongoing) {
-                Some(before) => before.began,
-                None => at,
-            },
-            decided: match was(is_prepared) {
-                Some(before) => before.decided,
-                None => at,
-            },
+            began,
+            decided,
         }
     }
 }

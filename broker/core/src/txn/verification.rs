@@ -102,23 +102,30 @@ impl<T> Verifications<T> {
         answer: Result<DecisionNumber, ErrorCode>,
         last_marker: DecisionNumber,
     ) -> Option<(ErrorCode, VecDeque<Waiting<T>>)> {
+        // An answer counts only for the queue that asked. A later queue may belong to the next transaction.
         let queue = self.queues.get_mut(&producer).filter(|queue| queue.verification == verification)?;
-        let code = match answer {
-            Ok(began) if began > last_marker || planted!(LateVerificationCounts) => {
-                queue.is_confirmed = true;
-                return None;
-            }
-            Ok(_) => ErrorCode::InvalidTxnState,
-            Err(code) => code,
-        };
+
+        let mut is_verified = answer.is_ok_and(|began| began > last_marker);
+        if planted!(LateVerificationCounts) {
+            is_verified = answer.is_ok();
+        }
+        if is_verified {
+            queue.is_confirmed = true;
+            return None;
+        }
+
+        let code = answer.err().unwrap_or(ErrorCode::InvalidTxnState);
         self.queues.remove(&producer).map(|queue| (code, queue.requests))
     }
 
-    /// Removes the queues of a producer up to an epoch.
+    /// Removes the queues of a producer up to an epoch, because a marker has ended their transaction
+    /// (transaction rule 8).
     pub(crate) fn end(&mut self, ends: ProducerIdAndEpoch) -> Vec<Waiting<T>> {
-        let ended = self.queues.extract_if(ProducerIdAndEpoch { id: ends.id, epoch: i16::MIN }..=ends, |_, _| {
-            !planted!(LateVerificationCounts)
-        });
+        if planted!(LateVerificationCounts) {
+            return Vec::new();
+        }
+        let oldest = ProducerIdAndEpoch { id: ends.id, epoch: i16::MIN };
+        let ended = self.queues.extract_if(oldest..=ends, |_, _| true);
         ended.flat_map(|(_, queue)| queue.requests).collect()
     }
 
