@@ -3,9 +3,12 @@
 use std::fmt::Write;
 use std::net::SocketAddr;
 
+use highwater_core::controller::image::Listener;
 use serde::Serialize;
 
+use crate::config::address::joined;
 use crate::config::listeners::EXTERNAL;
+use crate::shell::Shell;
 
 /// A client listener, as clients see it.
 #[derive(Clone, Debug, Serialize)]
@@ -42,6 +45,28 @@ pub struct Banner {
 }
 
 impl Banner {
+    pub(super) fn new(shell: &Shell, advertised: Vec<Listener>, http: SocketAddr) -> Self {
+        let (config, nodes) = (&shell.config, shell.node.node_addresses());
+        let listed = nodes.iter().filter(|_| nodes.len() > 1);
+        Self {
+            kafka: joined(&advertised[0].host, advertised[0].port),
+            listeners: advertised
+                .into_iter()
+                .map(|listener| AdvertisedListener {
+                    address: joined(&listener.host, listener.port),
+                    name: listener.name,
+                })
+                .collect(),
+            nodes: listed.map(|(node_id, address)| format!("{node_id}={address}")).collect(),
+            has_peer_tls: config.peer_tls.is_some() && !config.security.reports_only,
+            http: http.to_string(),
+            has_http_tls: config.tls.is_some(),
+            node_id: config.node_id,
+            cluster_id: shell.image().cluster_id.to_string(),
+            dir: config.dir.display().to_string(),
+        }
+    }
+
     /// Returns the banner as one line of JSON.
     pub fn json(&self) -> String {
         serde_json::to_string(self).expect("texts and numbers become JSON")

@@ -14,6 +14,7 @@ use crate::base::counters::Metrics;
 use crate::base::flush_pacer::FlushPacer;
 use crate::base::notifiers::Notifiers;
 use crate::events;
+use crate::shell::Shell;
 
 /// Exit status after a fatal error.
 const EXIT_FATAL: i32 = 70;
@@ -49,23 +50,35 @@ const TRUST_ROUND: Duration = Duration::from_secs(300);
 /// State that the threads share.
 #[derive(Clone)]
 pub(crate) struct NodeThreads {
-    pub(crate) node: Arc<Node>,
-    pub(crate) notifiers: Arc<Notifiers>,
-    pub(crate) clocks: Clocks,
-    pub(crate) metrics: Arc<Metrics>,
-    pub(crate) stopping: Arc<AtomicBool>,
-    pub(crate) retention_check: Duration,
-    pub(crate) linger: Option<Duration>,
+    node: Arc<Node>,
+    notifiers: Arc<Notifiers>,
+    clocks: Clocks,
+    metrics: Arc<Metrics>,
+    stopping: Arc<AtomicBool>,
+    retention_check: Duration,
+    linger: Option<Duration>,
 }
 
 impl NodeThreads {
+    pub(crate) fn new(shell: &Shell) -> Self {
+        Self {
+            node: Arc::clone(&shell.node),
+            notifiers: Arc::clone(&shell.notifiers),
+            clocks: shell.clocks,
+            metrics: Arc::clone(&shell.metrics),
+            stopping: Arc::default(),
+            retention_check: shell.config.retention_check,
+            linger: shell.config.linger,
+        }
+    }
+
     /// Starts the threads of the node.
     pub(crate) fn start(&self) -> std::io::Result<Vec<std::thread::JoinHandle<()>>> {
         let spawn = |name: &str, run: fn(&Self)| {
-            let (drivers, name) = (self.clone(), name.to_owned());
+            let (threads, name) = (self.clone(), name.to_owned());
             std::thread::Builder::new().name(name.clone()).spawn(events::inheriting(move || {
                 // Without this thread, the node would keep running for a while, and then hang.
-                if catch_unwind(AssertUnwindSafe(|| run(&drivers))).is_err() {
+                if catch_unwind(AssertUnwindSafe(|| run(&threads))).is_err() {
                     tracing::error!(thread = name, "a thread panicked; exiting");
                     exit();
                 }

@@ -1,0 +1,71 @@
+//! Turns the configuration into the options of a node.
+
+use std::os::unix::fs::MetadataExt;
+use std::sync::Arc;
+
+use highwater_core::config::Settings;
+use highwater_core::controller::registration::Registration;
+use highwater_node::NodeOptions;
+use highwater_storage::journal::record::Boot;
+use highwater_storage::store::Options;
+use tokio::net::TcpSocket;
+
+use super::ports::KafkaPorts;
+use crate::base::descriptors::Descriptors;
+use crate::base::limits;
+use crate::config::address::joined;
+use crate::config::{Config, KafkaListener};
+
+pub(super) fn node_options(config: &Config, kafka: &KafkaPorts) -> NodeOptions {
+    let alone = config.future_peer.as_ref().map(|(node, _)| node);
+    NodeOptions {
+        node_id: config.node_id,
+        nodes: config.nodes.iter().chain(alone).map(|node| (node.node_id, node.address())).collect(),
+        data_dir: config.dir.clone(),
+        storage: Options {
+            journal_file_bytes: config.journal_file_bytes,
+            unsynced_limit_bytes: config.unsynced_max_bytes,
+            free_space_floor_bytes: config.free_space_floor_bytes,
+            open_files: Descriptors::of_process().segment_files(0),
+            index_bytes: limits::INDEX_BYTES,
+            ..Options::default()
+        },
+        boot: current_boot(&config.dir),
+        scrub_bytes_per_second: config.scrub_bytes_per_second,
+        static_config: Arc::new(settings_in_use(config, kafka)),
+        registration: Registration {
+            rack: config.rack.clone(),
+            listeners: kafka.advertised.clone(),
+            ..Registration::default()
+        },
+    }
+}
+
+/// Returns Kafka's settings, with the id, directory and addresses that this node really uses.
+fn settings_in_use(config: &Config, KafkaPorts { sockets, advertised }: &KafkaPorts) -> Settings {
+    let bound = |(listener, socket): (&KafkaListener, &TcpSocket)| {
+        socket.local_addr().map_or_else(|_| listener.bind.clone(), |address| format!("{}://{address}", listener.name))
+    };
+    let bound: Vec<String> = config.listeners.iter().zip(sockets).map(bound).collect();
+    let advertised = advertised.iter().map(|one| format!("{}://{}", one.name, joined(&one.host, one.port)));
+    let (id, dir) = (config.node_id.to_string(), config.dir.display().to_string());
+    let own = [
+        ("advertised.listeners", advertised.collect::<Vec<_>>().join(",")),
+        ("broker.id", id.clone()),
+        ("listeners", bound.join(",")),
+        ("log.dir", dir.clone()),
+        ("log.dirs", dir),
+        ("node.id", id),
+    ];
+    let mut settings = config.kafka_settings.clone();
+    settings.extend(own.map(|(name, value)| (name.to_owned(), value)));
+    settings
+}
+
+/// Returns the current boot of the operating system, and the device of the data directory.
+fn current_boot(dir: &std::path::Path) -> Option<Boot> {
+    let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    let id = uuid::Uuid::parse_str(id.trim()).ok()?.into_bytes();
+    let device = std::fs::metadata(dir).ok()?.dev();
+    Some(Boot { id, device })
+}

@@ -1,0 +1,120 @@
+//! Binds the ports of a node, and names the setting behind each address that cannot be used.
+
+use std::net::SocketAddr;
+
+use highwater_core::controller::image::Listener;
+use tokio::net::{TcpListener, TcpSocket};
+
+use super::StartError;
+use crate::config::listeners::EXTERNAL;
+use crate::config::{Config, KafkaListener};
+
+/// The sockets for Kafka clients, in the order of the configured listeners. They do not listen before the node is ready:
+/// a client whose connection is refused tries another node at once, while a connected one would wait.
+pub(super) struct KafkaPorts {
+    pub(super) sockets: Vec<TcpSocket>,
+    pub(super) advertised: Vec<Listener>,
+}
+
+/// Binds the ports for Kafka clients, and listens on the one for HTTP.
+pub(super) async fn bind(config: &Config) -> Result<(KafkaPorts, TcpListener), StartError> {
+    let mut kafka = KafkaPorts { sockets: Vec::new(), advertised: Vec::new() };
+    for listener in &config.listeners {
+        let bound = bind_first_free(&listener.bind).await;
+        let (socket, bound_port) = bound.map_err(|source| listen_error(config, listener, source))?;
+        let port = listener.port.unwrap_or(bound_port);
+        kafka.advertised.push(Listener { name: listener.name.clone(), host: listener.host.clone(), port });
+        kafka.sockets.push(socket);
+    }
+
+    let http = listen(&config.http, "--http (node.http)").await?;
+    check_ports(config, &kafka.sockets, local_address(&http))?;
+    Ok((kafka, http))
+}
+
+/// Listens for other nodes.
+pub(super) async fn listen_for_peers(config: &Config, address: &str) -> Result<TcpListener, StartError> {
+    listen(address, peer_setting(config, address)).await
+}
+
+/// Checks that no two listeners share a port. The operating system reports that only once both of them listen.
+fn check_ports(config: &Config, kafka: &[TcpSocket], http: SocketAddr) -> Result<(), StartError> {
+    let kafka = config.listeners.iter().zip(kafka);
+    let bound = kafka.filter_map(|(listener, socket)| {
+        let address = socket.local_addr().ok()?;
+        Some((format!("{}://{address}", listener.name), address))
+    });
+    let mut taken = vec![(format!("http://{http}"), http)];
+    for (name, address) in bound {
+        let overlaps = |other: &SocketAddr| {
+            let any = address.ip().is_unspecified() || other.ip().is_unspecified();
+            address.port() == other.port() && (any || address.ip() == other.ip())
+        };
+        if let Some((other, _)) = taken.iter().find(|(_, other)| overlaps(other)) {
+            return Err(StartError::SamePort(other.clone(), name));
+        }
+        taken.push((name, address));
+    }
+    Ok(())
+}
+
+/// Binds the first free address of a host name. Returns the socket and its port.
+async fn bind_first_free(name: &str) -> std::io::Result<(TcpSocket, u16)> {
+    let mut taken = Err(std::io::Error::other("the host name has no address"));
+    for address in tokio::net::lookup_host(name).await? {
+        taken = bind_socket(address);
+        if taken.is_ok() {
+            break;
+        }
+    }
+    taken
+}
+
+fn bind_socket(address: SocketAddr) -> std::io::Result<(TcpSocket, u16)> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    // Connections of the previous process may still be closing.
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    let port = socket.local_addr()?.port();
+    Ok((socket, port))
+}
+
+async fn listen(address: &str, setting: &'static str) -> Result<TcpListener, StartError> {
+    TcpListener::bind(address).await.map_err(|source| StartError::Listen {
+        setting,
+        address: address.to_owned(),
+        source,
+    })
+}
+
+pub(super) fn listen_error(config: &Config, listener: &KafkaListener, source: std::io::Error) -> StartError {
+    let setting = match listener.name.as_str() {
+        _ if is_in_listeners(config, &listener.bind) => "the setting listeners",
+        EXTERNAL => "--external (node.external)",
+        _ => "--kafka (node.kafka)",
+    };
+    StartError::Listen { setting, address: listener.bind.clone(), source }
+}
+
+/// Returns the setting that gave the address to listen on for other nodes.
+fn peer_setting(config: &Config, bind: &str) -> &'static str {
+    let own = config.nodes.iter().find(|node| node.node_id == config.node_id);
+    if is_in_listeners(config, bind) {
+        "the setting listeners"
+    } else if own.is_some_and(|own| own.bind() == bind) {
+        "this node's entry in --nodes (cluster.nodes), on all nodes"
+    } else {
+        "--peer (node.peer)"
+    }
+}
+
+/// Whether Kafka's `listeners` has an address. Its entries may lack the host.
+fn is_in_listeners(config: &Config, bind: &str) -> bool {
+    let entries = config.kafka_settings.get("listeners").into_iter().flat_map(|all| all.split(','));
+    let mut addresses = entries.filter_map(|entry| Some(entry.trim().split_once("://")?.1));
+    addresses.any(|address| address == bind || address.starts_with(':') && bind.ends_with(address))
+}
+
+pub(super) fn local_address(listener: &TcpListener) -> SocketAddr {
+    listener.local_addr().expect("a listener that is bound has an address")
+}

@@ -1,0 +1,95 @@
+//! A node that runs, and how it stops.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use highwater_node::Fatal;
+use highwater_storage::disk::os::DirectoryLock;
+use tokio::sync::watch;
+
+use super::Tasks;
+use super::banner::Banner;
+use super::threads::NodeThreads;
+use crate::base::actions::Actions;
+use crate::base::limits;
+use crate::shell::Shell;
+
+/// A running node.
+pub struct Running {
+    pub(super) banner: Banner,
+    pub(super) shell: Arc<Shell>,
+    pub(super) node_threads: NodeThreads,
+    /// Those of the node, of the audit log and of events.
+    pub(super) threads: Vec<std::thread::JoinHandle<()>>,
+    pub(super) stopping: watch::Sender<bool>,
+    pub(super) tasks: Tasks,
+    pub(super) _lock: DirectoryLock,
+}
+
+impl Running {
+    /// Returns the node's addresses and identity.
+    pub fn banner(&self) -> &Banner {
+        &self.banner
+    }
+
+    /// Completes when the cluster has removed this node. It has to stop then, because it would give clients stale answers.
+    pub async fn removed(&self) {
+        while !self.shell.node.is_removed() {
+            tokio::time::sleep(limits::REMOVAL_CHECK).await;
+        }
+        tracing::info!(
+            node_id = self.banner.node_id,
+            "the cluster has removed this node; its data directory is no longer needed"
+        );
+    }
+
+    /// Transfers leadership, stops accepting requests, finishes pending ones, and makes everything durable.
+    pub async fn stop(self) -> Result<(), Fatal> {
+        let node_id = self.banner.node_id;
+        tracing::info!(node_id, "node is stopping");
+        self.transfer_leadership().await;
+
+        self.stopping.send_replace(true);
+        let deadline = tokio::time::Instant::now() + limits::STOP_GRACE;
+        while self.shell.metrics.connections.load(Ordering::Relaxed) > 0 && tokio::time::Instant::now() < deadline {
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+        for task in &self.tasks {
+            task.abort();
+        }
+
+        self.node_threads.stop();
+        self.shell.audit.stop();
+        self.shell.events.stop();
+        for thread in self.threads {
+            if thread.join().is_err() {
+                tracing::error!("a thread panicked while the node was stopping");
+            }
+        }
+
+        let mut actions = Actions::default();
+        self.shell.node.stop(&mut actions).inspect_err(|_| self.shell.events.write_last())?;
+        actions.run(&self.shell.notifiers);
+        tracing::info!(node_id, "node stopped");
+        self.shell.events.write_last();
+        Ok(())
+    }
+
+    /// Transfers leadership to other nodes, as far as they accept it. Then keeps running for a moment, to redirect
+    /// clients to the new leaders.
+    async fn transfer_leadership(&self) {
+        let deadline = tokio::time::Instant::now() + limits::STOP_GRACE;
+        let mut actions = Actions::default();
+        let mut has_led = false;
+        while self.shell.node.transfer_all_leaderships(&mut actions) && tokio::time::Instant::now() < deadline {
+            has_led = true;
+            actions.run(&self.shell.notifiers);
+            tokio::time::sleep(limits::READY_CHECK).await;
+        }
+        actions.run(&self.shell.notifiers);
+        if has_led {
+            tokio::time::sleep(limits::REDIRECT_TIME).await;
+        }
+    }
+}
