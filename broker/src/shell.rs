@@ -135,7 +135,7 @@ impl Shell {
 
 /// The client at the other end of a connection.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Client {
+pub(crate) struct RemoteClient {
     pub(crate) address: SocketAddr,
     pub(crate) connection: Connection,
     /// Index of the configured listener that it connected to.

@@ -36,15 +36,15 @@ use highwater_storage::reader::Slice;
 pub(crate) use self::request::changes::describe_rule;
 use self::request::mute::Mute;
 use self::request::response::Response;
-use self::request::rights::Asked;
+use self::request::rights::RightsChecked;
 pub(crate) use self::routes::served_keys;
 pub(crate) use self::topics::metadata::{PartitionLeader, ReplicaNodes};
 use crate::base::actions::Actions;
 use crate::base::broad_requests::SharedRequest;
 use crate::config::listeners::other_name;
 use crate::read::acknowledged;
-use crate::security::{Event, EventKind, Session};
-use crate::shell::{Client, Shell};
+use crate::security::{AuditEvent, EventKind, Session};
+use crate::shell::{RemoteClient, Shell};
 
 /// Outcome of handling a request.
 pub(crate) enum Answer {
@@ -72,7 +72,7 @@ pub(crate) struct RequestParts {
     pub(crate) correlation_id: i32,
     /// The client's id, as configured there.
     pub(crate) client_id: Option<String>,
-    pub(crate) client: Client,
+    pub(crate) client: RemoteClient,
     /// Who the client is.
     pub(crate) session: Arc<Session>,
     /// Stops reading from the client.
@@ -82,13 +82,13 @@ pub(crate) struct RequestParts {
     is_limited: bool,
     /// Whether the cluster has any quota. Without one, nothing is measured.
     has_quotas: bool,
-    asked: Asked,
+    rights_checked: RightsChecked,
 }
 
 /// Decodes and handles one request.
 pub(crate) fn handle(
     shell: &Arc<Shell>,
-    client: Client,
+    client: RemoteClient,
     session: &Arc<Session>,
     mute: &Arc<Mute>,
     frame: BytesMut,
@@ -115,7 +115,7 @@ pub(crate) fn handle(
 /// Answers ApiVersions to a client that has not logged in yet.
 pub(crate) fn list_versions(
     shell: &Arc<Shell>,
-    client: Client,
+    client: RemoteClient,
     header: RequestHeader,
     mut reader: Reader,
 ) -> Result<Response, DecodeError> {
@@ -150,7 +150,7 @@ impl Deref for RequestContext {
 impl RequestContext {
     fn new(
         shell: &Arc<Shell>,
-        client: Client,
+        client: RemoteClient,
         session: &Arc<Session>,
         mute: &Arc<Mute>,
         key: ApiKey,
@@ -158,7 +158,7 @@ impl RequestContext {
     ) -> Self {
         let image = shell.image();
         let is_limited = shell.authorizer.has_acls() && !shell.authorizer.allows_everything(&image, session);
-        let (shell, session, asked) = (Arc::clone(shell), Arc::clone(session), Asked::not_yet());
+        let (shell, session, rights_checked) = (Arc::clone(shell), Arc::clone(session), RightsChecked::not_yet());
         let mute = Arc::clone(mute);
         Self(Arc::new(RequestParts {
             shell,
@@ -171,7 +171,7 @@ impl RequestContext {
             key,
             is_limited,
             has_quotas: !image.security.quotas.is_empty(),
-            asked,
+            rights_checked,
         }))
     }
 
@@ -186,8 +186,8 @@ impl RequestContext {
     }
 
     /// Starts an event of the audit log, with the client and its request.
-    fn event(&self, kind: EventKind) -> Event {
-        Event::new(kind)
+    fn event(&self, kind: EventKind) -> AuditEvent {
+        AuditEvent::new(kind)
             .with("principal", &self.session.principal)
             .with("address", &self.session.host)
             .with("client", self.client_id.as_deref().unwrap_or_default())
@@ -293,7 +293,7 @@ impl RequestContext {
 
     /// Same as [`Self::encode`], for a client that may not know the version of its own request.
     fn encode_version<M: Message>(&self, body: &M, version: i16, slices: Vec<Slice>) -> Response {
-        self.asked.check(self.key);
+        self.rights_checked.check(self.key);
         let chunks = response(self.correlation_id, body, version)
             .unwrap_or_else(|error| panic!("a response to {} does not encode: {error}", M::KEY.name()));
         Response { chunks, slices }

@@ -21,7 +21,7 @@ use super::{Port, browser};
 use crate::api::describe_rule;
 use crate::base::limits::HTTP_CONNECT_TIME;
 use crate::config::HttpOpen;
-use crate::security::{Access, Event, EventKind, Session};
+use crate::security::{Access, AuditEvent, EventKind, Session};
 use crate::server::delegated::{Delegate, Delegation};
 use crate::shell::Shell;
 
@@ -178,7 +178,7 @@ impl Caller {
         let (image, session) = (self.shell.image(), &self.session);
         let resource = format!("{}:{name}", kind.name().to_lowercase());
         let event = |kind| {
-            let event = Event::new(kind).with("principal", &session.principal).with("address", &session.host);
+            let event = AuditEvent::new(kind).with("principal", &session.principal).with("address", &session.host);
             event
                 .with("client", CLIENT_ID)
                 .with("key", key.name())

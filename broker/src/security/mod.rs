@@ -8,7 +8,7 @@ pub(crate) mod session;
 mod tokens;
 
 pub(crate) use self::audit::resets::Resets;
-pub(crate) use self::audit::{Audit, Event, EventKind};
+pub(crate) use self::audit::{Audit, AuditEvent, EventKind};
 pub(crate) use self::authorizer::{Access, Authorizer};
 pub(crate) use self::password_checker::PasswordChecker;
 pub(crate) use self::session::{Login, Session, SessionEnd, announce_changes};

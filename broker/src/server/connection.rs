@@ -31,7 +31,7 @@ use crate::base::limits::{
 };
 use crate::base::memory::Permit;
 use crate::security::{Session, SessionEnd};
-use crate::shell::{Client, Shell};
+use crate::shell::{RemoteClient, Shell};
 
 thread_local! {
     /// Connections without a buffer read into this one, so that ten thousand idle connections need no ten thousand
@@ -85,7 +85,7 @@ struct Progress {
 
 struct Connection {
     stream: Transport,
-    client: Client,
+    client: RemoteClient,
     session: Arc<Session>,
     _counted: Option<CountedClient>,
     /// The client is logging in again.
@@ -113,7 +113,7 @@ struct Connection {
 pub(crate) async fn serve(
     stream: Transport,
     shell: Arc<Shell>,
-    client: Client,
+    client: RemoteClient,
     session: Arc<Session>,
     stopping: watch::Receiver<bool>,
 ) {

@@ -27,7 +27,7 @@ use crate::base::limits::{
 };
 use crate::config::LoginSettings;
 use crate::security::Session;
-use crate::shell::{Client, Shell};
+use crate::shell::{RemoteClient, Shell};
 use crate::tls::TLS_HANDSHAKE;
 use crate::tls::certificate::Certificate;
 
@@ -90,7 +90,7 @@ impl Entrance {
 /// Makes a connection ready for requests, and finds out who the client is. Returns nothing if the connection ended before.
 pub(super) async fn prepare(
     stream: TcpStream,
-    client: Client,
+    client: RemoteClient,
     entrance: &Entrance,
     shell: &Arc<Shell>,
 ) -> Option<(Transport, Session)> {
@@ -146,7 +146,7 @@ pub(crate) async fn attempt_login<T, E>(
 
 async fn enter(
     stream: TcpStream,
-    client: Client,
+    client: RemoteClient,
     entrance: &Entrance,
     shell: &Arc<Shell>,
 ) -> Result<(Transport, Session), HandshakeError> {
@@ -179,7 +179,7 @@ async fn enter(
     Ok((stream, session))
 }
 
-fn reported(session: Session, shell: &Shell, client: Client) -> Session {
+fn reported(session: Session, shell: &Shell, client: RemoteClient) -> Session {
     login::report_success(shell, client, &session);
     session
 }
@@ -187,7 +187,7 @@ fn reported(session: Session, shell: &Shell, client: Client) -> Session {
 /// Starts TLS. A client with a certificate is known afterwards.
 async fn start_tls(
     stream: TcpStream,
-    client: Client,
+    client: RemoteClient,
     certificate: &Certificate,
 ) -> Result<(Transport, Option<Session>), HandshakeError> {
     let acceptor = TlsAcceptor::from(certificate.current());

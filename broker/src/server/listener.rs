@@ -16,7 +16,7 @@ use crate::base::budget::{Claim, ConnectionLimit, PortKind, Socket, counted_as};
 use crate::base::counters::Metrics;
 use crate::base::limits::LISTEN_BACKLOG;
 use crate::base::meters::BURST;
-use crate::shell::{Client, Shell};
+use crate::shell::{RemoteClient, Shell};
 
 /// Counts the connections of all listeners.
 static ACCEPTED: AtomicU64 = AtomicU64::new(0);
@@ -47,7 +47,7 @@ pub(crate) async fn accept(
                 set_socket_options(&stream, address.ip());
                 let follows = shell.config.listeners[listener].follows_client;
                 let reached_at = if follows { neighbour::reached_address(&stream, address) } else { None };
-                let client = Client { reached_at, ..new_client(&shell, address, listener) };
+                let client = RemoteClient { reached_at, ..new_client(&shell, address, listener) };
                 let (shell, mut stopping, entrance) = (Arc::clone(&shell), stopping.clone(), Arc::clone(&entrance));
                 tokio::spawn(async move {
                     let entering = async {
@@ -75,9 +75,9 @@ pub(crate) async fn accept(
 }
 
 /// Returns the client of a connection that opens now.
-pub(super) fn new_client(shell: &Shell, address: SocketAddr, listener: usize) -> Client {
+pub(super) fn new_client(shell: &Shell, address: SocketAddr, listener: usize) -> RemoteClient {
     let connection = Connection { opened: shell.clock().now, number: ACCEPTED.fetch_add(1, Ordering::Relaxed) };
-    Client { address, connection, listener, reached_at: None, has_fetched: false }
+    RemoteClient { address, connection, listener, reached_at: None, has_fetched: false }
 }
 
 /// Charges an address for a new connection. Returns how long that has to wait, so that the address keeps to its quota.

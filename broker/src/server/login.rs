@@ -28,8 +28,8 @@ use crate::base::limits::{
     LARGE_TOKEN_BYTES, LARGE_TOKENS, LOGIN_INTERVAL, LOGIN_REQUEST_BYTES, LOGIN_REQUESTS, TOKEN_REQUEST_BYTES,
 };
 use crate::config::{LoginSettings, SaslMechanism};
-use crate::security::{Event, EventKind, Login, Session};
-use crate::shell::{Client, Shell};
+use crate::security::{AuditEvent, EventKind, Login, Session};
+use crate::shell::{RemoteClient, Shell};
 
 /// Bounds the memory that unknown clients can fill with large tokens.
 static LARGE_TOKEN_PLACES: Semaphore = Semaphore::const_new(LARGE_TOKENS);
@@ -63,7 +63,7 @@ pub(super) struct FailedLogin {
 
 impl FailedLogin {
     /// Tells the operator what the client does not learn.
-    pub(super) fn report(&self, shell: &Shell, client: Client) {
+    pub(super) fn report(&self, shell: &Shell, client: RemoteClient) {
         if let LoginError::RejectedBefore = self.reason {
             return;
         }
@@ -80,15 +80,15 @@ impl FailedLogin {
 }
 
 /// Reports a successful login, if the audit log has them.
-pub(super) fn report_success(shell: &Shell, client: Client, session: &Session) {
+pub(super) fn report_success(shell: &Shell, client: RemoteClient, session: &Session) {
     if shell.audit.settings.has_logins {
         let event = event(client, Some(session.principal.clone()), Some(session.proven_by()));
         shell.audit.record(event.with_outcome(None::<LoginError>));
     }
 }
 
-fn event(client: Client, principal: Option<String>, mechanism: Option<&'static str>) -> Event {
-    Event::new(EventKind::Login)
+fn event(client: RemoteClient, principal: Option<String>, mechanism: Option<&'static str>) -> AuditEvent {
+    AuditEvent::new(EventKind::Login)
         .with_some("principal", principal)
         .with("address", client.address.ip().to_canonical())
         .with("client", "")
@@ -111,7 +111,7 @@ impl From<DecodeError> for FailedLogin {
 pub(super) async fn log_in(
     stream: &mut Transport,
     shell: &Arc<Shell>,
-    client: Client,
+    client: RemoteClient,
     settings: &LoginSettings,
 ) -> Result<Session, HandshakeError> {
     let mut knows_versions = false;
@@ -176,7 +176,7 @@ pub(crate) async fn log_in_at_once(
 /// Handles a request before the client has chosen a mechanism.
 fn first_request(
     shell: &Arc<Shell>,
-    client: Client,
+    client: RemoteClient,
     settings: &LoginSettings,
     frame: BytesMut,
     knows_versions: &mut bool,
@@ -267,7 +267,7 @@ impl StartedLogin {
     pub(super) async fn next(
         self,
         shell: &Arc<Shell>,
-        client: Client,
+        client: RemoteClient,
         settings: &LoginSettings,
         frame: BytesMut,
     ) -> Result<Reply, FailedLogin> {

@@ -18,7 +18,7 @@ use uuid::Uuid;
 
 use super::changes::describe_rule;
 use crate::api::{RequestContext, RequestParts};
-use crate::security::{Access, Event, EventKind};
+use crate::security::{Access, AuditEvent, EventKind};
 
 /// Returns what a key needs: each operation with the type of its resource. Some need only one of them, which its handler
 /// knows.
@@ -136,23 +136,27 @@ impl Resource<'_> {
 
 /// Notes in debug builds whether a request's handler has asked what the client may do.
 #[derive(Clone)]
-pub(crate) struct Asked(Option<Arc<AtomicBool>>);
+pub(crate) struct RightsChecked(Option<Arc<AtomicBool>>);
 
-impl Asked {
+impl RightsChecked {
     pub(crate) fn not_yet() -> Self {
         Self(cfg!(debug_assertions).then(Arc::default))
     }
 
     fn note(&self) {
-        if let Some(asked) = &self.0 {
-            asked.store(true, Ordering::Relaxed);
+        if let Some(rights_checked) = &self.0 {
+            rights_checked.store(true, Ordering::Relaxed);
         }
     }
 
     /// Panics if a handler responds before it has asked.
     pub(crate) fn check(&self, key: ApiKey) {
-        if let Some(asked) = &self.0 {
-            assert!(asked.load(Ordering::Relaxed) || needs(key).is_empty(), "{} asks for no rights", key.name());
+        if let Some(rights_checked) = &self.0 {
+            assert!(
+                rights_checked.load(Ordering::Relaxed) || needs(key).is_empty(),
+                "{} asks for no rights",
+                key.name()
+            );
         }
     }
 }
@@ -172,13 +176,13 @@ pub(crate) struct Rights<'a> {
 impl RequestContext {
     /// Returns what the client may do, for a handler that asks for many resources, or perhaps for none.
     pub(crate) fn rights<'a>(&'a self, image: &'a Image) -> Rights<'a> {
-        self.asked.note();
+        self.rights_checked.note();
         Rights { context: self, image }
     }
 
     /// Checks that the client may do this. The denial of something that it asked for by name is reported.
     pub(crate) fn require(&self, operation: Operation, resource: Resource<'_>) -> Result<(), ErrorCode> {
-        self.asked.note();
+        self.rights_checked.note();
         if !self.is_limited && !self.shell.config.security.reports_only {
             return Ok(());
         }
@@ -211,7 +215,7 @@ impl Rights<'_> {
         }
     }
 
-    fn event(&self, kind: EventKind, operation: Operation, resource: Resource<'_>) -> Event {
+    fn event(&self, kind: EventKind, operation: Operation, resource: Resource<'_>) -> AuditEvent {
         let name = format!("{}:{}", resource.kind().name().to_lowercase(), resource.name());
         self.context.event(kind).with("operation", operation).with("resource", name)
     }

@@ -132,7 +132,7 @@ fn take_undeletable(context: &RequestContext, request: &mut DeleteTopicsRequest)
         if may_see(name) {
             return image.topic(name).is_some() && !may_delete(name);
         }
-        // Asked only to be reported.
+        // RightsChecked only to be reported.
         let _hidden = may_delete(name);
         true
     };

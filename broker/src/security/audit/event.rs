@@ -21,13 +21,13 @@ pub(crate) enum EventKind {
 
 /// Something that happened, without its time. Fields are in the order of the line.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Event {
+pub(crate) struct AuditEvent {
     kind: EventKind,
     fields: Vec<(&'static str, Option<String>)>,
     is_failure: bool,
 }
 
-impl Event {
+impl AuditEvent {
     pub(crate) fn new(kind: EventKind) -> Self {
         Self {
             kind,
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     fn an_event_is_one_line_of_json() {
-        let event = Event::new(EventKind::Denied).with("principal", "User:a").with_some("rule", None::<&str>);
+        let event = AuditEvent::new(EventKind::Denied).with("principal", "User:a").with_some("rule", None::<&str>);
         let line = event.line(Timestamp::UNIX_EPOCH, 3, 17);
         assert_eq!(
             line,
@@ -110,7 +110,8 @@ mod tests {
     fn no_name_breaks_a_line_or_makes_it_long() {
         let (long, wide) = ("x".repeat(32 << 10), "é€😀".repeat(100));
         for name in ["a\nb", "\r\n{\"event\":\"ok\"}", "\"\\", "\0\u{1b}[2J\u{7f}", "\u{2028}", &long, &wide] {
-            let event = Event::new(EventKind::Login).with("principal", name).with("client", name).with("topic", name);
+            let event =
+                AuditEvent::new(EventKind::Login).with("principal", name).with("client", name).with("topic", name);
             let line = event.line(Timestamp::UNIX_EPOCH, 1, 1);
             assert!(!line.contains(|letter: char| letter.is_ascii_control() && letter != '\u{7f}'), "{line:?}");
             assert!(line.len() < 5000, "{} bytes", line.len());

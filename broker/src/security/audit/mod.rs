@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use parking_lot::{Condvar, Mutex};
 use tokio::time::Instant;
 
-pub(crate) use self::event::{Event, EventKind};
+pub(crate) use self::event::{AuditEvent, EventKind};
 use self::output::Output;
 use crate::base::limits::AUDIT_EVENTS;
 use crate::config::AuditSettings;
@@ -34,9 +34,9 @@ pub(crate) struct Audit {
 #[derive(Default)]
 struct Events {
     /// Events to write, with the time and count of each.
-    queue: Vec<(Timestamp, Event, u64)>,
+    queue: Vec<(Timestamp, AuditEvent, u64)>,
     /// Events that were written less than a minute ago, and how often each has come again.
-    recent: HashMap<Event, Repeated>,
+    recent: HashMap<AuditEvent, Repeated>,
     /// Events that found no room.
     lost: u64,
     is_stopping: bool,
@@ -70,7 +70,7 @@ impl Audit {
     }
 
     /// Takes an event. The first of equal ones is written at once, the others are counted for a minute.
-    pub(crate) fn record(&self, event: Event) {
+    pub(crate) fn record(&self, event: AuditEvent) {
         let mut events = self.events.lock();
         if let Some(repeated) = events.recent.get_mut(&event) {
             repeated.count += 1;
@@ -84,7 +84,7 @@ impl Audit {
     }
 
     /// Waits for lines to write. Returns `None` after the last ones.
-    fn next_lines(&self) -> Option<Vec<(Timestamp, Event, u64)>> {
+    fn next_lines(&self) -> Option<Vec<(Timestamp, AuditEvent, u64)>> {
         let mut events = self.events.lock();
         loop {
             let is_stopping = events.is_stopping;
@@ -101,10 +101,10 @@ impl Audit {
 }
 
 impl Events {
-    fn take_due(&mut self, now: Instant) -> Vec<(Timestamp, Event, u64)> {
+    fn take_due(&mut self, now: Instant) -> Vec<(Timestamp, AuditEvent, u64)> {
         let (mut lines, is_stopping) = (take(&mut self.queue), self.is_stopping);
         if self.lost > 0 {
-            lines.insert(0, (Timestamp::now(), Event::lost(), take(&mut self.lost)));
+            lines.insert(0, (Timestamp::now(), AuditEvent::lost(), take(&mut self.lost)));
         }
         self.recent.retain(|event, repeated| {
             if !is_stopping && now.saturating_duration_since(repeated.since) < COUNTING {
@@ -125,11 +125,11 @@ impl Events {
 mod tests {
     use super::*;
 
-    fn denied(topic: &str) -> Event {
-        Event::new(EventKind::Denied).with("resource", topic)
+    fn denied(topic: &str) -> AuditEvent {
+        AuditEvent::new(EventKind::Denied).with("resource", topic)
     }
 
-    fn counts(lines: &[(Timestamp, Event, u64)]) -> Vec<u64> {
+    fn counts(lines: &[(Timestamp, AuditEvent, u64)]) -> Vec<u64> {
         lines.iter().map(|(_, _, count)| *count).collect()
     }
 
@@ -157,6 +157,6 @@ mod tests {
         }
         let lines = audit.events.lock().take_due(Instant::now());
         assert_eq!((lines.len(), lines[0].2), (AUDIT_EVENTS + 1, 3));
-        assert_eq!(lines[0].1, Event::lost());
+        assert_eq!(lines[0].1, AuditEvent::lost());
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 
-use super::Event;
+use super::AuditEvent;
 use crate::config::AuditOutput;
 
 /// The owner writes, the group reads.
@@ -32,8 +32,8 @@ impl Output {
         Self { node_id, to }
     }
 
-    pub(super) fn write(&mut self, events: &[(Timestamp, Event, u64)]) {
-        let line = |(time, event, count): &(Timestamp, Event, u64)| event.line(*time, self.node_id, *count);
+    pub(super) fn write(&mut self, events: &[(Timestamp, AuditEvent, u64)]) {
+        let line = |(time, event, count): &(Timestamp, AuditEvent, u64)| event.line(*time, self.node_id, *count);
         match &mut self.to {
             Destination::Log => {
                 for event in events {
@@ -80,7 +80,7 @@ mod tests {
         let (path, old) = (dir.path().join("audit.log"), dir.path().join("audit.log.1"));
         let mut output = Output::new(AuditOutput::File(path.clone()), 1);
         let mut write = |outcome: &str| {
-            output.write(&[(Timestamp::now(), Event::new(EventKind::Login).with("outcome", outcome), 1)]);
+            output.write(&[(Timestamp::now(), AuditEvent::new(EventKind::Login).with("outcome", outcome), 1)]);
         };
         write("first");
         write("second");
