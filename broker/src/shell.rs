@@ -9,9 +9,7 @@ use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::txn::Connection;
-use highwater_node::{Clock, Node, Partition, Rejection};
-use highwater_protocol::error_code::ErrorCode;
-use highwater_storage::error::StorageError;
+use highwater_node::{Clock, Node, Rejection};
 use parking_lot::Mutex;
 
 use crate::base::actions::Actions;
@@ -21,12 +19,11 @@ use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::limits;
-use crate::base::memory::MemoryBudget;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
 use crate::config::Config;
 use crate::events::EventLog;
-use crate::read::ahead::ReadAheads;
+use crate::read::Reads;
 use crate::read::sessions::Sessions;
 use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers};
 use crate::tls::certificate::Certificates;
@@ -39,9 +36,7 @@ pub(crate) struct Shell {
     pub(crate) config: Config,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) budget: Arc<Budget>,
-    /// Memory for reads that have to wait for the disk.
-    pub(crate) cold_memory: Arc<MemoryBudget>,
-    pub(crate) read_aheads: ReadAheads,
+    pub(crate) reads: Reads,
     pub(crate) heavy: HeavyTasks,
     pub(crate) sessions: Mutex<Sessions>,
     pub(crate) broad_requests: BroadRequests,
@@ -105,14 +100,6 @@ impl Shell {
         if let Ok(Err(error)) = done.await {
             tracing::error!(%error, "failed to apply the partition assignment");
         }
-    }
-
-    /// Reports a failed read to the replica. Returns the error code for the client.
-    pub(crate) fn handle_read_error(&self, partition: &Arc<dyn Partition>, error: StorageError) -> ErrorCode {
-        let mut actions = Actions::default();
-        Arc::clone(partition).read_failed(error, &mut actions);
-        actions.run(&self.notifiers);
-        ErrorCode::KafkaStorageError
     }
 
     /// Returns the value in force of a broker setting.

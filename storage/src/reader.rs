@@ -28,6 +28,15 @@ const TIMESTAMP_READ_BYTES: u64 = 16 << 20;
 #[derive(Clone)]
 pub struct LogReader(Arc<SharedLog>);
 
+/// What a reader wants to know about transactions: Kafka's `isolation.level`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Isolation {
+    /// Nothing.
+    ReadUncommitted,
+    /// Which of the transactions in what it reads were aborted.
+    ReadCommitted,
+}
+
 /// The first batch of a read.
 struct FirstBatch {
     segment: Arc<Segment>,
@@ -62,42 +71,34 @@ impl LogReader {
 
     /// Returns complete batches of one segment, from the one that contains `from`, all below `below` and within
     /// `max_bytes`. With `at_least_one`, the first batch may be larger. Internal frames between them are skipped.
-    /// `None` if there is nothing to return.
+    /// `None` if there is nothing to return. With [`Isolation::ReadCommitted`], `below` must not be above the last stable
+    /// offset.
     pub fn read(
         &self,
         from: Offset,
         below: Offset,
         max_bytes: usize,
         at_least_one: bool,
+        isolation: Isolation,
     ) -> Result<Option<Slice>, StorageError> {
-        read_with(&|offset| self.segment_of(offset), from, below, max_bytes, at_least_one)
-    }
-
-    /// Same as [`Self::read`], with the aborted transactions of these batches, ordered by first offset. `below` must not
-    /// be above the last stable offset.
-    pub fn read_committed(
-        &self,
-        from: Offset,
-        below: Offset,
-        max_bytes: usize,
-        at_least_one: bool,
-    ) -> Result<Option<(Slice, Vec<AbortedTransaction>)>, StorageError> {
         if from >= below {
             return Ok(None);
         }
+        if isolation == Isolation::ReadUncommitted {
+            return read_with(&|offset| self.segment_of(offset), from, below, max_bytes, at_least_one);
+        }
+
         // Compaction removes the records of an aborted transaction and later its marker. So both are read from the same
         // segments, even if it replaces them in the meantime.
         let mut segments = self.segments_from(from);
         let segment_of = |offset| segment_with(&segments, offset).cloned();
-        let slice = read_with(&segment_of, from, below, max_bytes, at_least_one)?;
-        let Some(slice) = slice else { return Ok(None) };
+        let Some(mut slice) = read_with(&segment_of, from, below, max_bytes, at_least_one)? else { return Ok(None) };
         if planted!(AbortedListReadLater) {
             segments = self.segments_from(from);
         }
-        let mut aborted = Vec::new();
-        visit_aborted(&segments, slice.first, slice.next, &mut |one| aborted.push(one))?;
-        aborted.sort_by_key(|one| one.first_offset);
-        Ok(Some((slice, aborted)))
+        visit_aborted(&segments, slice.first, slice.next, &mut |aborted| slice.aborted.push(aborted))?;
+        slice.aborted.sort_by_key(|aborted| aborted.first_offset);
+        Ok(Some(slice))
     }
 
     /// Returns the first record with this timestamp or a later one.
@@ -204,9 +205,6 @@ fn read_with(
     max_bytes: usize,
     at_least_one: bool,
 ) -> Result<Option<Slice>, StorageError> {
-    if from >= below {
-        return Ok(None);
-    }
     let Some(first) = batch_at(segment_of, from, below)? else { return Ok(None) };
     let limit = first.start.position.saturating_add(max_bytes as u64);
     if first.end > limit && !at_least_one {
@@ -224,7 +222,7 @@ fn read_with(
     let skipped_bytes: u64 = skipped.iter().map(|frame| u64::from(frame.length)).sum();
     let length = usize::try_from((end - start.position).saturating_sub(skipped_bytes)).unwrap_or(usize::MAX);
     let (file, position) = (segment.file()?, start.position);
-    Ok(Some(Slice { segment, file, skipped, first: start.offset, position, end, length, next }))
+    Ok(Some(Slice { segment, file, skipped, first: start.offset, position, end, length, next, aborted: Vec::new() }))
 }
 
 /// Returns the position up to which a read may go, and the internal frames before it. They do not count for `limit`.

@@ -24,7 +24,7 @@ use bytes::{Buf, BufMut, BytesMut};
 use futures_util::FutureExt as _;
 use highwater_core::controller::image::{Broker, Listener};
 use highwater_core::controller::security::acls::Viewer;
-use highwater_node::{Partition, Rejection};
+use highwater_node::Rejection;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
@@ -42,7 +42,6 @@ pub(crate) use self::topics::metadata::{PartitionLeader, ReplicaNodes};
 use crate::base::actions::Actions;
 use crate::base::broad_requests::SharedRequest;
 use crate::config::listeners::other_name;
-use crate::read::acknowledged;
 use crate::security::{AuditEvent, EventKind, Session};
 use crate::shell::{RemoteClient, Shell};
 
@@ -298,23 +297,6 @@ impl RequestContext {
             .unwrap_or_else(|error| panic!("a response to {} does not encode: {error}", M::KEY.name()));
         Response { chunks, slices }
     }
-}
-
-/// Waits until a majority has confirmed that these replicas lead, or until they no longer do. Afterwards their views
-/// are at least as new as this call. Without this, a leader that was paused during an election could serve old data.
-pub(crate) async fn confirm_leadership(shell: &Shell, partitions: &[Arc<dyn Partition>]) {
-    let confirmations: Vec<_> = {
-        let mut actions = Actions::default();
-        let replies =
-            partitions.iter().map(|partition| Arc::clone(partition).confirm_leadership(&mut actions)).collect();
-        actions.run(&shell.notifiers);
-        replies
-    };
-    for confirmation in confirmations {
-        // If a replica no longer leads, reading from it fails.
-        drop(confirmation.await);
-    }
-    acknowledged::wait_until_readable(partitions).await;
 }
 
 /// Returns Kafka's error code for a replica's rejection.

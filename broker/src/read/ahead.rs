@@ -7,16 +7,16 @@ use std::sync::atomic::Ordering;
 use highwater_node::Partition;
 use highwater_protocol::ids::Offset;
 use highwater_storage::journal::record::LogId;
-use highwater_storage::reader::{LogReader, Slice};
+use highwater_storage::reader::{Isolation, LogReader, Slice};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::base::limits::{READ_AHEAD_BYTES, READ_AHEAD_FETCHES, READ_AHEADS};
-use crate::shell::Shell;
+use super::Reads;
+use crate::base::limits::{READ_AHEAD_BYTES, READ_AHEAD_FETCHES, READ_AHEADS, SENDFILE_BYTES};
 
 /// The reads ahead that run.
 #[derive(Default)]
-pub(crate) struct ReadAheads(Mutex<Vec<ReadAhead>>);
+pub(super) struct ReadAheads(Mutex<Vec<ReadAhead>>);
 
 struct ReadAhead {
     log: LogId,
@@ -34,7 +34,7 @@ impl ReadAhead {
 
 impl ReadAheads {
     /// Waits if a slice is just being read ahead, so that it is not read twice.
-    pub(crate) async fn wait_for(&self, log: LogId, slice: &Slice) {
+    pub(super) async fn wait_for(&self, log: LogId, slice: &Slice) {
         let found = self.0.lock().iter().find(|one| one.has_come_to(log, slice.first)).map(|one| one.reached.clone());
         if let Some(mut reached) = found {
             // If it ends earlier, the caller reads the slice.
@@ -55,32 +55,37 @@ impl ReadAheads {
     }
 }
 
-/// Starts to read what follows a slice, unless enough of that is verified. `response_bytes` counts the slices of all partitions, so that
-/// a consumer of many does not flood the page cache.
-pub(crate) fn start(shell: &Shell, partition: &dyn Partition, slice: &Slice, below: Offset, response_bytes: usize) {
-    let fetches = (READ_AHEAD_BYTES / response_bytes).clamp(1, READ_AHEAD_FETCHES);
-    if slice.is_followed_by_trusted(slice.length * fetches / 2) {
-        return;
-    }
-    // With room for batches that are larger than the last ones.
-    let bytes = slice.length + slice.length / 2;
-    let Some(memory) = shell.cold_memory.try_take(bytes) else { return };
-    let Some(reached) = shell.read_aheads.begin(partition.log_id(), slice.next) else { return };
-    let (reader, metrics) = (partition.reader().clone(), Arc::clone(&shell.metrics));
-    tokio::task::spawn_blocking(move || {
-        let _memory = memory;
-        for _ in 0..fetches {
-            let from = *reached.borrow();
-            let Some((next, was_cold)) = verify_next(&reader, from, below, bytes) else { break };
-            metrics.cold_reads.fetch_add(was_cold.into(), Ordering::Relaxed);
-            reached.send_replace(next);
+impl Reads {
+    /// Starts to read what follows a slice, unless enough of that is verified. `response_bytes` counts the slices of all partitions, so that
+    /// a consumer of many does not flood the page cache.
+    pub(crate) fn read_ahead(&self, partition: &dyn Partition, slice: &Slice, below: Offset, response_bytes: usize) {
+        if slice.length < SENDFILE_BYTES || slice.next >= below {
+            return;
         }
-    });
+        let fetches = (READ_AHEAD_BYTES / response_bytes).clamp(1, READ_AHEAD_FETCHES);
+        if slice.is_followed_by_trusted(slice.length * fetches / 2) {
+            return;
+        }
+        // With room for batches that are larger than the last ones.
+        let bytes = slice.length + slice.length / 2;
+        let Some(memory) = self.cold_memory.try_take(bytes) else { return };
+        let Some(reached) = self.ahead.begin(partition.log_id(), slice.next) else { return };
+        let (reader, metrics) = (partition.reader().clone(), Arc::clone(&self.metrics));
+        tokio::task::spawn_blocking(move || {
+            let _memory = memory;
+            for _ in 0..fetches {
+                let from = *reached.borrow();
+                let Some((next, was_cold)) = verify_next(&reader, from, below, bytes) else { break };
+                metrics.cold_reads.fetch_add(was_cold.into(), Ordering::Relaxed);
+                reached.send_replace(next);
+            }
+        });
+    }
 }
 
 /// Returns the offset after the next slice, and whether it had to be read. Errors are left to the fetch that gets there.
 fn verify_next(reader: &LogReader, from: Offset, below: Offset, bytes: usize) -> Option<(Offset, bool)> {
-    let slice = reader.read(from, below, bytes, false).ok()??;
+    let slice = reader.read(from, below, bytes, false, Isolation::ReadUncommitted).ok()??;
     let is_cold = !slice.is_trusted_and_resident();
     if is_cold {
         slice.read_verified().ok()?;

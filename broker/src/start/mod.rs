@@ -33,13 +33,13 @@ use crate::base::budget::Budget;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::memory::MemoryBudget;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
 use crate::base::{limits, random};
 use crate::config::Config;
 use crate::peer::tls::PeerTls;
 use crate::peer::{PeerPort, ServingNode, connect_alone};
+use crate::read::Reads;
 use crate::read::sessions::Sessions;
 use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers, announce_changes};
 use crate::server::delegated::Delegate;
@@ -78,15 +78,15 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
 
     let ServingNode { node, notifiers, clocks } =
         open_node(&config, &kafka, peers.as_ref(), &budget, &mut tasks).await?;
+    let metrics = Arc::new(Metrics::new(served_keys()));
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
     let shell = Arc::new(Shell {
+        reads: Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics)),
         node,
         notifiers,
         clocks,
-        metrics: Arc::new(Metrics::new(served_keys())),
+        metrics,
         budget,
-        cold_memory: MemoryBudget::new(limits::COLD_BYTES),
-        read_aheads: Default::default(),
         heavy: HeavyTasks::new(),
         sessions: Mutex::new(Sessions::new(config.fetch_sessions, first_session)),
         broad_requests: BroadRequests::new(),

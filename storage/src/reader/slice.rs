@@ -11,6 +11,7 @@ use highwater_protocol::records::batch::{Batch, verify_crc};
 use crate::disk::DiskFile;
 use crate::entry::{Frame, FrameKind, parse};
 use crate::error::StorageError;
+use crate::index::aborted::AbortedTransaction;
 use crate::index::row::InternalFrame;
 use crate::segment::Segment;
 
@@ -31,6 +32,8 @@ pub struct Slice {
     pub length: usize,
     /// The offset at which the next read continues.
     pub next: Offset,
+    /// For a read of committed records: the aborted transactions of these batches, ordered by first offset.
+    pub aborted: Vec<AbortedTransaction>,
 }
 
 impl Slice {

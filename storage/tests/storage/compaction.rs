@@ -17,6 +17,7 @@ use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::disk::{Disk, OpenMode};
 use highwater_storage::entry::{FrameKind, LogEntry};
 use highwater_storage::log::{Log, Snapshot};
+use highwater_storage::reader::Isolation::ReadUncommitted;
 use highwater_storage::store::{Options, Store};
 
 use crate::common::{ROOT, append_internal, flush_by_sync, next, only, open, open_with, save_snapshot, small_options};
@@ -71,7 +72,7 @@ fn read(log: &Log, from: i64) -> Vec<Record> {
     let mut found: Vec<Record> = Vec::new();
     let (reader, end) = (log.reader(), log.next_offset());
     let mut at = from;
-    while let Some(slice) = reader.read(Offset(at), end, 200, true).unwrap() {
+    while let Some(slice) = reader.read(Offset(at), end, 200, true, ReadUncommitted).unwrap() {
         let mut bytes: Bytes = slice.read_verified().unwrap();
         while !bytes.is_empty() {
             let batch = Batch::split_off(&mut bytes).unwrap();
@@ -104,7 +105,7 @@ fn check(log: &Log, written: &Written, case: &str) -> usize {
     // From any offset, a read returns the next remaining record.
     for from in 0..log.next_offset().0 {
         let wanted = found.iter().find(|record| record.offset >= from).map(|record| record.offset);
-        let first = log.reader().read(Offset(from), log.next_offset(), 1, true).unwrap();
+        let first = log.reader().read(Offset(from), log.next_offset(), 1, true, ReadUncommitted).unwrap();
         let got = first.and_then(|slice| {
             let mut bytes = slice.read_verified().unwrap();
             let batch = Batch::split_off(&mut bytes).unwrap();
@@ -210,7 +211,7 @@ fn reader_continues_with_the_old_file() {
     for _ in 0..8 {
         write(&store, &mut log, &mut random, &mut written, 2);
     }
-    let slice = log.reader().read(Offset(0), log.next_offset(), 1 << 20, true).unwrap().unwrap();
+    let slice = log.reader().read(Offset(0), log.next_offset(), 1 << 20, true, ReadUncommitted).unwrap().unwrap();
     let before = slice.read_verified().unwrap();
     let done = log.handle().compact(&options(&log, 10_000), &mut |_| Ok(())).unwrap();
     assert!(done.segments > 0);

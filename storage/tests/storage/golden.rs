@@ -17,6 +17,7 @@ use highwater_storage::disk::os::OsDisk;
 use highwater_storage::entry::{Frame, FrameKind, parse};
 use highwater_storage::journal::record::HardState;
 use highwater_storage::log::Log;
+use highwater_storage::reader::Isolation::ReadUncommitted;
 use highwater_storage::store::{OpenedStore, Options, Store};
 
 use crate::common;
@@ -74,7 +75,8 @@ fn describe(log: &Log) -> Vec<String> {
 fn check_records(log: &Log) {
     let reader = log.reader();
     for offset in 0..log.next_offset().0 {
-        let slice = reader.read(Offset(offset), Offset(offset + 1), 1, true).unwrap().expect("a record");
+        let slice =
+            reader.read(Offset(offset), Offset(offset + 1), 1, true, ReadUncommitted).unwrap().expect("a record");
         let mut bytes = slice.read_verified().unwrap();
         let batch = Batch::split_off(&mut bytes).unwrap();
         let record =

@@ -11,6 +11,7 @@ use highwater_storage::entry::{FrameKind, LogEntry};
 use highwater_storage::inspect;
 use highwater_storage::limits::RECENT_INDEX_ITEMS;
 use highwater_storage::log::Log;
+use highwater_storage::reader::Isolation::{ReadCommitted, ReadUncommitted};
 
 use crate::common::{append_batch, append_internal, content, flush_by_sync, fresh, only, open};
 
@@ -32,7 +33,11 @@ fn check_reads(log: &Log, batches: &[LogEntry], case: &str) {
     let read = |from: usize, count: usize| {
         let expected: Vec<_> = batches[from..].iter().take(count).map(|entry| entry.frame.clone()).collect();
         let most = expected.iter().map(|frame| frame.len()).sum();
-        let slice = log.reader().read(Offset(from as i64), log.next_offset(), most, false).expect(case).expect(case);
+        let slice = log
+            .reader()
+            .read(Offset(from as i64), log.next_offset(), most, false, ReadUncommitted)
+            .expect(case)
+            .expect(case);
         let found = Batch::all(slice.read_verified().expect(case)).unwrap();
         assert!(found.iter().map(|batch| &batch.bytes).eq(&expected), "{case}: {count} from {from}");
     };
@@ -88,7 +93,7 @@ fn index_that_cannot_be_opened_for_lack_of_descriptors_is_not_damaged() {
     let (disk, batches) = sealed();
     let (_store, log, _) = only(open(&disk, 2).unwrap());
     disk.set_lacks_resources(true);
-    let error = log.reader().read_committed(Offset(0), log.next_offset(), 1, true).err().expect("fails");
+    let error = log.reader().read(Offset(0), log.next_offset(), 1, true, ReadCommitted).err().expect("fails");
     assert!(error.is_lack_of_resources(), "{error}");
     disk.set_lacks_resources(false);
     check_reads(&log, &batches, "afterwards");

@@ -14,6 +14,7 @@ use highwater_storage::entry::{FrameKind, LogEntry};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::LogChanges;
 use highwater_storage::log::{Batches, Log, Snapshot};
+use highwater_storage::reader::Isolation::ReadUncommitted;
 use highwater_storage::reader::Slice;
 use highwater_storage::store::{Options, Store};
 use proptest::prelude::*;
@@ -215,17 +216,17 @@ impl Subject {
         for from in first..end {
             for below in [from, from + 1, from + 3, end] {
                 for most in [1, 1_500, 20_000] {
-                    let found = reader.read(Offset(from), Offset(below), most, true).unwrap();
+                    let found = reader.read(Offset(from), Offset(below), most, true, ReadUncommitted).unwrap();
                     let found = found.map(|slice| self.sent(&slice));
                     let expected = if from < below { self.expected(from, below, most) } else { None };
                     let lengths = (found.as_ref().map(Vec::len), expected.as_ref().map(Vec::len));
                     assert!(found == expected, "from {from} below {below} at most {most}: {lengths:?}");
                 }
             }
-            let none = reader.read(Offset(from), Offset(end), 1, false).unwrap();
+            let none = reader.read(Offset(from), Offset(end), 1, false, ReadUncommitted).unwrap();
             assert!(none.is_none(), "one byte holds no batch");
         }
-        assert!(reader.read(Offset(end), Offset(end + 1), 100, true).unwrap().is_none());
+        assert!(reader.read(Offset(end), Offset(end + 1), 100, true, ReadUncommitted).unwrap().is_none());
     }
 
     fn check_timestamps(&self) {
@@ -339,8 +340,9 @@ fn served(log: &Log) -> (Bytes, Vec<StorageError>) {
     let (mut bytes, mut errors) = (Vec::new(), Vec::new());
     let mut from = reader.first_offset();
     while from < end {
-        let slice =
-            reader.read(from, end, 1, true).and_then(|slice| slice.map(|slice| slice.read_verified()).transpose());
+        let slice = reader
+            .read(from, end, 1, true, ReadUncommitted)
+            .and_then(|slice| slice.map(|slice| slice.read_verified()).transpose());
         match slice {
             Ok(Some(batch)) => {
                 let header = highwater_protocol::records::batch::BatchHeader::decode(&batch).unwrap();
@@ -531,7 +533,8 @@ fn closed_files_are_opened_again() {
     for _ in 0..2 {
         for (written, log) in &mut logs {
             assert_same(&entries(log), written, log.name());
-            let slice = log.reader().read(Offset(4), Offset(8), 10_000, true).unwrap().expect("records");
+            let slice =
+                log.reader().read(Offset(4), Offset(8), 10_000, true, ReadUncommitted).unwrap().expect("records");
             written.push(append_batch(log, 1, 1, 10, 0));
             assert_eq!(slice.read_verified().unwrap(), written[3].frame);
         }
@@ -567,7 +570,8 @@ fn indexes_are_mapped_within_a_limit() {
     assert_eq!(log.segments().len(), 7);
     let read_backwards = |case: &str| {
         for number in (0..24).rev() {
-            let slice = log.reader().read(Offset(4 * number), Offset(96), 1, true).unwrap().expect(case);
+            let slice =
+                log.reader().read(Offset(4 * number), Offset(96), 1, true, ReadUncommitted).unwrap().expect(case);
             assert!(slice.read_verified().unwrap().len() > 2_000);
             assert!(mapped() <= 4, "{case}: {} indexes are mapped", mapped());
         }
@@ -658,7 +662,8 @@ fn slice_can_be_read_after_its_file_was_deleted() {
         let written = append_batch(&mut log, 1, 1, 100, 0);
         append_internal(&mut log, FrameKind::Roll, 1);
         flush_by_sync(&store, &mut log);
-        let slice = log.reader().read(Offset(number), Offset(number + 1), 1000, true).unwrap().unwrap();
+        let slice =
+            log.reader().read(Offset(number), Offset(number + 1), 1000, true, ReadUncommitted).unwrap().unwrap();
         slices.push((slice, written));
     }
     let check = |case: &str| {

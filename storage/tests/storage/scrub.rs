@@ -10,6 +10,7 @@ use highwater_storage::disk::{Disk, OpenMode};
 use highwater_storage::entry::FrameKind;
 use highwater_storage::error::StorageError;
 use highwater_storage::log::{Log, Snapshot};
+use highwater_storage::reader::Isolation::ReadUncommitted;
 use highwater_storage::reader::Slice;
 use highwater_storage::store::Store;
 
@@ -112,7 +113,7 @@ fn log_without_sealed_segments_uses_some_budget() {
 /// Returns the batch that contains an offset.
 fn batch_at(log: &Log, offset: i64) -> Slice {
     let reader = log.reader();
-    reader.read(Offset(offset), reader.next_offset(), 1, true).unwrap().expect("a batch")
+    reader.read(Offset(offset), reader.next_offset(), 1, true, ReadUncommitted).unwrap().expect("a batch")
 }
 
 /// Changes a bit on the device, in the second batch of the first log. This process wrote that segment.

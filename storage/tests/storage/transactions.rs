@@ -17,6 +17,7 @@ use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::entry::{Frame, FrameKind, LogEntry};
 use highwater_storage::index::aborted::AbortedTransaction;
 use highwater_storage::log::{Batches, Log};
+use highwater_storage::reader::Isolation::ReadCommitted;
 use highwater_storage::store::Store;
 
 use crate::common::{self, append_internal, flush_by_sync, fresh, next, only, open, save_snapshot};
@@ -114,7 +115,8 @@ fn compact(log: &Log, last_stable_offset: Offset) -> usize {
 fn consume(log: &Log, from: Offset, below: Offset, max_bytes: usize) -> BTreeMap<i64, (String, String)> {
     let mut found = BTreeMap::new();
     let mut at = from;
-    while let Some((slice, aborted)) = log.reader().read_committed(at, below, max_bytes, true).unwrap() {
+    while let Some(mut slice) = log.reader().read(at, below, max_bytes, true, ReadCommitted).unwrap() {
+        let aborted = std::mem::take(&mut slice.aborted);
         assert!(aborted.is_sorted_by_key(|one| one.first_offset), "clients rely on the order");
         let mut waiting: Vec<AbortedTransaction> = aborted.into_iter().rev().collect();
         let mut dropped = BTreeSet::new();
@@ -262,7 +264,8 @@ fn nothing_of_an_aborted_transaction_stays() {
     })
     .unwrap();
     assert_eq!(left, [0, 3], "the plain record and the committed one");
-    let (_, aborted) = log.reader().read_committed(Offset(0), log.next_offset(), 1 << 20, true).unwrap().unwrap();
+    let aborted =
+        log.reader().read(Offset(0), log.next_offset(), 1 << 20, true, ReadCommitted).unwrap().unwrap().aborted;
     assert_eq!(aborted, [], "an entry without its marker would make consumers drop later records of the producer");
 }
 
@@ -277,7 +280,8 @@ fn bytes_and_aborted_transactions_come_from_the_same_segments() {
     writer.end(&mut log, 7, Marker::Abort);
     writer.write(&mut log, -1, &["b"]);
     roll(&store, &mut log);
-    let (slice, aborted) = log.reader().read_committed(Offset(0), log.next_offset(), 1 << 20, true).unwrap().unwrap();
+    let slice = log.reader().read(Offset(0), log.next_offset(), 1 << 20, true, ReadCommitted).unwrap().unwrap();
+    let aborted = &slice.aborted;
     assert_eq!(compact(&log, log.next_offset()), 1);
     let batches = Batch::all(slice.read_verified().unwrap()).unwrap();
     assert_eq!(batches.len(), 3, "the reader still has the old segment");

@@ -26,6 +26,7 @@ use highwater_protocol::records::record::{Record, records};
 use highwater_storage::disk::Disk;
 use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::journal::record::Boot;
+use highwater_storage::reader::Isolation::ReadUncommitted;
 use highwater_storage::store::Options;
 use uuid::Uuid;
 
@@ -362,7 +363,9 @@ impl Bench {
         let replica = self.replica(topic);
         let mut seen = Vec::new();
         let mut at = view.log_start;
-        while let Some(slice) = replica.reader().read(at, view.high_watermark, 1 << 20, true).expect("reads") {
+        while let Some(slice) =
+            replica.reader().read(at, view.high_watermark, 1 << 20, true, ReadUncommitted).expect("reads")
+        {
             for batch in Batch::all(slice.read_verified().expect("undamaged bytes")).expect("whole batches") {
                 assert!(at.0 >= batch.header.base_offset && at < batch.header.next_offset(), "the requested batch");
                 for record in records(&batch, usize::MAX).expect("opens") {

@@ -10,6 +10,7 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_storage::entry::{FrameKind, internal_frame};
+use highwater_storage::reader::Isolation::ReadUncommitted;
 use uuid::Uuid;
 
 use crate::bench::{Bench, Sent, answer, appended};
@@ -236,7 +237,8 @@ fn a_bad_crc_met_by_a_reader_takes_the_partition_offline() {
     let in_the_records = 31 + 61 + 5;
     bench.disk.flip_bit(std::path::Path::new(&path), in_the_records);
     let replica = bench.node.data(bad, 0).expect("hosted");
-    let slice = replica.reader().read(Offset(0), Offset(1), 1 << 20, true).expect("a range").expect("a batch");
+    let slice =
+        replica.reader().read(Offset(0), Offset(1), 1 << 20, true, ReadUncommitted).expect("a range").expect("a batch");
     let Err(error) = slice.read_verified() else { panic!("the flipped bit was not noticed") };
     replica.read_failed(error, &mut bench.outbox);
     assert!(offline(&bench, bad).contains("damaged at byte"));

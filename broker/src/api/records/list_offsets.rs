@@ -13,13 +13,13 @@ use highwater_protocol::ids::{Offset, Timestamp};
 use highwater_protocol::message::list_offsets_request::ListOffsetsPartition;
 use highwater_protocol::message::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use highwater_protocol::message::{ListOffsetsRequest, ListOffsetsResponse};
-use highwater_storage::error::StorageError;
-use highwater_storage::reader::TimedRecord;
+use highwater_storage::reader::{Isolation, TimedRecord};
 use uuid::Uuid;
 
 use crate::api::request::rights::{Resource, Rights};
-use crate::api::{Answer, RequestContext, confirm_leadership};
+use crate::api::{Answer, RequestContext};
 use crate::base::by_topic::by_topic;
+use crate::read;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -50,7 +50,7 @@ pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest) -> A
     }
     context.respond_later(async move {
         // With too low an end, a consumer would start again from the beginning.
-        confirm_leadership(&owned_context.shell, &partitions).await;
+        owned_context.shell.reads.confirm_leadership(&partitions).await;
         // Searching for a timestamp reads batches, perhaps from the disk.
         let found = tokio::task::spawn_blocking(move || answer(&owned_context, &request)).await;
         found.unwrap_or_default()
@@ -74,7 +74,7 @@ fn answer(context: &RequestContext, request: &ListOffsetsRequest) -> ListOffsets
         } else if request.replica_id == DEBUGGING {
             replica_offset(&rights, topic, partition)
         } else {
-            leader_offset(&rights, topic, partition, request.isolation_level == 1)
+            leader_offset(&rights, topic, partition, read::isolation(request.isolation_level))
         };
         (topic.to_owned(), Uuid::nil(), index, response(context.version, index, found))
     });
@@ -118,7 +118,7 @@ fn leader_offset(
     rights: &Rights<'_>,
     topic: &str,
     wanted: &ListOffsetsPartition,
-    read_committed: bool,
+    isolation: Isolation,
 ) -> Result<FoundOffset, ErrorCode> {
     let context = rights.context;
     let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), wanted.partition_index)?;
@@ -131,31 +131,29 @@ fn leader_offset(
         return Err(ErrorCode::UnknownLeaderEpoch);
     }
     let reader = partition.reader();
-    let view = serving.view;
-    let end = if read_committed { view.last_stable_offset } else { view.high_watermark };
+    let (reads, offsets) = (&context.shell.reads, read::readable(&serving.view, isolation));
     let at = |offset: Offset| FoundOffset {
         offset: offset.0,
         timestamp: -1,
         epoch: reader.epoch_of(offset).unwrap_or(serving.epoch).0,
     };
     let nothing = FoundOffset { offset: -1, timestamp: -1, epoch: -1 };
-    let timed = |found: Result<Option<TimedRecord>, StorageError>| match found {
-        Ok(None) => Ok(nothing),
-        Ok(Some(TimedRecord { offset, timestamp, epoch })) => {
-            Ok(FoundOffset { offset: offset.0, timestamp: timestamp.0, epoch: epoch.0 })
+    let timed = |found: Option<TimedRecord>| match found {
+        None => nothing,
+        Some(TimedRecord { offset, timestamp, epoch }) => {
+            FoundOffset { offset: offset.0, timestamp: timestamp.0, epoch: epoch.0 }
         }
-        Err(error) => Err(context.shell.handle_read_error(&partition, error)),
     };
     if context.version < first_version(wanted.timestamp) {
         return Err(ErrorCode::UnsupportedVersion);
     }
     match wanted.timestamp {
-        LATEST => Ok(FoundOffset { epoch: serving.epoch.0, ..at(end) }),
-        EARLIEST | EARLIEST_LOCAL => Ok(at(view.log_start)),
+        LATEST => Ok(FoundOffset { epoch: serving.epoch.0, ..at(offsets.end) }),
+        EARLIEST | EARLIEST_LOCAL => Ok(at(offsets.start)),
         LATEST_TIERED | EARLIEST_PENDING_UPLOAD => Ok(nothing),
-        MAX_TIMESTAMP => timed(reader.max_timestamp(view.log_start, end)),
+        MAX_TIMESTAMP => reads.find_max_timestamp(&partition, offsets).map(timed),
         timestamp if timestamp < 0 => Err(ErrorCode::UnsupportedVersion),
-        timestamp => timed(reader.find_timestamp(Timestamp(timestamp), view.log_start, end)),
+        timestamp => reads.find_timestamp(&partition, offsets, Timestamp(timestamp)).map(timed),
     }
 }
 

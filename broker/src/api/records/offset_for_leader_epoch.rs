@@ -12,7 +12,7 @@ use highwater_protocol::message::offset_for_leader_epoch_response::{EpochEndOffs
 use highwater_protocol::message::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 use uuid::Uuid;
 
-use crate::api::{Answer, RequestContext, confirm_leadership};
+use crate::api::{Answer, RequestContext};
 
 pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequest) -> Answer {
     let owned_context = context.clone();
@@ -32,7 +32,7 @@ pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequ
     let growing: Vec<_> = found.collect();
     context.respond_later(async move {
         // With too low an end, a consumer would believe that records it has read were truncated.
-        confirm_leadership(&owned_context.shell, &growing).await;
+        owned_context.shell.reads.confirm_leadership(&growing).await;
         let topics = request.topics.iter().map(|topic| OffsetForLeaderTopicResult {
             topic: topic.topic.clone(),
             partitions: topic.partitions.iter().map(|one| answer(&owned_context, &topic.topic, one)).collect(),

@@ -24,17 +24,18 @@ use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, Li
 use highwater_protocol::message::{FetchRequest, ListOffsetsRequest, Request};
 use highwater_protocol::records::batch::Batch;
 use highwater_protocol::wire::Payload;
+use highwater_storage::reader::Isolation;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::find_topic;
-use crate::api::records::fetch::aborted_transaction;
 use crate::base::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
 use crate::http::caller::{CLIENT_ID, Caller};
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
 use crate::http::ticket::ReadingCaller;
+use crate::read;
 
 pub(super) const PARAMETERS: &[&str] = &["isolation", "ticket"];
 
@@ -324,8 +325,8 @@ impl Reader {
     pub(super) fn locate_here(&self, one: &TopicPartition, position: Position) -> Option<Located> {
         let (replica, log) = self.replica(one)?;
         let Position::Time(time) = position else { return Some(Located::new(position, log, None)) };
-        let found = replica.reader().find_timestamp(Timestamp(time), Offset(log.start), Offset(log.end));
-        let found = found.map_err(|error| self.caller.shell.handle_read_error(&replica, error)).ok()?;
+        let offsets = Offset(log.start)..Offset(log.end);
+        let found = self.caller.shell.reads.find_timestamp(&replica, offsets, Timestamp(time)).ok()?;
         Some(Located::new(position, log, found.map(|record| record.offset.0)))
     }
 
@@ -336,18 +337,14 @@ impl Reader {
         if !self.caller.allows(Operation::Read, ResourceType::Topic, &one.topic.name) {
             return None;
         }
-        let failed = |error| self.caller.shell.handle_read_error(&replica, error);
+
+        let reads = &self.caller.shell.reads;
         let (from, below) = (Offset(offsets.start), Offset(offsets.end.min(log.end)));
-        let read = if self.reads_committed {
-            replica.reader().read_committed(from, below, HTTP_CHUNK_BYTES, true)
-        } else {
-            replica.reader().read(from, below, HTTP_CHUNK_BYTES, true).map(|slice| Some((slice?, Vec::new())))
-        };
-        let (slice, aborted) = read.map_err(failed).ok()??;
-        let mut bytes = slice.read_verified().map_err(failed).ok()?;
+        let slice = reads.find(&replica, from..below, HTTP_CHUNK_BYTES, true, self.isolation()).ok()??;
+        let mut bytes = reads.bytes(&replica, &slice).ok()?;
         self.keep_to_quota(bytes.len()).await;
         let batches = std::iter::from_fn(|| Batch::split_off(&mut bytes).ok()).collect();
-        Some(Chunk::new(batches, aborted.into_iter().map(aborted_transaction).collect(), from.0, log.end))
+        Some(Chunk::new(batches, read::aborted_transactions(&slice), from.0, log.end))
     }
 
     /// Returns the end of what may be read in this node's replica.
@@ -372,9 +369,12 @@ impl Reader {
     /// Returns this node's replica, and the offsets that may be read of it.
     fn replica(&self, one: &TopicPartition) -> Option<(Arc<dyn Partition>, Range<i64>)> {
         let replica = self.caller.shell.node.partition(one.topic.id, one.index)?;
-        let view = replica.committed()?;
-        let end = if self.reads_committed { view.last_stable_offset } else { view.high_watermark };
-        Some((replica, view.log_start.0..end.0))
+        let offsets = read::readable(&replica.committed()?, self.isolation());
+        Some((replica, offsets.start.0..offsets.end.0))
+    }
+
+    fn isolation(&self) -> Isolation {
+        read::isolation(self.reads_committed.into())
     }
 
     async fn keep_to_quota(&self, bytes: usize) {

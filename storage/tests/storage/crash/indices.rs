@@ -11,6 +11,7 @@ use highwater_storage::disk::Disk;
 use highwater_storage::disk::sim::SimDisk;
 use highwater_storage::entry::{Frame, parse};
 use highwater_storage::log::Log;
+use highwater_storage::reader::Isolation::ReadUncommitted;
 use highwater_storage::store::OpenedStore;
 
 use crate::common::{content, files, open};
@@ -128,7 +129,8 @@ fn check_log(log: &Log, raw: &[Raw]) -> Result<(), String> {
             continue;
         }
         let behind = Offset(frame.offset.0 + i64::try_from(frame.timestamps.len()).unwrap());
-        let slice = reader.read(Offset(behind.0 - 1), behind, 1, true).map_err(|error| error.to_string())?;
+        let slice =
+            reader.read(Offset(behind.0 - 1), behind, 1, true, ReadUncommitted).map_err(|error| error.to_string())?;
         let slice = slice.ok_or_else(|| format!("no record at {behind:?}"))?;
         let read = slice.read_verified().map_err(|error| error.to_string())?;
         ensure!(read == frame.bytes, "a lookup by the offset of {index:?} returns another entry");

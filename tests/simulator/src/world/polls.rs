@@ -7,6 +7,7 @@ use highwater_core::view::View;
 use highwater_protocol::ids::Offset;
 use highwater_protocol::records::marker::{Marker, TransactionMarker};
 use highwater_storage::index::aborted::AbortedTransaction;
+use highwater_storage::reader::Isolation::{ReadCommitted, ReadUncommitted};
 use highwater_storage::reader::LogReader;
 use parking_lot::Mutex;
 
@@ -90,15 +91,15 @@ impl World {
         let reader = partition.reader();
         // A replica that received segment files learns only later that the leader has trimmed the beginning.
         let from = from.max(view.log_start).max(reader.first_offset());
-        let read = || reader.read_committed(from, view.last_stable_offset, READ_BYTES, true);
+        let read = || reader.read(from, view.last_stable_offset, READ_BYTES, true, ReadCommitted);
         let read = match meanwhile {
             Meanwhile::Idle => read(),
             // The first read loads the index.
-            Meanwhile::Compacts => {
-                reader.read(from, view.last_stable_offset, 1, true).and_then(|_| self.compacting(host, read))
-            }
+            Meanwhile::Compacts => reader
+                .read(from, view.last_stable_offset, 1, true, ReadUncommitted)
+                .and_then(|_| self.compacting(host, read)),
         };
-        let read = read.and_then(|read| read.map(|(slice, aborted)| Ok((slice.read_verified()?, aborted))).transpose());
+        let read = read.and_then(|read| read.map(|slice| Ok((slice.read_verified()?, slice.aborted))).transpose());
         let next = match read {
             Ok(Some((bytes, aborted))) => {
                 if meanwhile == Meanwhile::Idle {
@@ -139,7 +140,7 @@ impl World {
 
 /// Checks that a consumer will find the marker of an aborted transaction. Until then, it drops the producer's records.
 fn find_marker(reader: &LogReader, view: View, aborted: &AbortedTransaction) -> Result<(), Violation> {
-    match reader.read(aborted.marker, view.high_watermark.min(Offset(aborted.marker.0 + 1)), 1, true) {
+    match reader.read(aborted.marker, view.high_watermark.min(Offset(aborted.marker.0 + 1)), 1, true, ReadUncommitted) {
         Ok(None) => Err(Violation(format!("a consumer finds no marker for {aborted:?} in {view:?}"))),
         // The poll that gets there handles a read error.
         Ok(Some(_)) | Err(_) => Ok(()),

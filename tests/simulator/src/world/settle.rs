@@ -10,6 +10,7 @@ use highwater_core::txn::TRANSACTIONS_TOPIC;
 use highwater_core::view::View;
 use highwater_node::Node;
 use highwater_protocol::ids::Offset;
+use highwater_storage::reader::Isolation::ReadUncommitted;
 
 use super::faults::{is_of_the_disk, stands_back};
 use super::transactions::TIMEOUT_US;
@@ -87,7 +88,7 @@ impl World {
     ) -> Result<Option<Bytes>, Violation> {
         let partition = self.hosts[host].node().and_then(|node| node.partition(place.0, place.1));
         let Some(partition) = partition else { return Ok(None) };
-        let slice = partition.reader().read(from, view.high_watermark, most, true);
+        let slice = partition.reader().read(from, view.high_watermark, most, true, ReadUncommitted);
         match slice.and_then(|slice| slice.map(|slice| slice.read_verified()).transpose()) {
             Ok(bytes) => Ok(Some(bytes.unwrap_or_default())),
             // Files are synced before they are closed to save descriptors. The next read reports if that failed.

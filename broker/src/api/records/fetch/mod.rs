@@ -6,33 +6,27 @@
 mod follower;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
-use bytes::Bytes;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::view::View;
 use highwater_node::{FetchWaiter, Leader, Partition};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
-use highwater_protocol::message::fetch_response::{
-    AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
-};
+use highwater_protocol::message::fetch_response::{EpochEndOffset, LeaderIdAndEpoch, NodeEndpoint, PartitionData};
 use highwater_protocol::message::{FetchRequest, FetchResponse};
 use highwater_protocol::wire::Payload;
-use highwater_storage::error::StorageError;
-use highwater_storage::reader::Slice;
+use highwater_storage::reader::{Isolation, Slice};
 
 use self::follower::{ReadableView, preferred_replica, readable_view};
 use crate::api::leaders::changing::{endpoints, new_leader};
 use crate::api::request::response::Response;
 use crate::api::request::rights::{Resource, Rights};
-use crate::api::{Answer, RequestContext, confirm_leadership};
-use crate::base::limits::{NEW_LEADER_WAIT, SENDFILE_BYTES};
+use crate::api::{Answer, RequestContext};
+use crate::base::limits::NEW_LEADER_WAIT;
 use crate::base::traffic::{Direction, Volume};
-use crate::read::acknowledged::wait_until_readable;
-use crate::read::ahead;
 use crate::read::sessions::{self, PartitionRequest, SessionRequest, is_urgent};
+use crate::read::{self, Reads, wait_until_readable};
 use crate::shell::Shell;
 
 /// First version with topic ids instead of names.
@@ -91,7 +85,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     }
     while !found.is_sufficient(&limits) && tokio::time::Instant::now() < deadline {
         let here = found.bytes;
-        let waiter = FetchWaiter::new(limits.min_bytes - here, limits.read_committed);
+        let waiter = FetchWaiter::new(limits.min_bytes - here, limits.isolation == Isolation::ReadCommitted);
         for wanted in &session_request.partitions {
             if let Ok(partition) = find_partition(&rights, wanted, &limits) {
                 partition.waiters().register(&waiter);
@@ -117,7 +111,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     };
     let throttle_time_ms = context.charge(QuotaKey::ConsumerByteRate, found.bytes as f64);
     found.count_traffic(shell);
-    let (partitions, slices) = found.into_payloads(&context.shell).await;
+    let (partitions, slices) = found.into_payloads(&shell.reads).await;
     let responses = shell.sessions.lock().finish(&session_request, partitions);
     let session_id = session_request.session_id;
     let body = FetchResponse { throttle_time_ms, session_id, responses, node_endpoints, ..FetchResponse::default() };
@@ -128,7 +122,7 @@ struct FetchOptions {
     min_bytes: usize,
     max_bytes: usize,
     max_wait: std::time::Duration,
-    read_committed: bool,
+    isolation: Isolation,
     /// Whether topics are named by id.
     by_id: bool,
     /// Whether the request claims to come from a follower, as in Kafka. Highwater's replicas do not use Fetch.
@@ -145,7 +139,7 @@ impl FetchOptions {
             min_bytes: size(request.min_bytes).min(max_bytes),
             max_bytes,
             max_wait: std::time::Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
-            read_committed: request.isolation_level == 1,
+            isolation: read::isolation(request.isolation_level),
             by_id: version >= BY_ID,
             is_follower: request.replica_id >= 0 || request.replica_state.replica_id >= 0,
             rack: (version >= KNOWS_RACKS && shell.config.selects_by_rack).then(|| request.rack_id.clone()),
@@ -211,7 +205,7 @@ impl FetchResult {
         let code = ErrorCode::OffsetOutOfRange.number();
         let said = self.partitions.iter().filter(|(_, data, _)| data.error_code == code).map(|(wanted, ..)| wanted);
         let doubted: Vec<_> = said.filter_map(|one| find_partition(rights, one, limits).ok()).collect();
-        confirm_leadership(&rights.context.shell, &doubted).await;
+        rights.context.shell.reads.confirm_leadership(&doubted).await;
         !doubted.is_empty()
     }
 
@@ -236,15 +230,13 @@ impl FetchResult {
         names_any
     }
 
-    async fn into_payloads(self, shell: &Arc<Shell>) -> (Vec<(PartitionRequest, PartitionData)>, Vec<Slice>) {
+    async fn into_payloads(self, reads: &Reads) -> (Vec<(PartitionRequest, PartitionData)>, Vec<Slice>) {
         let mut partitions = Vec::new();
         let mut slices = Vec::new();
         for (wanted, mut data, range) in self.partitions {
             if let Some(PartitionSlice { partition, slice, below }) = range {
-                if slice.length >= SENDFILE_BYTES && slice.next < below {
-                    ahead::start(shell, partition.as_ref(), &slice, below, self.bytes);
-                }
-                match payload(shell, &partition, slice, &mut slices).await {
+                reads.read_ahead(partition.as_ref(), &slice, below, self.bytes);
+                match reads.payload(&partition, slice, &mut slices).await {
                     Ok(records) => data.records = Some(records),
                     Err(code) => data.error_code = code.number(),
                 }
@@ -253,62 +245,6 @@ impl FetchResult {
         }
         (partitions, slices)
     }
-}
-
-/// Returns the payload for a slice. A large one is sent by sendfile, if it is verified and in the page cache.
-async fn payload(
-    shell: &Arc<Shell>,
-    partition: &Arc<dyn Partition>,
-    slice: Slice,
-    slices: &mut Vec<Slice>,
-) -> Result<Payload, ErrorCode> {
-    let failed = |error| shell.handle_read_error(partition, error);
-    if slice.length < SENDFILE_BYTES
-        && let Some(read) = slice.read_resident()
-    {
-        return read.map(Payload::Bytes).map_err(failed);
-    }
-    let is_ready = can_be_sent(&slice) || {
-        shell.read_aheads.wait_for(partition.log_id(), &slice).await;
-        can_be_sent(&slice)
-    };
-    let (slice, bytes) = if is_ready {
-        (slice, None)
-    } else {
-        read_cold(shell, slice).await.ok_or(ErrorCode::KafkaStorageError)?.map_err(failed)?
-    };
-    match bytes {
-        Some(bytes) => Ok(Payload::Bytes(bytes)),
-        None => {
-            let hole = Payload::Hole { id: u32::try_from(slices.len()).unwrap_or(u32::MAX), length: slice.length };
-            slices.push(slice);
-            Ok(hole)
-        }
-    }
-}
-
-/// Whether a slice can be sent by sendfile, without reading it first.
-fn can_be_sent(slice: &Slice) -> bool {
-    slice.length >= SENDFILE_BYTES && slice.is_trusted_and_resident()
-}
-
-/// Reads and verifies a slice from the disk, outside the async threads, within the memory limit. Returns the bytes only
-/// if they are still not in the page cache afterwards, because a slow client would keep them in memory. Returns `None`
-/// if the read panicked.
-async fn read_cold(shell: &Arc<Shell>, slice: Slice) -> Option<Result<(Slice, Option<Bytes>), StorageError>> {
-    shell.metrics.cold_reads.fetch_add(1, Ordering::Relaxed);
-    let memory = shell.cold_memory.take(slice.length).await;
-    let read = tokio::task::spawn_blocking(move || {
-        let _memory = memory;
-        // Another fetch at the same offset may have read it in the meantime.
-        if can_be_sent(&slice) {
-            return Ok((slice, None));
-        }
-        let bytes = slice.read_verified()?;
-        let is_at_hand = can_be_sent(&slice);
-        Ok((slice, (!is_at_hand).then_some(bytes)))
-    });
-    read.await.ok()
 }
 
 fn read_partition(
@@ -326,7 +262,6 @@ fn read_partition(
         aborted_transactions: None,
         ..PartitionData::default()
     };
-    let (shell, image) = (&rights.context.shell, rights.image);
     let partition = match find_partition(rights, wanted, limits) {
         Ok(partition) => partition,
         Err(code) => {
@@ -336,60 +271,9 @@ fn read_partition(
             );
         }
     };
-    let mut data = PartitionData { aborted_transactions: limits.read_committed.then(Vec::new), ..empty.clone() };
-    let read = (|| {
-        let ReadableView { view, epoch, is_led } = readable_view(shell, &partition, limits)?;
-        if wanted.current_leader_epoch >= 0 {
-            match wanted.current_leader_epoch.cmp(&epoch.0) {
-                std::cmp::Ordering::Less => return Err(ErrorCode::FencedLeaderEpoch),
-                std::cmp::Ordering::Greater => return Err(ErrorCode::UnknownLeaderEpoch),
-                std::cmp::Ordering::Equal => {}
-            }
-        }
-        data.high_watermark = view.high_watermark.0;
-        data.last_stable_offset = view.last_stable_offset.0;
-        data.log_start_offset = view.log_start.0;
-        let from = Offset(wanted.offset);
-        if from > view.high_watermark {
-            // The record may exist on the leader, or not be committed yet: with acks=1, producers report offsets before
-            // that. A consumer that sends no epoch may take a follower for the leader, and would reset for no reason.
-            if from <= partition.reader().next_offset() || (!is_led && wanted.current_leader_epoch < 0) {
-                return Ok(None);
-            }
-            // This sends the consumer to the leader, which decides (KIP-392). The end of this follower's log proves
-            // nothing.
-            if !is_led {
-                return Err(ErrorCode::OffsetOutOfRange);
-            }
-        }
-        if let Some(diverging) = diverging_epoch(partition.as_ref(), epoch, &view, wanted)? {
-            data.diverging_epoch = diverging;
-            return Ok(None);
-        }
-        if from < view.log_start || from > view.high_watermark {
-            return Err(ErrorCode::OffsetOutOfRange);
-        }
-        if is_led && let Some(node_id) = preferred_replica(shell, image, &partition, limits) {
-            data.preferred_read_replica = node_id;
-            return Ok(None);
-        }
-        let below = if limits.read_committed { view.last_stable_offset } else { view.high_watermark };
-        let most = left.min(wanted.max_bytes);
-        if most == 0 && !is_first {
-            return Ok(None);
-        }
-        let read = if limits.read_committed {
-            partition.reader().read_committed(from, below, most, is_first).map(|read| {
-                let (slice, aborted) = read?;
-                data.aborted_transactions = Some(aborted.into_iter().map(aborted_transaction).collect());
-                Some(slice)
-            })
-        } else {
-            partition.reader().read(from, below, most, is_first)
-        };
-        let read = read.map_err(|error| shell.handle_read_error(&partition, error))?;
-        Ok(read.map(|slice| (below, slice)))
-    })();
+    let aborted_transactions = (limits.isolation == Isolation::ReadCommitted).then(Vec::new);
+    let mut data = PartitionData { aborted_transactions, ..empty.clone() };
+    let read = find_records(rights, &partition, wanted, limits, left, is_first, &mut data);
     let is_at_end = read.as_ref().is_ok_and(|read| read.as_ref().is_none_or(|(below, slice)| slice.next >= *below));
     if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
         unflushed.push(Arc::clone(&partition));
@@ -401,10 +285,69 @@ fn read_partition(
     }
 }
 
-pub(crate) fn aborted_transaction(
-    aborted: highwater_storage::index::aborted::AbortedTransaction,
-) -> AbortedTransaction {
-    AbortedTransaction { producer_id: aborted.producer_id, first_offset: aborted.first_offset.0 }
+/// Checks the consumer's epoch and offset, and finds its batches. Returns them with the offset up to which it may read.
+/// Everything else that the consumer has to know goes into `data`.
+fn find_records(
+    rights: &Rights<'_>,
+    partition: &Arc<dyn Partition>,
+    wanted: &PartitionRequest,
+    limits: &FetchOptions,
+    left: usize,
+    is_first: bool,
+    data: &mut PartitionData,
+) -> Result<Option<(Offset, Slice)>, ErrorCode> {
+    let shell = &rights.context.shell;
+    let ReadableView { view, epoch, is_led } = readable_view(shell, partition, limits)?;
+    if wanted.current_leader_epoch >= 0 {
+        match wanted.current_leader_epoch.cmp(&epoch.0) {
+            std::cmp::Ordering::Less => return Err(ErrorCode::FencedLeaderEpoch),
+            std::cmp::Ordering::Greater => return Err(ErrorCode::UnknownLeaderEpoch),
+            std::cmp::Ordering::Equal => {}
+        }
+    }
+
+    data.high_watermark = view.high_watermark.0;
+    data.last_stable_offset = view.last_stable_offset.0;
+    data.log_start_offset = view.log_start.0;
+
+    let from = Offset(wanted.offset);
+    if from > view.high_watermark {
+        // The record may exist on the leader, or not be committed yet: with acks=1, producers report offsets before
+        // that. A consumer that sends no epoch may take a follower for the leader, and would reset for no reason.
+        if from <= partition.reader().next_offset() || (!is_led && wanted.current_leader_epoch < 0) {
+            return Ok(None);
+        }
+        // This sends the consumer to the leader, which decides (KIP-392). The end of this follower's log proves
+        // nothing.
+        if !is_led {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
+    }
+    if let Some(diverging) = diverging_epoch(partition.as_ref(), epoch, &view, wanted)? {
+        data.diverging_epoch = diverging;
+        return Ok(None);
+    }
+    if from < view.log_start || from > view.high_watermark {
+        return Err(ErrorCode::OffsetOutOfRange);
+    }
+
+    if is_led && let Some(node_id) = preferred_replica(shell, rights.image, partition, limits) {
+        data.preferred_read_replica = node_id;
+        return Ok(None);
+    }
+
+    let below = read::readable(&view, limits.isolation).end;
+    let max_bytes = left.min(wanted.max_bytes);
+    if max_bytes == 0 && !is_first {
+        return Ok(None);
+    }
+    let Some(slice) = shell.reads.find(partition, from..below, max_bytes, is_first, limits.isolation)? else {
+        return Ok(None);
+    };
+    if limits.isolation == Isolation::ReadCommitted {
+        data.aborted_transactions = Some(read::aborted_transactions(&slice));
+    }
+    Ok(Some((below, slice)))
 }
 
 /// Finds a requested partition on this node.

@@ -7,6 +7,7 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Record, records};
 use highwater_storage::compaction::CompactionOptions;
+use highwater_storage::reader::Isolation::ReadUncommitted;
 
 use super::*;
 use crate::common::{entries, roll, save_snapshot};
@@ -63,7 +64,9 @@ fn compact(log: &Log) -> Result<(), StorageError> {
 fn offsets(log: &Log) -> Vec<i64> {
     let mut found = Vec::new();
     for from in 0..log.next_offset().0 {
-        let Some(slice) = log.reader().read(Offset(from), log.next_offset(), 1, true).unwrap() else { continue };
+        let Some(slice) = log.reader().read(Offset(from), log.next_offset(), 1, true, ReadUncommitted).unwrap() else {
+            continue;
+        };
         let mut bytes: Bytes = slice.read_verified().unwrap();
         let batch = Batch::split_off(&mut bytes).unwrap();
         found.extend(records(&batch, 1 << 16).unwrap().map(|record| record.unwrap().offset));

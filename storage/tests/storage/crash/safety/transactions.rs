@@ -9,6 +9,7 @@ use highwater_protocol::records::marker::{EndedTransaction, Marker, TransactionM
 use highwater_protocol::records::record::Record;
 use highwater_storage::compaction::CompactionOptions;
 use highwater_storage::disk::sim::Interlude;
+use highwater_storage::reader::Isolation::ReadCommitted;
 
 use super::*;
 use crate::common::roll;
@@ -48,7 +49,8 @@ fn written(log: &mut Log) {
 fn accepted(log: &Log) -> Vec<i64> {
     let mut found = Vec::new();
     let mut at = Offset(0);
-    while let Some((slice, aborted)) = log.reader().read_committed(at, log.next_offset(), 1 << 16, true).unwrap() {
+    while let Some(mut slice) = log.reader().read(at, log.next_offset(), 1 << 16, true, ReadCommitted).unwrap() {
+        let aborted = std::mem::take(&mut slice.aborted);
         let mut bytes: Bytes = slice.read_verified().unwrap();
         while !bytes.is_empty() {
             let Batch { header, .. } = Batch::split_off(&mut bytes).unwrap();
@@ -101,6 +103,7 @@ pub(super) fn rule_compaction_records_and_aborted_transactions_are_replaced_toge
     roll(&store, &mut log, 1);
     disk.before_segment_read(Some(compaction(&log)));
     assert_eq!(accepted(&log), [0, 2]);
-    let (_, aborted) = log.reader().read_committed(Offset(2), log.next_offset(), 1 << 16, true).unwrap().unwrap();
+    let aborted =
+        log.reader().read(Offset(2), log.next_offset(), 1 << 16, true, ReadCommitted).unwrap().unwrap().aborted;
     assert_eq!(aborted, []);
 }
