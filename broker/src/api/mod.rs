@@ -33,7 +33,6 @@ use highwater_protocol::message::{ApiVersionsRequest, Message};
 use highwater_protocol::wire::{Chunk, Reader};
 use highwater_storage::reader::Slice;
 
-pub(crate) use self::request::changes::describe_rule;
 use self::request::mute::Mute;
 use self::request::response::Response;
 use self::request::rights::RightsChecked;
@@ -42,7 +41,8 @@ pub(crate) use self::topics::metadata::{PartitionLeader, ReplicaNodes};
 use crate::base::actions::Actions;
 use crate::base::broad_requests::SharedRequest;
 use crate::config::listeners::other_name;
-use crate::security::{AuditEvent, EventKind, Session};
+use crate::security::Session;
+use crate::security::access::Requester;
 use crate::shell::{RemoteClient, Shell};
 
 /// Outcome of handling a request.
@@ -184,13 +184,8 @@ impl RequestContext {
         self.is_limited.then(|| self.shell.authorizer.viewer(&self.session))
     }
 
-    /// Starts an event of the audit log, with the client and its request.
-    fn event(&self, kind: EventKind) -> AuditEvent {
-        AuditEvent::new(kind)
-            .with("principal", &self.session.principal)
-            .with("address", &self.session.host)
-            .with("client", self.client_id.as_deref().unwrap_or_default())
-            .with("key", self.key.name())
+    fn requester(&self) -> Requester<'_> {
+        Requester { session: &self.session, client_id: self.client_id.as_deref().unwrap_or_default(), key: self.key }
     }
 
     /// Returns the client's address, formatted as in Kafka.

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use highwater_core::controller::security::quotas::{Entity, QuotaKey};
+use highwater_core::controller::security::quotas::{Entity, QuotaKey, Quotas};
 use parking_lot::Mutex;
 
 /// What a client may use at once after a pause, in seconds of its rate. Kafka averages over eleven windows of a second.
@@ -33,6 +33,19 @@ struct Meter {
 impl Meters {
     pub(crate) fn new() -> Self {
         Self(Mutex::new(Active { meters: HashMap::new(), cleaned_at: METERS }))
+    }
+
+    /// Charges a user and its client id, if they have this quota. Returns for how long they have to wait, and their rate.
+    pub(crate) fn charge_client(
+        &self,
+        quotas: &Quotas,
+        (user, client_id): (&str, &str),
+        key: QuotaKey,
+        used: f64,
+        now: Duration,
+    ) -> Option<(Duration, f64)> {
+        let (entity, rate) = quotas.of_client(user, client_id, key)?;
+        Some((self.charge((entity, key), rate, used, now), rate))
     }
 
     /// Adds what was used, and returns for how long more than the rate has been used. `now` counts from any fixed time.

@@ -7,7 +7,7 @@ use axum::extract::FromRequestParts;
 use axum::http::header::{AUTHORIZATION, HOST};
 use axum::http::request::Parts;
 use highwater_client::Client;
-use highwater_client::embedded::Connector;
+use highwater_client::embedded::{Connector, explain_denial};
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
@@ -18,10 +18,10 @@ use super::extract::header;
 use super::login::{Login, Secret, login_listeners};
 use super::session::BrowserSession;
 use super::{Port, browser};
-use crate::api::describe_rule;
 use crate::base::limits::HTTP_CONNECT_TIME;
 use crate::config::HttpOpen;
-use crate::security::{Access, AuditEvent, EventKind, Session};
+use crate::security::access::{Requester, Resource};
+use crate::security::{Access, Session};
 use crate::server::delegated::{Delegate, Delegation};
 use crate::shell::Shell;
 
@@ -167,41 +167,12 @@ impl Caller {
     }
 
     /// Checks ACLs for what is not done by [`Self::client`]. The audit log gets the same lines as for a request with `key`.
-    pub(crate) fn require(
-        &self,
-        key: ApiKey,
-        operation: Operation,
-        kind: ResourceType,
-        name: &str,
-    ) -> Result<(), HttpError> {
-        let Shell { authorizer, audit, .. } = &*self.shell;
-        let (image, session) = (self.shell.image(), &self.session);
-        let resource = format!("{}:{name}", kind.name().to_lowercase());
-        let event = |kind| {
-            let event = AuditEvent::new(kind).with("principal", &session.principal).with("address", &session.host);
-            event
-                .with("client", CLIENT_ID)
-                .with("key", key.name())
-                .with("operation", operation)
-                .with("resource", &resource)
-        };
-        if let Access::Denied(rule) = authorizer.decide_unenforced(&image, session, operation, kind, name) {
-            audit.record(event(EventKind::WouldDeny).with_some("rule", rule.as_ref().map(describe_rule)));
-        }
-        let Access::Denied(rule) = authorizer.decide(&image, session, operation, kind, name) else {
-            if audit.settings.has_access && kind == ResourceType::Topic {
-                audit.record(event(EventKind::Access));
-            }
-            return Ok(());
-        };
-        audit.record(event(EventKind::Denied).with_some("rule", rule.as_ref().map(describe_rule)));
-        let code = match kind {
-            ResourceType::Topic => ErrorCode::TopicAuthorizationFailed,
-            ResourceType::Group => ErrorCode::GroupAuthorizationFailed,
-            ResourceType::TransactionalId => ErrorCode::TransactionalIdAuthorizationFailed,
-            _ => ErrorCode::ClusterAuthorizationFailed,
-        };
-        Err(HttpError::new(code, highwater_client::embedded::explain_denial(self.name(), operation, kind, name)))
+    pub(crate) fn require(&self, key: ApiKey, operation: Operation, resource: Resource<'_>) -> Result<(), HttpError> {
+        let (shell, requester) = (&self.shell, Requester { session: &self.session, client_id: CLIENT_ID, key });
+        let checked = requester.require(&shell.authorizer, &shell.audit, &shell.image(), operation, resource);
+        checked.map_err(|code| {
+            HttpError::new(code, explain_denial(self.name(), operation, resource.kind(), resource.name()))
+        })
     }
 
     /// Completes when a stream has to end: the login is over, or the node stops.

@@ -8,7 +8,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use highwater_protocol::acl::{Operation, ResourceType};
+use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use ring::hmac;
@@ -22,6 +22,7 @@ use super::extract::{Json, Query};
 use super::login::{Login, password_stamp};
 use super::{Port, browser};
 use crate::base::limits::{HTTP_SESSION_TIME, TICKET_TOPICS};
+use crate::security::access::Resource;
 use crate::shell::Shell;
 
 const DEFAULT_SECONDS: u64 = 3600;
@@ -52,7 +53,7 @@ pub(super) async fn create(caller: Caller, Json(request): Json<TicketRequest>) -
         return Err(HttpError::invalid(format!("{} topics: name 1 to {TICKET_TOPICS}", topics.len())));
     }
     for topic in &topics {
-        caller.require(ApiKey::Fetch, Operation::Read, ResourceType::Topic, topic)?;
+        caller.require(ApiKey::Fetch, Operation::Read, Resource::Topic(topic))?;
     }
     // A node without logins ignores tickets. It issues them, so that a page needs no other code for it.
     let anonymous = || Login { user: caller.name().to_owned(), stamp: Vec::new(), ends_ms: None };

@@ -50,7 +50,7 @@ impl Authorizer {
     }
 
     /// In a cluster that does not enforce ACLs yet: decides and counts what they would deny.
-    pub(crate) fn decide_unenforced(
+    pub(super) fn decide_unenforced(
         &self,
         image: &Image,
         session: &Session,

@@ -1,5 +1,6 @@
 //! Who the client of a connection is, and what it may do.
 
+pub(crate) mod access;
 mod audit;
 mod authorizer;
 pub(crate) mod password;

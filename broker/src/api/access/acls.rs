@@ -13,11 +13,12 @@ use highwater_protocol::message::{
     DescribeAclsResponse,
 };
 
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::topics::create::controller_code;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
+use crate::security::access::Resource;
 
 /// An error code with its message.
 type Failure = (ErrorCode, Option<String>);

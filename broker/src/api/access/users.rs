@@ -18,11 +18,12 @@ use highwater_protocol::message::{
     DescribeUserScramCredentialsResponse,
 };
 
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::topics::create::controller_code;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
+use crate::security::access::Resource;
 use crate::security::password::credential_of_salted;
 
 /// An error code with its message.

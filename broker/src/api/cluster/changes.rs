@@ -8,11 +8,12 @@ use highwater_protocol::message::{
     UnregisterBrokerRequest, UnregisterBrokerResponse, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::topics::create::{controller_code, has_time, request_timeout};
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
+use crate::security::access::Resource;
 
 pub(crate) fn update_features(
     context: &RequestContext,

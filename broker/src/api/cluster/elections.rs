@@ -19,13 +19,14 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::api::leaders::leaderless::recoverable_replica;
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::topics::create::{has_time, request_timeout};
 use crate::api::topics::metadata::PartitionLeader;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::by_topic::by_topic;
 use crate::base::limits::CONTROLLER_WAIT;
+use crate::security::access::Resource;
 use crate::shell::Shell;
 
 const PREFERRED: i8 = 0;

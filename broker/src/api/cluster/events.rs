@@ -8,9 +8,10 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_events_response::{DescribedEvent, EventField};
 use highwater_protocol::message::{DescribeEventsRequest, DescribeEventsResponse};
 
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::{Answer, RequestContext};
 use crate::events::{Event, Selection};
+use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: &DescribeEventsRequest) -> Answer {
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {

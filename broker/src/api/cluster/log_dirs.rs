@@ -14,9 +14,9 @@ use highwater_protocol::message::alter_replica_log_dirs_response::{
 use highwater_protocol::message::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
 use uuid::Uuid;
 
-use crate::api::request::rights::Resource;
 use crate::api::{Answer, RequestContext};
 use crate::base::by_topic::by_topic;
+use crate::security::access::Resource;
 
 pub(crate) fn alter(context: &RequestContext, request: &AlterReplicaLogDirsRequest) -> Answer {
     let denied = context.require(Operation::Alter, Resource::Cluster).err();

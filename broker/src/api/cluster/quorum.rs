@@ -8,9 +8,10 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_quorum_response::{Listener, Node, PartitionData, ReplicaState, TopicData};
 use highwater_protocol::message::{DescribeQuorumRequest, DescribeQuorumResponse};
 
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::{Answer, RequestContext, controller_error_code};
 use crate::base::actions::Actions;
+use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: &DescribeQuorumRequest, actions: &mut Actions) -> Answer {
     let failed = |code: ErrorCode| DescribeQuorumResponse { error_code: code.number(), ..Default::default() };

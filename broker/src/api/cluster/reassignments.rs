@@ -13,10 +13,11 @@ use highwater_protocol::message::{
     ListPartitionReassignmentsResponse,
 };
 
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::topics::create::{controller_code, has_time, request_timeout};
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
+use crate::security::access::Resource;
 
 pub(crate) fn alter(
     context: &RequestContext,

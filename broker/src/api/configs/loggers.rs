@@ -8,8 +8,9 @@ use highwater_protocol::message::describe_configs_response::DescribeConfigsResou
 use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use tracing::level_filters::LevelFilter;
 
-use crate::api::request::rights::{Resource, Rights, missing_right};
+use crate::api::request::rights::{Rights, missing_right};
 use crate::events::log_levels::{self, LOGGERS};
+use crate::security::access::Resource;
 
 /// The number of the resource type, and of the source of its values.
 pub(super) const BROKER_LOGGER: i8 = 8;

@@ -25,10 +25,11 @@ use highwater_protocol::message::{
 };
 
 use self::loggers::BROKER_LOGGER;
-use super::request::rights::{Resource, Rights, missing_right};
+use super::request::rights::{Rights, missing_right};
 use super::{Answer, RequestContext, controller_error_code};
 use crate::base::actions::Actions;
 use crate::base::{broad_requests, limits};
+use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest) -> Answer {
     if request.resources.len() < broad_requests::BROAD {

@@ -13,10 +13,10 @@ use highwater_protocol::message::{
 };
 
 use super::{PendingReply, coordinator_reply, submit, submit_to};
-use crate::api::request::rights::Resource;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::broad_requests;
+use crate::security::access::Resource;
 
 /// First version that reports a missing group as an error.
 const GROUP_NOT_FOUND: i16 = 6;

@@ -14,9 +14,10 @@ use highwater_protocol::message::{
 };
 
 use super::{check_group, coordinator_reply, submit};
-use crate::api::request::rights::{Resource, Rights};
+use crate::api::request::rights::Rights;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
+use crate::security::access::Resource;
 
 pub(crate) fn heartbeat(
     context: &RequestContext,

@@ -17,12 +17,13 @@ use uuid::Uuid;
 
 use crate::api::leaders::changing::leadership_transfers;
 use crate::api::leaders::leaderless::has_majority;
-use crate::api::request::rights::{Resource, Rights};
+use crate::api::request::rights::Rights;
 use crate::api::topics::metadata::PartitionLeader;
 use crate::api::transactions::NO_TRANSACTIONS;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits;
+use crate::security::access::Resource;
 use crate::shell::Shell;
 
 /// First version with several keys per request.

@@ -23,8 +23,8 @@ pub(crate) use self::coordinator::find;
 pub(crate) use self::offsets::{commit, commit_in_transaction, delete_offsets, fetch};
 use super::RequestContext;
 use super::leaders::leaderless::has_majority;
-use super::request::rights::Resource;
 use crate::base::actions::Actions;
+use crate::security::access::Resource;
 
 /// A coordinator's pending reply.
 type PendingReply = Result<highwater_node::Reply<Reply>, ErrorCode>;

@@ -27,10 +27,11 @@ use highwater_protocol::message::{
 use uuid::Uuid;
 
 use super::{PendingReply, check_group, coordinator_reply, resets, submit};
-use crate::api::request::rights::{Resource, Rights};
+use crate::api::request::rights::Rights;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::by_topic::by_topic;
+use crate::security::access::Resource;
 
 /// First version with topic ids instead of names.
 const BY_ID: i16 = 10;

@@ -10,9 +10,9 @@ use highwater_protocol::message::describe_lags_response::DescribedLag;
 use highwater_protocol::message::{DescribeLagsRequest, DescribeLagsResponse};
 use uuid::Uuid;
 
-use crate::api::request::rights::Resource;
 use crate::api::{Answer, RequestContext};
 use crate::base::limits::LAG_OFFSETS;
+use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: &DescribeLagsRequest) -> Answer {
     let image = context.shell.image();

@@ -16,10 +16,11 @@ use highwater_protocol::message::{ListOffsetsRequest, ListOffsetsResponse};
 use highwater_storage::reader::{Isolation, TimedRecord};
 use uuid::Uuid;
 
-use crate::api::request::rights::{Resource, Rights};
+use crate::api::request::rights::Rights;
 use crate::api::{Answer, RequestContext};
 use crate::base::by_topic::by_topic;
 use crate::read;
+use crate::security::access::Resource;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;

@@ -26,13 +26,14 @@ use uuid::Uuid;
 use super::batch::{PreparedBatch, WorkLimit, memory_needed, prepare};
 use super::commit_deadline::CommitDeadline;
 use crate::api::leaders::changing::{endpoints, new_leader};
-use crate::api::request::rights::{Resource, Rights};
+use crate::api::request::rights::Rights;
 use crate::api::transactions::NO_TRANSACTIONS;
 use crate::api::{Answer, RequestContext, replica_error_code};
 use crate::base::actions::Actions;
 use crate::base::by_topic::{ByTopic, by_topic};
 use crate::base::limits::{NEW_LEADER_WAIT, OWN_WORK_MS};
 use crate::base::traffic::{Direction, Volume};
+use crate::security::access::Resource;
 use crate::shell::Shell;
 
 /// First version with topic ids instead of names.

@@ -6,7 +6,7 @@ use std::fmt::Display;
 
 use bytes::BytesMut;
 use highwater_core::config::{find, table};
-use highwater_protocol::acl::{Acl, Operation, PatternType, Permission, ResourceType};
+use highwater_protocol::acl::{Operation, Permission};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
@@ -30,6 +30,7 @@ use crate::base::actions::Actions;
 use crate::events::Event;
 use crate::events::log_levels::LOGGERS;
 use crate::security::EventKind;
+use crate::security::access::acl_resource;
 
 const UNKNOWN_OUTCOME: &str = "unknown, because the client has disconnected";
 
@@ -101,7 +102,7 @@ fn record(context: &RequestContext, change: Change) {
         context.shell.events.record(node_event(context, &change));
     }
     let Change { resource, detail, code } = change;
-    let event = context.event(EventKind::Change).with("resource", resource).with("detail", detail);
+    let event = context.requester().event(EventKind::Change).with("resource", resource).with("detail", detail);
     let event = match code.map(ErrorCode::from_number) {
         Some(ErrorCode::None) => event.with_outcome(None::<&str>),
         Some(code) => event.with_outcome(Some(code)),
@@ -208,19 +209,6 @@ fn config_resource(kind: i8, name: &str) -> String {
         _ => "unknown",
     };
     format!("{kind}:{name}")
-}
-
-fn acl_resource(kind: i8, pattern: i8, name: &str) -> String {
-    let kind = ResourceType::from_number(kind).map_or("unknown", ResourceType::name).to_lowercase();
-    let star = if PatternType::from_number(pattern) == Some(PatternType::Prefixed) { "*" } else { "" };
-    format!("{kind}:{name}{star}")
-}
-
-/// Returns a rule with its resource, as in `DENY READ User:billing * topic:orders`.
-pub(crate) fn describe_rule(rule: &Acl) -> String {
-    let Acl { permission, operation, principal, host, .. } = rule;
-    let resource = acl_resource(rule.resource_type.number(), rule.pattern_type.number(), &rule.resource_name);
-    format!("{permission} {operation} {principal} {host} {resource}")
 }
 
 fn rule(permission: i8, operation: i8, principal: &str, host: &str) -> String {

@@ -11,14 +11,14 @@ use highwater_core::controller::image::{Image, Topic};
 use highwater_core::controller::topics::is_internal;
 use highwater_core::data::DataMachine;
 use highwater_node::{Partition, Replica};
-use highwater_protocol::acl::{CLUSTER, Operation, ResourceType};
+use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
-use super::changes::describe_rule;
 use crate::api::{RequestContext, RequestParts};
-use crate::security::{Access, AuditEvent, EventKind};
+use crate::security::Access;
+use crate::security::access::Resource;
 
 /// Returns what a key needs: each operation with the type of its resource. Some need only one of them, which its handler
 /// knows.
@@ -87,53 +87,6 @@ fn needs(key: ApiKey) -> &'static [(Operation, ResourceType)] {
     }
 }
 
-/// Something that ACLs protect.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Resource<'a> {
-    Topic(&'a str),
-    Group(&'a str),
-    Cluster,
-    TransactionalId(&'a str),
-}
-
-impl Resource<'_> {
-    fn kind(self) -> ResourceType {
-        match self {
-            Self::Topic(_) => ResourceType::Topic,
-            Self::Group(_) => ResourceType::Group,
-            Self::Cluster => ResourceType::Cluster,
-            Self::TransactionalId(_) => ResourceType::TransactionalId,
-        }
-    }
-
-    fn name(&self) -> &str {
-        match self {
-            Self::Topic(name) | Self::Group(name) | Self::TransactionalId(name) => name,
-            Self::Cluster => CLUSTER,
-        }
-    }
-
-    /// Returns all operations that make sense for it, one bit for each of Kafka's.
-    fn operations(self) -> i32 {
-        match self {
-            Self::Topic(_) => 3576,
-            Self::Group(_) => 3400,
-            Self::Cluster => 8096,
-            // No response shows them.
-            Self::TransactionalId(_) => 0,
-        }
-    }
-
-    fn denied(self) -> ErrorCode {
-        match self {
-            Self::Topic(_) => ErrorCode::TopicAuthorizationFailed,
-            Self::Group(_) => ErrorCode::GroupAuthorizationFailed,
-            Self::Cluster => ErrorCode::ClusterAuthorizationFailed,
-            Self::TransactionalId(_) => ErrorCode::TransactionalIdAuthorizationFailed,
-        }
-    }
-}
-
 /// Notes in debug builds whether a request's handler has asked what the client may do.
 #[derive(Clone)]
 pub(crate) struct RightsChecked(Option<Arc<AtomicBool>>);
@@ -193,36 +146,15 @@ impl RequestContext {
 impl Rights<'_> {
     /// Checks that the client may do this. The denial of something that it asked for by name is reported.
     pub(crate) fn require(&self, operation: Operation, resource: Resource<'_>) -> Result<(), ErrorCode> {
-        let RequestParts { shell, session, .. } = &**self.context;
-        let audit = &shell.audit;
-        let unenforced =
-            shell.authorizer.decide_unenforced(self.image, session, operation, resource.kind(), resource.name());
-        if let Access::Denied(rule) = unenforced {
-            let event = self.event(EventKind::WouldDeny, operation, resource);
-            audit.record(event.with_some("rule", rule.as_ref().map(describe_rule)));
-        }
-        match self.access(operation, resource) {
-            Access::Allowed if audit.settings.has_access && matches!(resource, Resource::Topic(_)) => {
-                audit.record(self.event(EventKind::Access, operation, resource));
-                Ok(())
-            }
-            Access::Allowed => Ok(()),
-            Access::Denied(rule) => {
-                let event = self.event(EventKind::Denied, operation, resource);
-                audit.record(event.with_some("rule", rule.as_ref().map(describe_rule)));
-                Err(resource.denied())
-            }
-        }
-    }
-
-    fn event(&self, kind: EventKind, operation: Operation, resource: Resource<'_>) -> AuditEvent {
-        let name = format!("{}:{}", resource.kind().name().to_lowercase(), resource.name());
-        self.context.event(kind).with("operation", operation).with("resource", name)
+        self.check_listed(operation, resource);
+        let shell = &self.context.shell;
+        self.context.requester().require(&shell.authorizer, &shell.audit, self.image, operation, resource)
     }
 
     /// Whether the client may do this with something that it did not name, and that is left out otherwise.
     pub(crate) fn may(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        self.access(operation, resource) == Access::Allowed
+        self.check_listed(operation, resource);
+        self.decide(operation, resource) == Access::Allowed
     }
 
     /// Whether the client may do this with at least one topic, existing or not.
@@ -285,14 +217,13 @@ impl Rights<'_> {
         is_known.then_some(topic).ok_or(ErrorCode::UnknownTopicOrPartition)
     }
 
-    fn access(&self, operation: Operation, resource: Resource<'_>) -> Access {
+    fn check_listed(&self, operation: Operation, resource: Resource<'_>) {
         debug_assert!(
             needs(self.context.key).contains(&(operation, resource.kind())),
             "{} asks for {operation} on a {}, which its needs do not list",
             self.context.key.name(),
             resource.kind()
         );
-        self.decide(operation, resource)
     }
 
     fn decide(&self, operation: Operation, resource: Resource<'_>) -> Access {

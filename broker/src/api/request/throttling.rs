@@ -82,11 +82,8 @@ impl RequestContext {
         if !self.has_quotas {
             return None;
         }
-        let image = self.shell.image();
-        let quotas = &image.security.quotas;
-        let user = self.session.user();
-        let (sharing, rate) = quotas.of_client(user, self.client_id.as_deref().unwrap_or_default(), key)?;
-        Some((self.shell.meters.charge((sharing, key), rate, used, self.shell.clocks.uptime()), rate))
+        let (shell, client) = (&self.shell, (self.session.user(), self.client_id.as_deref().unwrap_or_default()));
+        shell.meters.charge_client(&shell.image().security.quotas, client, key, used, shell.clocks.uptime())
     }
 }
 

@@ -25,10 +25,11 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::api::records::commit_deadline::CommitDeadline;
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::{Answer, RequestContext, controller_error_code, replica_error_code};
 use crate::base::actions::Actions;
 use crate::base::by_topic::by_topic;
+use crate::security::access::Resource;
 
 /// First versions whose clients know the error for too many changes of partitions.
 const CREATE_TOPICS_WITH_QUOTA: i16 = 6;

@@ -18,9 +18,9 @@ use highwater_protocol::message::{
 };
 
 use super::metadata::{PartitionLeader, ReplicaNodes, controller};
-use crate::api::request::rights::Resource;
 use crate::api::{Answer, RequestContext};
 use crate::base::broad_requests;
+use crate::security::access::Resource;
 
 /// Maximum number of partitions in one response of DescribeTopicPartitions, as in Kafka.
 const PARTITIONS: usize = 2000;

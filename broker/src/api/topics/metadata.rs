@@ -23,10 +23,11 @@ use uuid::Uuid;
 
 use crate::api::leaders::changing::leadership_transfers;
 use crate::api::request::changes;
-use crate::api::request::rights::{Resource, Rights};
+use crate::api::request::rights::Rights;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::broad_requests;
+use crate::security::access::Resource;
 use crate::shell::Shell;
 
 /// First version that can request topics by id.

@@ -12,9 +12,9 @@ use highwater_protocol::message::{
 
 use super::ask;
 use crate::api::groups::{coordinator_reply, submit_to};
-use crate::api::request::rights::Resource;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
+use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRequest) -> Answer {
     let image = context.shell.image();

@@ -10,9 +10,9 @@ use highwater_protocol::message::write_txn_markers_response::{
 };
 use highwater_protocol::message::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use crate::api::request::rights::Resource;
 use crate::api::{Answer, RequestContext, replica_error_code};
 use crate::base::actions::Actions;
+use crate::security::access::Resource;
 use crate::shell::Shell;
 
 pub(crate) fn write_markers(context: &RequestContext, request: WriteTxnMarkersRequest) -> Answer {

@@ -33,9 +33,9 @@ pub(crate) use self::describe::{describe, list};
 pub(crate) use self::markers::write_markers;
 use self::producers::{init_failed, next_id};
 use super::groups::{coordinator_reply, create_topic, submit_to};
-use super::request::rights::Resource;
 use super::{Answer, RequestContext};
 use crate::base::actions::Actions;
+use crate::security::access::Resource;
 
 /// Why a cluster that is being upgraded rejects transactions.
 pub(super) const NO_TRANSACTIONS: &str =

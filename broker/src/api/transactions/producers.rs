@@ -12,10 +12,10 @@ use highwater_protocol::message::{
 };
 use uuid::Uuid;
 
-use crate::api::request::rights::Resource;
 use crate::api::{Answer, RequestContext, controller_error_code, replica_error_code, transactions};
 use crate::base::actions::Actions;
 use crate::base::limits;
+use crate::security::access::Resource;
 
 pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest) -> Answer {
     if let Err(code) = check_rights(context, request.transactional_id.as_deref()) {

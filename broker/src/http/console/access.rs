@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use highwater_client::admin::{
-    Acl, AclFilter, CLUSTER, Operation, PatternFilter, PatternType, Permission, QuotaEntity, ResourceType,
+    Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, QuotaEntity, ResourceType,
 };
 use highwater_client::{ErrorCode, ScramMechanism};
 use highwater_common::{quota_limits, user_name};
@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, required};
+use crate::security::access::Resource;
 use crate::security::{Access, Session};
 
 pub(super) async fn users(caller: Caller) -> Answer {
@@ -129,7 +130,7 @@ pub(super) async fn delete_acl(caller: Caller, Json(acl): Json<NamedAcl>) -> Cha
 
 /// Returns the operations that this node would allow a user on a resource. Without a host, ACLs for single addresses do not count.
 pub(super) async fn rights(caller: Caller, query: Query) -> Answer {
-    caller.require(ApiKey::DescribeAcls, Operation::Describe, ResourceType::Cluster, CLUSTER)?;
+    caller.require(ApiKey::DescribeAcls, Operation::Describe, Resource::Cluster)?;
     let kind = known(ResourceType::from_name, "resource type", required(&query, "resource_type")?)?;
     let mut session = Session::anonymous(query.parse("host")?.unwrap_or(Ipv4Addr::UNSPECIFIED.into()));
     required(&query, "principal")?.clone_into(&mut session.principal);

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::{get, post};
 use highwater_core::controller::image::Topic;
-use highwater_protocol::acl::{Operation, ResourceType};
+use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::Batch;
@@ -35,6 +35,7 @@ use super::error::HttpError;
 use super::events::TAIL;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::limits::{SEARCHES, SMALL_BYTES, TAILS};
+use crate::security::access::Resource;
 
 /// What these routes share.
 pub(super) struct Records {
@@ -90,7 +91,7 @@ pub(super) fn router() -> Router<Port> {
 
 /// Finds a topic. Only a caller with the right learns whether it exists.
 fn find_topic(caller: &Caller, key: ApiKey, operation: Operation, name: &str) -> Result<Arc<Topic>, HttpError> {
-    caller.require(key, operation, ResourceType::Topic, name)?;
+    caller.require(key, operation, Resource::Topic(name))?;
     caller.shell.image().topic(name).cloned().ok_or_else(|| no_topic(name))
 }
 

@@ -379,10 +379,9 @@ impl Reader {
 
     async fn keep_to_quota(&self, bytes: usize) {
         let (shell, key) = (&self.caller.shell, QuotaKey::ConsumerByteRate);
-        let quota = shell.image().security.quotas.of_client(self.caller.name(), CLIENT_ID, key);
-        let Some((sharing, rate)) = quota else { return };
-        let wait = shell.meters.charge((sharing, key), rate, bytes as f64, shell.clocks.uptime());
-        if !wait.is_zero() {
+        let (client, now) = ((self.caller.name(), CLIENT_ID), shell.clocks.uptime());
+        let charged = shell.meters.charge_client(&shell.image().security.quotas, client, key, bytes as f64, now);
+        if let Some((wait, _)) = charged.filter(|(wait, _)| !wait.is_zero()) {
             shell.metrics.count_throttled(key, wait);
             sleep(wait).await;
         }

@@ -16,12 +16,13 @@ use tokio::time::Instant;
 use super::recover::recover;
 use super::signed;
 use crate::api::cluster::operations::plan;
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::topics::create::controller_code;
 use crate::api::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
 use crate::config::PeerAddress;
+use crate::security::access::Resource;
 use crate::shell::Shell;
 
 pub(crate) fn alter(context: &RequestContext, request: AlterNodesRequest) -> Answer {

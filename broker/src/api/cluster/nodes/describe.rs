@@ -14,8 +14,9 @@ use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 use super::recover::stopped_replicas;
 use super::signed;
 use crate::api::cluster::operations::usage;
-use crate::api::request::rights::{Resource, missing_right};
+use crate::api::request::rights::missing_right;
 use crate::api::{Answer, RequestContext};
+use crate::security::access::Resource;
 
 pub(crate) fn describe(context: &RequestContext, request: &DescribeNodesRequest) -> Answer {
     if let Err(code) = context.require(Describe, Resource::Cluster) {

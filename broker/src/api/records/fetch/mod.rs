@@ -21,12 +21,13 @@ use highwater_storage::reader::{Isolation, Slice};
 use self::follower::{ReadableView, preferred_replica, readable_view};
 use crate::api::leaders::changing::{endpoints, new_leader};
 use crate::api::request::response::Response;
-use crate::api::request::rights::{Resource, Rights};
+use crate::api::request::rights::Rights;
 use crate::api::{Answer, RequestContext};
 use crate::base::limits::NEW_LEADER_WAIT;
 use crate::base::traffic::{Direction, Volume};
 use crate::read::sessions::{self, PartitionRequest, SessionRequest, is_urgent};
 use crate::read::{self, Reads, wait_until_readable};
+use crate::security::access::Resource;
 use crate::shell::Shell;
 
 /// First version with topic ids instead of names.
