@@ -1,137 +1,91 @@
-//! The API keys that are served, each with its handler. CONTRIBUTING.md says what else a new key needs.
+//! The API keys that are served. CONTRIBUTING.md says what else a new key needs.
 
+use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
-use highwater_protocol::error::DecodeError;
-use highwater_protocol::message::Message;
-use highwater_protocol::wire::Reader;
 
-use super::access::{acls, quotas, sasl, users};
-use super::cluster::{changes as cluster, elections, events, log_dirs, nodes, quorum, reassignments};
-use super::records::{fetch, lags, list_offsets, offset_for_leader_epoch, produce};
-use super::request::changes;
-use super::topics::{create, describe, metadata};
-use super::transactions::{self, producers};
-use super::{Answer, RequestContext, api_versions, configs, groups};
-use crate::base::actions::Actions;
+use super::request::route::{Route, audited, plain, unread};
+use super::{access, api_versions, cluster, configs, groups, records, topics, transactions};
 
-/// Decodes a request's body and handles it.
-pub(super) type Handler = fn(&RequestContext, Reader, &mut Actions) -> Result<Answer, DecodeError>;
+/// Makes a route of each line: `key => way to call(handler) [rights that it may ask for];`
+macro_rules! routes {
+    ($($key:ident => $call:ident($handler:path) [$($operation:ident $resource:ident),*];)*) => {
+        &[$(Route {
+            key: ApiKey::$key,
+            needs: &[$((Operation::$operation, ResourceType::$resource)),*],
+            handle: |context, reader, actions| $call(context, reader, actions, $handler),
+        }),*]
+    };
+}
 
-const ROUTES: &[(ApiKey, Handler)] = &[
-    (ApiKey::Produce, |context, reader, actions| Ok(produce::handle(context, body(context, reader)?, actions))),
-    (ApiKey::Fetch, |context, reader, _| Ok(fetch::handle(context, body(context, reader)?))),
-    (ApiKey::ListOffsets, |context, reader, _| Ok(list_offsets::handle(context, body(context, reader)?))),
-    (ApiKey::Metadata, |context, reader, actions| Ok(metadata::handle(context, body(context, reader)?, actions))),
-    (ApiKey::SaslHandshake, |context, _, _| Ok(sasl::handshake(context))),
-    (ApiKey::ApiVersions, |context, reader, _| {
-        Ok(Answer::Ready(api_versions::handle(context, &body(context, reader)?)))
-    }),
-    (ApiKey::OffsetCommit, |context, reader, actions| Ok(groups::commit(context, body(context, reader)?, actions))),
-    (ApiKey::OffsetFetch, |context, reader, actions| Ok(groups::fetch(context, body(context, reader)?, actions))),
-    (ApiKey::FindCoordinator, |context, reader, _| Ok(groups::find(context, body(context, reader)?))),
-    (ApiKey::JoinGroup, |context, reader, actions| Ok(groups::join(context, body(context, reader)?, actions))),
-    (ApiKey::Heartbeat, |context, reader, actions| Ok(groups::heartbeat(context, body(context, reader)?, actions))),
-    (ApiKey::LeaveGroup, |context, reader, actions| Ok(groups::leave(context, body(context, reader)?, actions))),
-    (ApiKey::SyncGroup, |context, reader, actions| Ok(groups::sync(context, body(context, reader)?, actions))),
-    (ApiKey::DescribeGroups, |context, reader, actions| Ok(groups::describe(context, body(context, reader)?, actions))),
-    (ApiKey::ListGroups, |context, reader, actions| Ok(groups::list(context, &body(context, reader)?, actions))),
-    (ApiKey::CreateTopics, |context, reader, actions| changes::report(context, reader, actions, create::create_topics)),
-    (ApiKey::DeleteTopics, |context, reader, actions| changes::report(context, reader, actions, create::delete_topics)),
-    (ApiKey::DeleteRecords, |context, reader, actions| {
-        changes::report(context, reader, actions, create::delete_records)
-    }),
-    (ApiKey::InitProducerId, |context, reader, _| Ok(producers::init(context, body(context, reader)?))),
-    (ApiKey::OffsetForLeaderEpoch, |context, reader, _| {
-        Ok(offset_for_leader_epoch::handle(context, body(context, reader)?))
-    }),
-    (ApiKey::AddPartitionsToTxn, |context, reader, _| {
-        Ok(transactions::add_partitions(context, body(context, reader)?))
-    }),
-    (ApiKey::AddOffsetsToTxn, |context, reader, _| Ok(transactions::add_offsets(context, body(context, reader)?))),
-    (ApiKey::EndTxn, |context, reader, _| Ok(transactions::end(context, body(context, reader)?))),
-    (ApiKey::WriteTxnMarkers, |context, reader, actions| {
-        changes::report(context, reader, actions, |context, request, _| transactions::write_markers(context, request))
-    }),
-    (ApiKey::TxnOffsetCommit, |context, reader, actions| {
-        Ok(groups::commit_in_transaction(context, body(context, reader)?, actions))
-    }),
-    (ApiKey::DescribeTransactions, |context, reader, _| Ok(transactions::describe(context, body(context, reader)?))),
-    (ApiKey::ListTransactions, |context, reader, _| Ok(transactions::list(context, body(context, reader)?))),
-    (ApiKey::DescribeAcls, |context, reader, _| Ok(acls::describe(context, &body(context, reader)?))),
-    (ApiKey::CreateAcls, |context, reader, actions| changes::report(context, reader, actions, acls::create)),
-    (ApiKey::DeleteAcls, |context, reader, actions| changes::report(context, reader, actions, acls::delete)),
-    (ApiKey::DescribeConfigs, |context, reader, _| Ok(configs::describe(context, body(context, reader)?))),
-    (ApiKey::AlterConfigs, |context, reader, actions| changes::report(context, reader, actions, configs::alter)),
-    (ApiKey::AlterReplicaLogDirs, |context, reader, _| Ok(log_dirs::alter(context, &body(context, reader)?))),
-    (ApiKey::DescribeLogDirs, |context, reader, _| Ok(describe::log_dirs(context, body(context, reader)?))),
-    (ApiKey::SaslAuthenticate, |context, _, _| Ok(sasl::authenticate(context))),
-    (ApiKey::CreatePartitions, |context, reader, actions| {
-        changes::report(context, reader, actions, create::create_partitions)
-    }),
-    (ApiKey::DeleteGroups, |context, reader, actions| changes::report(context, reader, actions, groups::delete)),
-    (ApiKey::ElectLeaders, |context, reader, actions| {
-        changes::report(context, reader, actions, |context, request, _| elections::elect(context, &request))
-    }),
-    (ApiKey::IncrementalAlterConfigs, |context, reader, actions| {
-        changes::report(context, reader, actions, configs::incremental)
-    }),
-    (ApiKey::AlterPartitionReassignments, |context, reader, actions| {
-        changes::report(context, reader, actions, reassignments::alter)
-    }),
-    (ApiKey::ListPartitionReassignments, |context, reader, _| {
-        Ok(reassignments::list(context, &body(context, reader)?))
-    }),
-    (ApiKey::OffsetDelete, |context, reader, actions| {
-        changes::report(context, reader, actions, groups::delete_offsets)
-    }),
-    (ApiKey::DescribeClientQuotas, |context, reader, _| Ok(quotas::describe(context, &body(context, reader)?))),
-    (ApiKey::AlterClientQuotas, |context, reader, actions| changes::report(context, reader, actions, quotas::alter)),
-    (ApiKey::DescribeUserScramCredentials, |context, reader, _| Ok(users::describe(context, body(context, reader)?))),
-    (ApiKey::AlterUserScramCredentials, |context, reader, actions| {
-        changes::report(context, reader, actions, users::alter)
-    }),
-    (ApiKey::DescribeQuorum, |context, reader, actions| {
-        Ok(quorum::describe(context, &body(context, reader)?, actions))
-    }),
-    (ApiKey::UpdateFeatures, |context, reader, actions| {
-        changes::report(context, reader, actions, cluster::update_features)
-    }),
-    (ApiKey::DescribeCluster, |context, reader, _| Ok(describe::cluster(context, &body(context, reader)?))),
-    (ApiKey::DescribeProducers, |context, reader, actions| {
-        Ok(producers::describe(context, body(context, reader)?, actions))
-    }),
-    (ApiKey::UnregisterBroker, |context, reader, actions| {
-        changes::report(context, reader, actions, cluster::unregister_broker)
-    }),
-    (ApiKey::ConsumerGroupHeartbeat, |context, reader, actions| {
-        Ok(groups::consumer_heartbeat(context, body(context, reader)?, actions))
-    }),
-    (ApiKey::ConsumerGroupDescribe, |context, reader, actions| {
-        Ok(groups::describe_consumer(context, body(context, reader)?, actions))
-    }),
-    (ApiKey::ListConfigResources, |context, reader, _| Ok(configs::list(context, &body(context, reader)?))),
-    (ApiKey::DescribeTopicPartitions, |context, reader, _| {
-        Ok(describe::topic_partitions(context, &body(context, reader)?))
-    }),
-    (ApiKey::DescribeNodes, |context, reader, _| Ok(nodes::describe(context, &body(context, reader)?))),
-    (ApiKey::AlterNodes, |context, reader, actions| {
-        changes::report(context, reader, actions, |context, request, _| nodes::alter(context, request))
-    }),
-    (ApiKey::DescribeEvents, |context, reader, _| Ok(events::describe(context, &body(context, reader)?))),
-    (ApiKey::DescribeLags, |context, reader, _| Ok(lags::describe(context, &body(context, reader)?))),
-];
+/// In the order in which ApiVersions lists them. They are searched from the top.
+const ROUTES: &[Route] = routes! {
+    Produce => plain(records::produce::handle) [Write Topic, Write TransactionalId];
+    Fetch => plain(records::fetch::handle) [Read Topic, ClusterAction Cluster];
+    ListOffsets => plain(records::list_offsets::handle) [Describe Topic];
+    Metadata => plain(topics::metadata::handle) [Describe Topic, Create Topic, Create Cluster];
+    SaslHandshake => unread(access::sasl::handshake) [];
+    ApiVersions => plain(api_versions::handle) [];
+    OffsetCommit => plain(groups::offsets::commit) [Read Group, Read Topic];
+    OffsetFetch => plain(groups::offsets::fetch) [Describe Group, Describe Topic];
+    FindCoordinator => plain(groups::coordinator::find) [Describe Group, Describe TransactionalId];
+    JoinGroup => plain(groups::classic::join) [Read Group];
+    Heartbeat => plain(groups::classic::heartbeat) [Read Group];
+    LeaveGroup => plain(groups::classic::leave) [Read Group];
+    SyncGroup => plain(groups::classic::sync) [Read Group];
+    DescribeGroups => plain(groups::admin::describe) [Describe Group];
+    ListGroups => plain(groups::admin::list) [Describe Cluster, Describe Group];
+    CreateTopics => audited(topics::create::handle) [Create Cluster, Create Topic, DescribeConfigs Topic];
+    DeleteTopics => audited(topics::delete::handle) [Delete Topic, Delete Cluster, Describe Topic];
+    DeleteRecords => audited(records::delete::handle) [Delete Topic];
+    InitProducerId => plain(transactions::producers::init) [Write TransactionalId, IdempotentWrite Cluster, Write Topic];
+    OffsetForLeaderEpoch => plain(records::offset_for_leader_epoch::handle) [Describe Topic];
+    AddPartitionsToTxn => plain(transactions::add_partitions) [Write TransactionalId, Write Topic, ClusterAction Cluster];
+    AddOffsetsToTxn => plain(transactions::add_offsets) [Write TransactionalId, Read Group];
+    EndTxn => plain(transactions::end) [Write TransactionalId];
+    WriteTxnMarkers => audited(transactions::markers::write_markers) [Alter Cluster, ClusterAction Cluster];
+    TxnOffsetCommit => plain(groups::offsets::commit_in_transaction) [Write TransactionalId, Read Group, Read Topic];
+    DescribeTransactions => plain(transactions::describe::describe) [Describe TransactionalId, Describe Topic];
+    ListTransactions => plain(transactions::describe::list) [Describe TransactionalId];
+    DescribeAcls => plain(access::acls::describe) [Describe Cluster];
+    CreateAcls => audited(access::acls::create) [Alter Cluster];
+    DeleteAcls => audited(access::acls::delete) [Alter Cluster];
+    DescribeConfigs => plain(configs::describe) [DescribeConfigs Topic, DescribeConfigs Group, DescribeConfigs Cluster];
+    AlterConfigs => audited(configs::alter) [AlterConfigs Topic, AlterConfigs Group, AlterConfigs Cluster];
+    AlterReplicaLogDirs => plain(cluster::log_dirs::alter) [Alter Cluster];
+    DescribeLogDirs => plain(cluster::log_dirs::describe) [Describe Cluster];
+    SaslAuthenticate => unread(access::sasl::authenticate) [];
+    CreatePartitions => audited(topics::add_partitions::handle) [Alter Topic];
+    DeleteGroups => audited(groups::admin::delete) [Delete Group];
+    ElectLeaders => audited(cluster::elections::elect) [Alter Cluster];
+    IncrementalAlterConfigs => audited(configs::incremental) [AlterConfigs Topic, AlterConfigs Group, AlterConfigs Cluster];
+    AlterPartitionReassignments => audited(cluster::reassignments::alter) [Alter Cluster];
+    ListPartitionReassignments => plain(cluster::reassignments::list) [Describe Cluster];
+    OffsetDelete => audited(groups::offsets::delete_offsets) [Delete Group, Read Topic];
+    DescribeClientQuotas => plain(access::quotas::describe) [DescribeConfigs Cluster];
+    AlterClientQuotas => audited(access::quotas::alter) [AlterConfigs Cluster];
+    DescribeUserScramCredentials => plain(access::users::describe) [Describe Cluster];
+    AlterUserScramCredentials => audited(access::users::alter) [Alter Cluster];
+    DescribeQuorum => plain(cluster::quorum::describe) [Describe Cluster];
+    UpdateFeatures => audited(cluster::features::update) [Alter Cluster];
+    DescribeCluster => plain(cluster::describe::handle) [];
+    DescribeProducers => plain(transactions::producers::describe) [Read Topic];
+    UnregisterBroker => audited(cluster::unregister::handle) [Alter Cluster];
+    ConsumerGroupHeartbeat => plain(groups::consumer::heartbeat) [Read Group, Describe Topic];
+    ConsumerGroupDescribe => plain(groups::consumer::describe) [Describe Group, Describe Topic];
+    ListConfigResources => plain(configs::list) [DescribeConfigs Cluster];
+    DescribeTopicPartitions => plain(topics::describe::handle) [Describe Topic];
+    DescribeNodes => plain(cluster::nodes::describe::handle) [Describe Cluster];
+    AlterNodes => audited(cluster::nodes::alter::handle) [Alter Cluster];
+    DescribeEvents => plain(cluster::events::describe) [Describe Cluster];
+    DescribeLags => plain(records::lags::describe) [Describe Topic];
+};
 
 /// Returns the keys that are served.
 pub(crate) fn served_keys() -> impl Iterator<Item = ApiKey> {
-    ROUTES.iter().map(|(key, _)| *key)
+    ROUTES.iter().map(|route| route.key)
 }
 
-/// Finds the handler of a key, if the key is served.
-pub(super) fn handler(key: ApiKey) -> Option<Handler> {
-    ROUTES.iter().find(|(served, _)| *served == key).map(|(_, handler)| *handler)
-}
-
-/// Decodes a request's body. Ignores further bytes, as Kafka does: librdkafka adds three to a request for all topics.
-pub(super) fn body<M: Message>(context: &RequestContext, mut reader: Reader) -> Result<M, DecodeError> {
-    M::decode(&mut reader, context.version)
+/// Finds the route of a key, if the key is served.
+pub(super) fn find(key: ApiKey) -> Option<&'static Route> {
+    ROUTES.iter().find(|route| route.key == key)
 }

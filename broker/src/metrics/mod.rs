@@ -12,7 +12,7 @@ use highwater_core::txn::Description;
 use highwater_node::Partition;
 
 use self::lag::GroupLags;
-use crate::api::{PartitionLeader, ReplicaNodes};
+use crate::api::leaders::current::{PartitionLeader, ReplicaNodes};
 use crate::base::page::Page;
 use crate::shell::Shell;
 

@@ -20,9 +20,10 @@ use tokio::time::{Instant, Sleep};
 
 use super::login::{Reply, StartedLogin, report_success};
 use super::transport::Transport;
+use crate::api;
+use crate::api::request::Answer;
 use crate::api::request::mute::Mute;
 use crate::api::request::response::Response;
-use crate::api::{self, Answer};
 use crate::base::actions::Actions;
 use crate::base::counters::CountedClient;
 use crate::base::limits::{

@@ -3,6 +3,7 @@
 use highwater_core::controller::security::acls::parse_filter;
 use highwater_core::controller::security::check_level;
 use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Permission;
 use highwater_protocol::acl::{Acl, Operation};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::create_acls_response::AclCreationResult;
@@ -13,18 +14,19 @@ use highwater_protocol::message::{
     DescribeAclsResponse,
 };
 
+use crate::api::request::changes::{Change, ChangeRequest, change};
+use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
-use crate::api::topics::create::controller_code;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
-use crate::security::access::Resource;
+use crate::security::access::{Resource, acl_resource};
 
 /// An error code with its message.
 type Failure = (ErrorCode, Option<String>);
 
-pub(crate) fn describe(context: &RequestContext, request: &DescribeAclsRequest) -> Answer {
-    context.respond(&match describe_acls(context, request) {
+pub(crate) fn describe(context: &RequestContext, request: DescribeAclsRequest, _: &mut Actions) -> Answer {
+    context.respond(&match describe_acls(context, &request) {
         Ok(resources) => DescribeAclsResponse { error_message: None, resources, ..DescribeAclsResponse::default() },
         Err((code, error_message)) => {
             DescribeAclsResponse { error_code: code.number(), error_message, ..DescribeAclsResponse::default() }
@@ -117,4 +119,35 @@ fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> 
 
 fn with_message((code, message): (ErrorCode, String)) -> Failure {
     (code, Some(message))
+}
+
+impl ChangeRequest for CreateAclsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let code = |at: usize| Some(response?.results.get(at)?.error_code);
+        let created = self.creations.iter().enumerate().map(|(at, one)| {
+            let detail = rule(one.permission_type, one.operation, &one.principal, &one.host);
+            change(acl_resource(one.resource_type, one.resource_pattern_type, &one.resource_name), detail, code(at))
+        });
+        created.collect()
+    }
+}
+
+impl ChangeRequest for DeleteAclsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let Some(response) = response else { return vec![change("cluster", "delete ACLs", None)] };
+        let failed = response.filter_results.iter().filter(|one| one.error_code != 0);
+        let failed = failed.map(|one| change("cluster", "delete ACLs", Some(one.error_code)));
+        let deleted = response.filter_results.iter().flat_map(|one| &one.matching_acls).map(|one| {
+            let rule = rule(one.permission_type, one.operation, &one.principal, &one.host);
+            let resource = acl_resource(one.resource_type, one.pattern_type, &one.resource_name);
+            change(resource, format!("delete {rule}"), Some(one.error_code))
+        });
+        failed.chain(deleted).collect()
+    }
+}
+
+fn rule(permission: i8, operation: i8, principal: &str, host: &str) -> String {
+    let permission = Permission::from_number(permission).map_or("unknown", Permission::name);
+    let operation = Operation::from_number(operation).map_or("unknown", Operation::name);
+    format!("{permission} {operation} {principal} {host}")
 }

@@ -8,7 +8,7 @@ use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::acl_host::parse_address;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::message::alter_client_quotas_request::EntryData as Change;
+use highwater_protocol::message::alter_client_quotas_request::{self as asked, OpData};
 use highwater_protocol::message::describe_client_quotas_request::ComponentData;
 use highwater_protocol::message::describe_client_quotas_response::{EntityData, EntryData, ValueData};
 use highwater_protocol::message::{
@@ -16,9 +16,10 @@ use highwater_protocol::message::{
     alter_client_quotas_response as altered,
 };
 
+use crate::api::request::changes::{Change, ChangeRequest, change};
+use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
-use crate::api::topics::create::controller_code;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
@@ -33,7 +34,7 @@ enum Wanted {
     All,
 }
 
-pub(crate) fn describe(context: &RequestContext, request: &DescribeClientQuotasRequest) -> Answer {
+pub(crate) fn describe(context: &RequestContext, request: DescribeClientQuotasRequest, _: &mut Actions) -> Answer {
     let described = check(context, Operation::DescribeConfigs).and_then(|()| {
         let filter = parse_filter(&request.components)?;
         let image = context.shell.image();
@@ -136,7 +137,7 @@ pub(crate) fn alter(context: &RequestContext, request: AlterClientQuotasRequest,
     })
 }
 
-fn named_entity(change: &Change) -> Vec<altered::EntityData> {
+fn named_entity(change: &asked::EntryData) -> Vec<altered::EntityData> {
     let parts = change.entity.iter();
     let part = parts.map(|part| altered::EntityData {
         entity_type: part.entity_type.clone(),
@@ -148,4 +149,22 @@ fn named_entity(change: &Change) -> Vec<altered::EntityData> {
 fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> {
     context.require(operation, Resource::Cluster).map_err(|code| (code, None))?;
     check_level(&context.shell.image()).map_err(|(code, message)| (code, Some(message)))
+}
+
+impl ChangeRequest for AlterClientQuotasRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let entries = self.entries.iter().enumerate().filter(|_| !self.validate_only);
+        let changed = entries.map(|(at, entry)| {
+            let name =
+                |one: &asked::EntityData| format!("{}:{}", one.entity_type, one.entity_name.as_deref().unwrap_or("*"));
+            let operation = |one: &OpData| {
+                if one.remove { format!("remove {}", one.key) } else { format!("{}={}", one.key, one.value) }
+            };
+            let resource = entry.entity.iter().map(name).collect::<Vec<_>>().join(",");
+            let detail = entry.ops.iter().map(operation).collect::<Vec<_>>().join(" ");
+            let code = response.and_then(|response| Some(response.entries.get(at)?.error_code));
+            change(resource, format!("quota {detail}"), code)
+        });
+        changed.collect()
+    }
 }

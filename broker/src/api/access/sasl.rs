@@ -4,14 +4,15 @@
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{SaslAuthenticateResponse, SaslHandshakeResponse};
 
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
 
-pub(crate) fn handshake(context: &RequestContext) -> Answer {
+pub(crate) fn handshake(context: &RequestContext, (): (), _: &mut Actions) -> Answer {
     let error_code = ErrorCode::IllegalSaslState.number();
     context.respond(&SaslHandshakeResponse { error_code, ..SaslHandshakeResponse::default() })
 }
 
-pub(crate) fn authenticate(context: &RequestContext) -> Answer {
+pub(crate) fn authenticate(context: &RequestContext, (): (), _: &mut Actions) -> Answer {
     context.respond(&SaslAuthenticateResponse {
         error_code: ErrorCode::IllegalSaslState.number(),
         error_message: Some("SaslAuthenticate request received after successful authentication".to_owned()),

@@ -18,9 +18,10 @@ use highwater_protocol::message::{
     DescribeUserScramCredentialsResponse,
 };
 
+use crate::api::request::changes::{Change, ChangeRequest, change, codes};
+use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
-use crate::api::topics::create::controller_code;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::CONTROLLER_WAIT;
 use crate::security::access::Resource;
@@ -30,7 +31,11 @@ use crate::security::password::credential_of_salted;
 type Failure = (ErrorCode, Option<String>);
 
 /// Describes all users, or those that are named. Nobody can learn more than the mechanisms and numbers of iterations.
-pub(crate) fn describe(context: &RequestContext, request: DescribeUserScramCredentialsRequest) -> Answer {
+pub(crate) fn describe(
+    context: &RequestContext,
+    request: DescribeUserScramCredentialsRequest,
+    _: &mut Actions,
+) -> Answer {
     if let Err((code, error_message)) = check(context, Operation::Describe) {
         return context.respond(&DescribeUserScramCredentialsResponse {
             error_code: code.number(),
@@ -121,4 +126,14 @@ fn upsertion(one: ScramCredentialUpsertion) -> CredentialEdit {
 fn check(context: &RequestContext, operation: Operation) -> Result<(), Failure> {
     context.require(operation, Resource::Cluster).map_err(|code| (code, Some(missing_right(operation))))?;
     check_level(&context.shell.image()).map_err(|(code, message)| (code, Some(message)))
+}
+
+impl ChangeRequest for AlterUserScramCredentialsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| all.results.iter().map(|one| (one.user.as_str(), one.error_code)));
+        let code = |name: &str| codes.get(name).copied();
+        let deleted = self.deletions.iter().map(|one| (&one.name, "delete the password"));
+        let set = self.upsertions.iter().map(|one| (&one.name, "set the password"));
+        deleted.chain(set).map(|(user, detail)| change(format!("user:{user}"), detail, code(user))).collect()
+    }
 }

@@ -18,11 +18,12 @@ use highwater_protocol::message::{ElectLeadersRequest, ElectLeadersResponse};
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use crate::api::leaders::current::PartitionLeader;
 use crate::api::leaders::leaderless::recoverable_replica;
+use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
 use crate::api::request::rights::missing_right;
-use crate::api::topics::create::{has_time, request_timeout};
-use crate::api::topics::metadata::PartitionLeader;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::timeouts::{has_time, request_timeout};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::by_topic::by_topic;
 use crate::base::limits::CONTROLLER_WAIT;
@@ -58,13 +59,13 @@ const NOT_RECOVERED: ElectionError = (
     "the chosen replica does not lead yet; if this persists, see its broker's log",
 );
 
-pub(crate) fn elect(context: &RequestContext, request: &ElectLeadersRequest) -> Answer {
+pub(crate) fn elect(context: &RequestContext, request: ElectLeadersRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
-        return context.respond(&failed(request, context.version, code, &missing_right(Operation::Alter)));
+        return context.respond(&failed(&request, context.version, code, &missing_right(Operation::Alter)));
     }
     if !has_time(request.timeout_ms) {
         let message = "the request's timeout allows no time for an election";
-        return context.respond(&failed(request, context.version, ErrorCode::RequestTimedOut, message));
+        return context.respond(&failed(&request, context.version, ErrorCode::RequestTimedOut, message));
     }
     if !matches!(request.election_type, PREFERRED | UNCLEAN) {
         let error_code = ErrorCode::InvalidRequest.number();
@@ -230,4 +231,19 @@ fn ask(shell: &Shell, handovers: &[LeaderTransfer]) {
 fn is_done(node: &Node, handover: &LeaderTransfer) -> bool {
     let leader = node.leader(Uuid::from_slice(&handover.topic_id).unwrap_or_default(), handover.partition);
     leader.is_some_and(|leader| leader.node_id == ReplicaId::from_raft_id(handover.raft_id).node_id)
+}
+
+impl ChangeRequest for ElectLeadersRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let detail =
+            if self.election_type == 0 { "elect preferred leaders" } else { "elect leaders that may lack records" };
+        let named = self.topic_partitions.iter().flatten();
+        let named =
+            named.map(|one| change(topic_resource(&one.topic), detail, response.map(|response| response.error_code)));
+        let all = self
+            .topic_partitions
+            .is_none()
+            .then(|| change("cluster", detail, response.map(|response| response.error_code)));
+        named.chain(all).collect()
+    }
 }

@@ -9,11 +9,12 @@ use highwater_protocol::message::describe_events_response::{DescribedEvent, Even
 use highwater_protocol::message::{DescribeEventsRequest, DescribeEventsResponse};
 
 use crate::api::request::rights::missing_right;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
 use crate::events::{Event, Selection};
 use crate::security::access::Resource;
 
-pub(crate) fn describe(context: &RequestContext, request: &DescribeEventsRequest) -> Answer {
+pub(crate) fn describe(context: &RequestContext, request: DescribeEventsRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
         return context.respond(&failed(code, missing_right(Operation::Describe)));
     }

@@ -1,11 +1,13 @@
 //! Requests about the cluster and its nodes, and about where partitions are.
 
-pub(crate) mod changes;
+pub(crate) mod describe;
 pub(crate) mod elections;
 pub(crate) mod events;
+pub(crate) mod features;
 pub(crate) mod log_dirs;
 pub(crate) mod nodes;
 pub(crate) mod operations;
 pub(crate) mod quorum;
 pub(crate) mod reassignments;
+pub(crate) mod unregister;
 pub(crate) mod warnings;

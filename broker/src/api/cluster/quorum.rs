@@ -8,12 +8,13 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_quorum_response::{Listener, Node, PartitionData, ReplicaState, TopicData};
 use highwater_protocol::message::{DescribeQuorumRequest, DescribeQuorumResponse};
 
+use crate::api::request::errors::controller_error_code;
 use crate::api::request::rights::missing_right;
-use crate::api::{Answer, RequestContext, controller_error_code};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
 
-pub(crate) fn describe(context: &RequestContext, request: &DescribeQuorumRequest, actions: &mut Actions) -> Answer {
+pub(crate) fn describe(context: &RequestContext, request: DescribeQuorumRequest, actions: &mut Actions) -> Answer {
     let failed = |code: ErrorCode| DescribeQuorumResponse { error_code: code.number(), ..Default::default() };
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
         let error_message = Some(missing_right(Operation::Describe));
@@ -26,7 +27,7 @@ pub(crate) fn describe(context: &RequestContext, request: &DescribeQuorumRequest
         _ => false,
     };
     if !is_controllers {
-        return context.respond(&unknown(request));
+        return context.respond(&unknown(&request));
     }
     let quorum = context.shell.node.quorum(context.shell.clock(), actions);
     let owned_context = context.clone();

@@ -13,9 +13,11 @@ use highwater_protocol::message::{
     ListPartitionReassignmentsResponse,
 };
 
+use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
+use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
-use crate::api::topics::create::{controller_code, has_time, request_timeout};
-use crate::api::{Answer, RequestContext};
+use crate::api::request::timeouts::{has_time, request_timeout};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
 
@@ -44,7 +46,7 @@ pub(crate) fn alter(
     })
 }
 
-pub(crate) fn list(context: &RequestContext, request: &ListPartitionReassignmentsRequest) -> Answer {
+pub(crate) fn list(context: &RequestContext, request: ListPartitionReassignmentsRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::Describe, Resource::Cluster) {
         let (error_code, error_message) = (code.number(), Some(missing_right(Operation::Describe)));
         return context.respond(&ListPartitionReassignmentsResponse {
@@ -53,7 +55,7 @@ pub(crate) fn list(context: &RequestContext, request: &ListPartitionReassignment
             ..Default::default()
         });
     }
-    context.respond(&reassignment::list(&context.shell.image(), request))
+    context.respond(&reassignment::list(&context.shell.image(), &request))
 }
 
 /// Returns the response to a request that is rejected as a whole. Each partition has the error, too.
@@ -78,4 +80,23 @@ fn rejected(
 
 fn failed(code: ErrorCode) -> AlterPartitionReassignmentsResponse {
     AlterPartitionReassignmentsResponse { error_code: code.number(), ..AlterPartitionReassignmentsResponse::default() }
+}
+
+impl ChangeRequest for AlterPartitionReassignmentsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| {
+            all.responses.iter().flat_map(|topic| {
+                topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one.error_code))
+            })
+        });
+        let of_all = response.map(|response| response.error_code);
+        let partitions =
+            self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one)));
+        let moved = partitions.map(|(name, one)| {
+            let target = one.replicas.as_ref().map_or("cancel".to_owned(), |replicas| format!("to {replicas:?}"));
+            let detail = format!("move partition {}: {target}", one.partition_index);
+            change(topic_resource(name), detail, codes.get(&(name, one.partition_index)).copied().or(of_all))
+        });
+        moved.collect()
+    }
 }

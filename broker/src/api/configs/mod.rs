@@ -25,13 +25,15 @@ use highwater_protocol::message::{
 };
 
 use self::loggers::BROKER_LOGGER;
+use super::request::changes::{Change, ChangeRequest, change, codes, settings};
+use super::request::errors::controller_error_code;
 use super::request::rights::{Rights, missing_right};
-use super::{Answer, RequestContext, controller_error_code};
+use super::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::{broad_requests, limits};
 use crate::security::access::Resource;
 
-pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest) -> Answer {
+pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest, _: &mut Actions) -> Answer {
     if request.resources.len() < broad_requests::BROAD {
         return context.respond(&describe_resources(context, &request));
     }
@@ -260,7 +262,7 @@ change_settings!(
     loggers::alter
 );
 
-pub(crate) fn list(context: &RequestContext, request: &ListConfigResourcesRequest) -> Answer {
+pub(crate) fn list(context: &RequestContext, request: ListConfigResourcesRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Operation::DescribeConfigs, Resource::Cluster) {
         let error_code = code.number();
         return context.respond(&ListConfigResourcesResponse { error_code, ..ListConfigResourcesResponse::default() });
@@ -293,4 +295,56 @@ pub(crate) fn list(context: &RequestContext, request: &ListConfigResourcesReques
         config_resources.extend(names.into_iter().map(resource));
     }
     context.respond(&ListConfigResourcesResponse { config_resources, ..ListConfigResourcesResponse::default() })
+}
+
+impl ChangeRequest for AlterConfigsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| {
+            all.responses.iter().map(|one| ((one.resource_type, &one.resource_name), one.error_code))
+        });
+        let resources = self.resources.iter().filter(|_| !self.validate_only);
+        let changed = resources.map(|one| {
+            let detail = format!("replace all: {}", settings(one.configs.iter().map(|one| (&one.name, &one.value))));
+            let resource = config_resource(one.resource_type, &one.resource_name);
+            change(resource, detail, codes.get(&(one.resource_type, &one.resource_name)).copied())
+        });
+        changed.collect()
+    }
+}
+
+impl ChangeRequest for IncrementalAlterConfigsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| {
+            all.responses.iter().map(|one| ((one.resource_type, &one.resource_name), one.error_code))
+        });
+        let resources = self.resources.iter().filter(|_| !self.validate_only);
+        let changed = resources.map(|one| {
+            let configs = one.configs.iter().map(|config| {
+                let verb =
+                    ["set", "reset", "append", "subtract"].get(usize::try_from(config.config_operation).unwrap_or(4));
+                let verb = verb.copied().unwrap_or("unknown");
+                format!("{verb} {}", settings(std::iter::once((&config.name, &config.value))))
+            });
+            let resource = config_resource(one.resource_type, &one.resource_name);
+            change(
+                resource,
+                configs.collect::<Vec<_>>().join(", "),
+                codes.get(&(one.resource_type, &one.resource_name)).copied(),
+            )
+        });
+        changed.collect()
+    }
+}
+
+/// Names a resource by the number of its type.
+fn config_resource(kind: i8, name: &str) -> String {
+    let kind = match kind {
+        2 => "topic",
+        4 => "broker",
+        8 => "broker-logger",
+        16 => "client-metrics",
+        32 => "group",
+        _ => "unknown",
+    };
+    format!("{kind}:{name}")
 }

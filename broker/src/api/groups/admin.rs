@@ -13,7 +13,8 @@ use highwater_protocol::message::{
 };
 
 use super::{PendingReply, coordinator_reply, submit, submit_to};
-use crate::api::{Answer, RequestContext};
+use crate::api::request::changes::{Change, ChangeRequest, change, codes};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::broad_requests;
 use crate::security::access::Resource;
@@ -92,7 +93,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeGroupsRequest,
     )
 }
 
-pub(crate) fn list(context: &RequestContext, request: &ListGroupsRequest, actions: &mut Actions) -> Answer {
+pub(crate) fn list(context: &RequestContext, request: ListGroupsRequest, actions: &mut Actions) -> Answer {
     let coordinators = context.shell.node.groups();
     let waiting: Vec<_> = coordinators
         .iter()
@@ -137,4 +138,12 @@ pub(crate) fn delete(context: &RequestContext, request: DeleteGroupsRequest, act
         }
         DeleteGroupsResponse { results, ..DeleteGroupsResponse::default() }
     })
+}
+
+impl ChangeRequest for DeleteGroupsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| all.results.iter().map(|one| (one.group_id.as_str(), one.error_code)));
+        let code = |name: &str| codes.get(name).copied();
+        self.groups_names.iter().map(|name| change(format!("group:{name}"), "delete", code(name))).collect()
+    }
 }

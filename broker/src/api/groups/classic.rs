@@ -10,7 +10,7 @@ use highwater_protocol::message::{
 };
 
 use super::{check_group, coordinator_reply, submit};
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 
 /// First version in which the protocol may be null.

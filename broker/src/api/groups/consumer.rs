@@ -15,7 +15,7 @@ use highwater_protocol::message::{
 
 use super::{check_group, coordinator_reply, submit};
 use crate::api::request::rights::Rights;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
 

@@ -16,11 +16,11 @@ use highwater_protocol::message::{FindCoordinatorRequest, FindCoordinatorRespons
 use uuid::Uuid;
 
 use crate::api::leaders::changing::leadership_transfers;
+use crate::api::leaders::current::PartitionLeader;
 use crate::api::leaders::leaderless::has_majority;
+use crate::api::request::errors::NO_TRANSACTIONS;
 use crate::api::request::rights::Rights;
-use crate::api::topics::metadata::PartitionLeader;
-use crate::api::transactions::NO_TRANSACTIONS;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits;
 use crate::security::access::Resource;
@@ -35,7 +35,7 @@ const TRANSACTION: i8 = 1;
 /// How long a request waits until the topic that it created has leaders.
 const CREATE_WAIT: Duration = Duration::from_secs(5);
 
-pub(crate) fn find(context: &RequestContext, request: FindCoordinatorRequest) -> Answer {
+pub(crate) fn find(context: &RequestContext, request: FindCoordinatorRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
     context.respond_later(async move {
         let shell = &owned_context.shell;

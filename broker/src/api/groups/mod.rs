@@ -1,10 +1,10 @@
 //! Groups. Each belongs to a partition of `__consumer_offsets`, whose leader is the group's coordinator.
 
-mod admin;
-mod classic;
-mod consumer;
-mod coordinator;
-mod offsets;
+pub(super) mod admin;
+pub(super) mod classic;
+pub(super) mod consumer;
+pub(super) mod coordinator;
+pub(super) mod offsets;
 mod resets;
 
 use std::sync::Arc;
@@ -15,14 +15,8 @@ use highwater_node::{Rejection, Replica, coordinator_partition};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 
-pub(crate) use self::admin::{delete, describe, list};
-pub(crate) use self::classic::{heartbeat, join, leave, sync};
-pub(crate) use self::consumer::{describe as describe_consumer, heartbeat as consumer_heartbeat};
-pub(super) use self::coordinator::create_topic;
-pub(crate) use self::coordinator::find;
-pub(crate) use self::offsets::{commit, commit_in_transaction, delete_offsets, fetch};
-use super::RequestContext;
 use super::leaders::leaderless::has_majority;
+use super::request::RequestContext;
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
 

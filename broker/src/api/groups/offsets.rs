@@ -27,8 +27,9 @@ use highwater_protocol::message::{
 use uuid::Uuid;
 
 use super::{PendingReply, check_group, coordinator_reply, resets, submit};
+use crate::api::request::changes::{Change, ChangeRequest, change, codes};
 use crate::api::request::rights::Rights;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::by_topic::by_topic;
 use crate::security::access::Resource;
@@ -378,4 +379,24 @@ pub(crate) fn delete_offsets(
 fn deletion_response((name, _, partitions): (String, Uuid, Vec<(i32, i16)>)) -> OffsetDeleteResponseTopic {
     let partition = |(partition_index, error_code)| OffsetDeleteResponsePartition { partition_index, error_code };
     OffsetDeleteResponseTopic { name, partitions: partitions.into_iter().map(partition).collect() }
+}
+
+impl ChangeRequest for OffsetDeleteRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| {
+            all.topics.iter().flat_map(|topic| {
+                topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one.error_code))
+            })
+        });
+        let of_all = response.map(|response| response.error_code).filter(|code| *code != 0);
+        let partitions = self
+            .topics
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one.partition_index)));
+        let deleted = partitions.map(|(name, index)| {
+            let detail = format!("delete the offset of {name}-{index}");
+            change(format!("group:{}", self.group_id), detail, of_all.or_else(|| codes.get(&(name, index)).copied()))
+        });
+        deleted.collect()
+    }
 }

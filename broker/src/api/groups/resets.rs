@@ -5,8 +5,7 @@ use std::collections::HashMap;
 use highwater_protocol::message::offset_commit_request::OffsetCommitRequestTopic;
 use highwater_protocol::message::offset_commit_response::OffsetCommitResponseTopic;
 
-use crate::api::RequestContext;
-use crate::api::request::changes;
+use crate::api::request::{RequestContext, changes};
 
 /// Reports the offsets that a reset has set, in one change for each topic.
 pub(super) fn report(

@@ -6,7 +6,7 @@ use highwater_node::{Leader, Node};
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::api::RequestContext;
+use crate::api::request::RequestContext;
 use crate::base::limits::NEW_LEADER_WAIT;
 use crate::shell::Shell;
 

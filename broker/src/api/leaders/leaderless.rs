@@ -3,7 +3,7 @@
 use highwater_core::controller::image::{Image, Partition, ReplicaId, Topic};
 use uuid::Uuid;
 
-use crate::api::topics::metadata::PartitionLeader;
+use super::current::PartitionLeader;
 use crate::shell::Shell;
 
 /// Whether enough replicas of a partition are available to elect a leader.

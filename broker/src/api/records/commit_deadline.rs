@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
-use crate::api::RequestContext;
+use crate::api::request::RequestContext;
 use crate::base::limits::OWN_WORK_MS;
 
 /// The end of a request's timeout.

@@ -10,11 +10,12 @@ use highwater_protocol::message::describe_lags_response::DescribedLag;
 use highwater_protocol::message::{DescribeLagsRequest, DescribeLagsResponse};
 use uuid::Uuid;
 
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
 use crate::base::limits::LAG_OFFSETS;
 use crate::security::access::Resource;
 
-pub(crate) fn describe(context: &RequestContext, request: &DescribeLagsRequest) -> Answer {
+pub(crate) fn describe(context: &RequestContext, request: DescribeLagsRequest, _: &mut Actions) -> Answer {
     let image = context.shell.image();
     let rights = context.rights(&image);
     let count = request.offsets.len();

@@ -17,7 +17,8 @@ use highwater_storage::reader::{Isolation, TimedRecord};
 use uuid::Uuid;
 
 use crate::api::request::rights::Rights;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
 use crate::base::by_topic::by_topic;
 use crate::read;
 use crate::security::access::Resource;
@@ -38,7 +39,7 @@ struct FoundOffset {
     epoch: i32,
 }
 
-pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest) -> Answer {
+pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
     let image = context.shell.image();
     let rights = context.rights(&image);

@@ -2,6 +2,7 @@
 
 pub(crate) mod batch;
 pub(crate) mod commit_deadline;
+pub(crate) mod delete;
 pub(crate) mod fetch;
 pub(crate) mod lags;
 pub(crate) mod list_offsets;

@@ -12,9 +12,10 @@ use highwater_protocol::message::offset_for_leader_epoch_response::{EpochEndOffs
 use highwater_protocol::message::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 use uuid::Uuid;
 
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
 
-pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequest) -> Answer {
+pub(crate) fn handle(context: &RequestContext, request: OffsetForLeaderEpochRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
     let image = context.shell.image();
     let rights = context.rights(&image);

@@ -1,7 +1,13 @@
 //! What all handlers share: the context of a request, rights, quotas, the audit log, and responses.
 
 pub(crate) mod changes;
+mod context;
+pub(crate) mod errors;
 pub(crate) mod mute;
 pub(crate) mod response;
 pub(crate) mod rights;
+pub(crate) mod route;
 pub(crate) mod throttling;
+pub(crate) mod timeouts;
+
+pub(crate) use self::context::{Answer, RequestContext};

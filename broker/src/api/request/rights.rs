@@ -1,8 +1,8 @@
-//! What each API key needs, and the error that a client gets without it.
+//! What the client of a request may do.
 //!
 //! Each handler asks on its own, because only it can name what the client may not use in its response. It asks before it
 //! checks anything else, so that errors reveal nothing either. [`Rights`] is the only way to a partition, and a debug build
-//! panics if a handler responds without having asked, or asks for something that is missing in [`needs`].
+//! panics if a handler responds without having asked, or asks for something that its route does not list.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,76 +16,11 @@ use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
-use crate::api::{RequestContext, RequestParts};
+use super::RequestContext;
+use super::context::RequestParts;
+use super::route::Needs;
 use crate::security::Access;
 use crate::security::access::Resource;
-
-/// Returns what a key needs: each operation with the type of its resource. Some need only one of them, which its handler
-/// knows.
-fn needs(key: ApiKey) -> &'static [(Operation, ResourceType)] {
-    use Operation::{
-        Alter, AlterConfigs, ClusterAction, Create, Delete, Describe, DescribeConfigs, IdempotentWrite, Read, Write,
-    };
-    use ResourceType::{Cluster, Group, Topic, TransactionalId};
-    match key {
-        ApiKey::ApiVersions | ApiKey::SaslHandshake | ApiKey::SaslAuthenticate | ApiKey::DescribeCluster => &[],
-        ApiKey::Produce => &[(Write, Topic), (Write, TransactionalId)],
-        ApiKey::Fetch => &[(Read, Topic), (ClusterAction, Cluster)],
-        ApiKey::ListOffsets | ApiKey::OffsetForLeaderEpoch | ApiKey::DescribeTopicPartitions | ApiKey::DescribeLags => {
-            &[(Describe, Topic)]
-        }
-        ApiKey::Metadata => &[(Describe, Topic), (Create, Topic), (Create, Cluster)],
-        ApiKey::DescribeProducers => &[(Read, Topic)],
-        ApiKey::CreateTopics => &[(Create, Cluster), (Create, Topic), (DescribeConfigs, Topic)],
-        ApiKey::DeleteTopics => &[(Delete, Topic), (Delete, Cluster), (Describe, Topic)],
-        ApiKey::DeleteRecords => &[(Delete, Topic)],
-        ApiKey::CreatePartitions => &[(Alter, Topic)],
-        ApiKey::InitProducerId => &[(Write, TransactionalId), (IdempotentWrite, Cluster), (Write, Topic)],
-        ApiKey::DescribeConfigs => &[(DescribeConfigs, Topic), (DescribeConfigs, Group), (DescribeConfigs, Cluster)],
-        ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => {
-            &[(AlterConfigs, Topic), (AlterConfigs, Group), (AlterConfigs, Cluster)]
-        }
-        ApiKey::ListConfigResources | ApiKey::DescribeClientQuotas => &[(DescribeConfigs, Cluster)],
-        ApiKey::AlterClientQuotas => &[(AlterConfigs, Cluster)],
-        ApiKey::DescribeAcls
-        | ApiKey::DescribeUserScramCredentials
-        | ApiKey::DescribeLogDirs
-        | ApiKey::ListPartitionReassignments
-        | ApiKey::DescribeNodes
-        | ApiKey::DescribeEvents
-        | ApiKey::DescribeQuorum => &[(Describe, Cluster)],
-        ApiKey::CreateAcls
-        | ApiKey::DeleteAcls
-        | ApiKey::AlterUserScramCredentials
-        | ApiKey::AlterReplicaLogDirs
-        | ApiKey::ElectLeaders
-        | ApiKey::AlterPartitionReassignments
-        | ApiKey::UpdateFeatures
-        | ApiKey::AlterNodes
-        | ApiKey::UnregisterBroker => &[(Alter, Cluster)],
-        ApiKey::JoinGroup | ApiKey::Heartbeat | ApiKey::LeaveGroup | ApiKey::SyncGroup => &[(Read, Group)],
-        ApiKey::OffsetCommit | ApiKey::ShareFetch | ApiKey::ShareAcknowledge | ApiKey::AlterShareGroupOffsets => {
-            &[(Read, Group), (Read, Topic)]
-        }
-        ApiKey::OffsetFetch
-        | ApiKey::ConsumerGroupDescribe
-        | ApiKey::ShareGroupDescribe
-        | ApiKey::DescribeShareGroupOffsets => &[(Describe, Group), (Describe, Topic)],
-        ApiKey::OffsetDelete | ApiKey::DeleteShareGroupOffsets => &[(Delete, Group), (Read, Topic)],
-        ApiKey::ConsumerGroupHeartbeat | ApiKey::ShareGroupHeartbeat => &[(Read, Group), (Describe, Topic)],
-        ApiKey::FindCoordinator => &[(Describe, Group), (Describe, TransactionalId)],
-        ApiKey::DescribeGroups => &[(Describe, Group)],
-        ApiKey::ListGroups => &[(Describe, Cluster), (Describe, Group)],
-        ApiKey::DeleteGroups => &[(Delete, Group)],
-        ApiKey::AddPartitionsToTxn => &[(Write, TransactionalId), (Write, Topic), (ClusterAction, Cluster)],
-        ApiKey::AddOffsetsToTxn => &[(Write, TransactionalId), (Read, Group)],
-        ApiKey::WriteTxnMarkers => &[(Alter, Cluster), (ClusterAction, Cluster)],
-        ApiKey::EndTxn => &[(Write, TransactionalId)],
-        ApiKey::TxnOffsetCommit => &[(Write, TransactionalId), (Read, Group), (Read, Topic)],
-        ApiKey::DescribeTransactions => &[(Describe, TransactionalId), (Describe, Topic)],
-        ApiKey::ListTransactions => &[(Describe, TransactionalId)],
-    }
-}
 
 /// Notes in debug builds whether a request's handler has asked what the client may do.
 #[derive(Clone)]
@@ -103,13 +38,9 @@ impl RightsChecked {
     }
 
     /// Panics if a handler responds before it has asked.
-    pub(crate) fn check(&self, key: ApiKey) {
+    pub(crate) fn check(&self, key: ApiKey, needs: Needs) {
         if let Some(rights_checked) = &self.0 {
-            assert!(
-                rights_checked.load(Ordering::Relaxed) || needs(key).is_empty(),
-                "{} asks for no rights",
-                key.name()
-            );
+            assert!(rights_checked.load(Ordering::Relaxed) || needs.is_empty(), "{} asks for no rights", key.name());
         }
     }
 }
@@ -219,8 +150,8 @@ impl Rights<'_> {
 
     fn check_listed(&self, operation: Operation, resource: Resource<'_>) {
         debug_assert!(
-            needs(self.context.key).contains(&(operation, resource.kind())),
-            "{} asks for {operation} on a {}, which its needs do not list",
+            self.context.needs.contains(&(operation, resource.kind())),
+            "{} asks for {operation} on a {}, which its route does not list",
             self.context.key.name(),
             resource.kind()
         );

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use highwater_core::controller::security::quotas::QuotaKey;
 
 use super::response::Response;
-use crate::api::{Answer, RequestContext};
+use super::{Answer, RequestContext};
 use crate::base::meters::BURST;
 
 /// The longest time for which one response stops a connection. Clients would give up if it were longer. What is left of the

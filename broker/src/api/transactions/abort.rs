@@ -4,8 +4,7 @@ use highwater_core::txn::{Reply, Request};
 use highwater_protocol::error_code::ErrorCode;
 
 use super::ask;
-use crate::api::RequestContext;
-use crate::api::request::changes;
+use crate::api::request::{RequestContext, changes};
 
 /// An InitProducerId that has found a transaction open. It is reported when it is dropped, so also if the client disconnects
 /// before the answer.

@@ -12,11 +12,11 @@ use highwater_protocol::message::{
 
 use super::ask;
 use crate::api::groups::{coordinator_reply, submit_to};
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
 
-pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRequest) -> Answer {
+pub(crate) fn describe(context: &RequestContext, request: DescribeTransactionsRequest, _: &mut Actions) -> Answer {
     let image = context.shell.image();
     let rights = context.rights(&image);
     let allowed = request.transactional_ids.into_iter().map(|id| {
@@ -72,7 +72,7 @@ fn describe_one(context: &RequestContext, found: Description) -> TransactionStat
 }
 
 /// Lists the transactional ids whose coordinator is this node.
-pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest) -> Answer {
+pub(crate) fn list(context: &RequestContext, request: ListTransactionsRequest, _: &mut Actions) -> Answer {
     let failed = |code: ErrorCode| ListTransactionsResponse { error_code: code.number(), ..Default::default() };
     // What the client may not see is left out of the response.
     context.rights(&context.shell.image());

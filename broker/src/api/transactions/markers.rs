@@ -10,12 +10,14 @@ use highwater_protocol::message::write_txn_markers_response::{
 };
 use highwater_protocol::message::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use crate::api::{Answer, RequestContext, replica_error_code};
+use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
+use crate::api::request::errors::replica_error_code;
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
 use crate::shell::Shell;
 
-pub(crate) fn write_markers(context: &RequestContext, request: WriteTxnMarkersRequest) -> Answer {
+pub(crate) fn write_markers(context: &RequestContext, request: WriteTxnMarkersRequest, _: &mut Actions) -> Answer {
     let is_broker = context.rights(&context.shell.image()).may(Operation::ClusterAction, Resource::Cluster);
     let allowed = if is_broker { Ok(()) } else { context.require(Operation::Alter, Resource::Cluster) };
     let shell = context.shell.clone();
@@ -64,4 +66,24 @@ async fn abort(shell: &Shell, marker: &WritableTxnMarker, topic: &str, index: i3
     actions.run(&shell.notifiers);
     let is_aborted = abort.await.map_err(|rejection| replica_error_code(&rejection))?;
     is_aborted.then_some(()).ok_or(ErrorCode::TransactionCoordinatorFenced)
+}
+
+impl ChangeRequest for WriteTxnMarkersRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        // The response has the order of the request.
+        let topics = response.iter().flat_map(|response| &response.markers).flat_map(|marker| &marker.topics);
+        let mut codes = topics.flat_map(|topic| &topic.partitions).map(|partition| partition.error_code);
+        let mut changes = Vec::new();
+        for marker in &self.markers {
+            let verb = if marker.transaction_result { "commit" } else { "abort" };
+            for one in &marker.topics {
+                changes.extend(one.partition_indexes.iter().map(|partition| {
+                    let detail =
+                        format!("{verb} the transaction of producer {} in partition {partition}", marker.producer_id);
+                    change(topic_resource(&one.name), detail, codes.next())
+                }));
+            }
+        }
+        changes
+    }
 }

@@ -5,8 +5,8 @@
 //! before it writes to them.
 
 mod abort;
-mod describe;
-mod markers;
+pub(super) mod describe;
+pub(super) mod markers;
 pub(crate) mod producers;
 
 use std::sync::Arc;
@@ -29,17 +29,13 @@ use highwater_protocol::message::{
 };
 use highwater_protocol::records::marker::Marker;
 
-pub(crate) use self::describe::{describe, list};
-pub(crate) use self::markers::write_markers;
 use self::producers::{init_failed, next_id};
-use super::groups::{coordinator_reply, create_topic, submit_to};
-use super::{Answer, RequestContext};
+use super::groups::coordinator::create_topic;
+use super::groups::{coordinator_reply, submit_to};
+use super::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
 
-/// Why a cluster that is being upgraded rejects transactions.
-pub(super) const NO_TRANSACTIONS: &str =
-    "transactions need highwater.version 3: upgrade all brokers, then run `highwater cluster upgrade finish`";
 /// First version of EndTxn whose answer brings a new epoch.
 const END_RENEWS_EPOCH: i16 = 5;
 /// First version of AddPartitionsToTxn with several transactions, which brokers send each other.
@@ -107,7 +103,7 @@ pub(super) fn init(context: &RequestContext, id: String, request: &InitProducerI
     })
 }
 
-pub(crate) fn end(context: &RequestContext, request: EndTxnRequest) -> Answer {
+pub(crate) fn end(context: &RequestContext, request: EndTxnRequest, _: &mut Actions) -> Answer {
     let failed = |code: ErrorCode| EndTxnResponse { error_code: code.number(), ..EndTxnResponse::default() };
     let id = request.transactional_id;
     if let Err(code) = context.require(Operation::Write, Resource::TransactionalId(&id)) {
@@ -138,7 +134,7 @@ pub(crate) fn end(context: &RequestContext, request: EndTxnRequest) -> Answer {
     })
 }
 
-pub(crate) fn add_partitions(context: &RequestContext, request: AddPartitionsToTxnRequest) -> Answer {
+pub(crate) fn add_partitions(context: &RequestContext, request: AddPartitionsToTxnRequest, _: &mut Actions) -> Answer {
     let is_from_broker = context.version >= ADD_FOR_BROKERS;
     if is_from_broker && let Err(code) = context.require(Operation::ClusterAction, Resource::Cluster) {
         return context.respond(&AddPartitionsToTxnResponse { error_code: code.number(), ..Default::default() });
@@ -254,7 +250,7 @@ fn find(
 }
 
 /// Adds the partition of `__consumer_offsets` that a group belongs to, for clients of the older protocol.
-pub(crate) fn add_offsets(context: &RequestContext, request: AddOffsetsToTxnRequest) -> Answer {
+pub(crate) fn add_offsets(context: &RequestContext, request: AddOffsetsToTxnRequest, _: &mut Actions) -> Answer {
     let response = |code: ErrorCode| AddOffsetsToTxnResponse { error_code: code.number(), throttle_time_ms: 0 };
     let allowed = context
         .require(Operation::Write, Resource::TransactionalId(&request.transactional_id))

@@ -12,12 +12,14 @@ use highwater_protocol::message::{
 };
 use uuid::Uuid;
 
-use crate::api::{Answer, RequestContext, controller_error_code, replica_error_code, transactions};
+use crate::api::request::errors::{controller_error_code, replica_error_code};
+use crate::api::request::{Answer, RequestContext};
+use crate::api::transactions;
 use crate::base::actions::Actions;
 use crate::base::limits;
 use crate::security::access::Resource;
 
-pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest) -> Answer {
+pub(crate) fn init(context: &RequestContext, request: InitProducerIdRequest, _: &mut Actions) -> Answer {
     if let Err(code) = check_rights(context, request.transactional_id.as_deref()) {
         return context.respond(&init_failed(code));
     }

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_TRANSACTIONS, PART_WAIT};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
-use crate::api::PartitionLeader;
+use crate::api::leaders::current::PartitionLeader;
 
 /// Whether a transaction in this state holds up consumers: it is open, or some of its partitions lack their markers.
 fn is_unfinished(state: &str) -> bool {

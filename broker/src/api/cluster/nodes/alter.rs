@@ -16,16 +16,17 @@ use tokio::time::Instant;
 use super::recover::recover;
 use super::signed;
 use crate::api::cluster::operations::plan;
+use crate::api::request::changes::{Change, ChangeRequest, change};
+use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
-use crate::api::topics::create::controller_code;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
 use crate::config::PeerAddress;
 use crate::security::access::Resource;
 use crate::shell::Shell;
 
-pub(crate) fn alter(context: &RequestContext, request: AlterNodesRequest) -> Answer {
+pub(crate) fn handle(context: &RequestContext, request: AlterNodesRequest, _: &mut Actions) -> Answer {
     let failed = |(code, message): Rejection| AlterNodesResponse {
         error_code: code.number(),
         error_message: Some(message),
@@ -99,5 +100,30 @@ async fn wait_for_addresses(shell: &Shell) {
     };
     while lacks_one(&shell.image()) && Instant::now() < deadline {
         tokio::time::sleep(IMAGE_CHECK).await;
+    }
+}
+
+impl ChangeRequest for AlterNodesRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let (code, broker) = (response.map(|response| response.error_code), format!("broker:{}", self.node_id));
+        let of_partitions = |verb: &str| {
+            let what = |index: i32| format!("{verb} partition {index} on broker {}", self.node_id);
+            self.partitions
+                .iter()
+                .map(|one| change(format!("topic:{}", one.topic), what(one.partition), code))
+                .collect()
+        };
+        vec![match NodeOperation::from_number(self.operation).filter(|_| !self.validate_only) {
+            Some(NodeOperation::Recover) => return of_partitions("recover"),
+            Some(NodeOperation::RecoverEmpty) => return of_partitions("start empty"),
+            Some(NodeOperation::ReplaceConflicting) => return of_partitions("replace the replica of"),
+            Some(NodeOperation::Add) => change(broker, format!("add at {}", self.peer_address), code),
+            Some(NodeOperation::Drain) => change(broker, "drain", code),
+            Some(NodeOperation::Undrain) => change(broker, "undrain", code),
+            Some(NodeOperation::Remove) => change(broker, "remove", code),
+            Some(NodeOperation::Balance) => change("cluster", "balance", code),
+            Some(NodeOperation::Cancel) => change("cluster", "cancel planned moves", code),
+            None => return Vec::new(),
+        }]
     }
 }

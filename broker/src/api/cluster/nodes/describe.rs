@@ -15,10 +15,11 @@ use super::recover::stopped_replicas;
 use super::signed;
 use crate::api::cluster::operations::usage;
 use crate::api::request::rights::missing_right;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
 use crate::security::access::Resource;
 
-pub(crate) fn describe(context: &RequestContext, request: &DescribeNodesRequest) -> Answer {
+pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _: &mut Actions) -> Answer {
     if let Err(code) = context.require(Describe, Resource::Cluster) {
         let error_message = Some(missing_right(Describe));
         return context.respond(&DescribeNodesResponse {

@@ -17,8 +17,8 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::api::cluster::operations::usage;
-use crate::api::topics::create::controller_code;
-use crate::api::topics::metadata::PartitionLeader;
+use crate::api::leaders::current::PartitionLeader;
+use crate::api::request::errors::controller_code;
 use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
 use crate::shell::Shell;

@@ -22,7 +22,8 @@ use self::follower::{ReadableView, preferred_replica, readable_view};
 use crate::api::leaders::changing::{endpoints, new_leader};
 use crate::api::request::response::Response;
 use crate::api::request::rights::Rights;
-use crate::api::{Answer, RequestContext};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
 use crate::base::limits::NEW_LEADER_WAIT;
 use crate::base::traffic::{Direction, Volume};
 use crate::read::sessions::{self, PartitionRequest, SessionRequest, is_urgent};
@@ -37,7 +38,7 @@ const NAMES_LEADERS: i16 = 16;
 /// First version in which a consumer names its rack, and may be sent to a follower.
 const KNOWS_RACKS: i16 = 11;
 
-pub(crate) fn handle(context: &RequestContext, request: FetchRequest) -> Answer {
+pub(crate) fn handle(context: &RequestContext, request: FetchRequest, _: &mut Actions) -> Answer {
     let context = context.clone();
     Answer::Pending(Box::pin(async move {
         let started = std::time::Instant::now();

@@ -1,0 +1,41 @@
+//! UpdateFeatures (key 57): finalizes feature levels.
+
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::{UpdateFeaturesRequest, UpdateFeaturesResponse};
+
+use crate::api::request::changes::{Change, ChangeRequest, change};
+use crate::api::request::errors::controller_code;
+use crate::api::request::rights::missing_right;
+use crate::api::request::timeouts::{has_time, request_timeout};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::security::access::Resource;
+
+pub(crate) fn update(context: &RequestContext, request: UpdateFeaturesRequest, actions: &mut Actions) -> Answer {
+    let failed = |code: ErrorCode| UpdateFeaturesResponse { error_code: code.number(), ..Default::default() };
+    if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
+        let error_message = Some(missing_right(Operation::Alter));
+        return context.respond(&UpdateFeaturesResponse { error_message, ..failed(code) });
+    }
+    if !has_time(request.timeout_ms) {
+        return context.respond(&failed(ErrorCode::RequestTimedOut));
+    }
+    let within = request_timeout(request.timeout_ms);
+    let reply = context.shell.ask_controller(Request::UpdateFeatures(request), within, actions);
+    context.respond_later(async move {
+        match reply.await {
+            Ok(Reply::UpdateFeatures(response)) => response,
+            other => failed(controller_code(other)),
+        }
+    })
+}
+
+impl ChangeRequest for UpdateFeaturesRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let code = response.map(|response| response.error_code);
+        let updates = self.feature_updates.iter().filter(|_| !self.validate_only);
+        updates.map(|one| change("cluster", format!("{}={}", one.feature, one.max_version_level), code)).collect()
+    }
+}

@@ -1,0 +1,36 @@
+//! UnregisterBroker (key 64): removes a broker that is permanently gone.
+
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::{UnregisterBrokerRequest, UnregisterBrokerResponse};
+
+use crate::api::request::changes::{Change, ChangeRequest, change};
+use crate::api::request::errors::controller_code;
+use crate::api::request::rights::missing_right;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
+use crate::security::access::Resource;
+
+pub(crate) fn handle(context: &RequestContext, request: UnregisterBrokerRequest, actions: &mut Actions) -> Answer {
+    let failed = |code: ErrorCode| UnregisterBrokerResponse { error_code: code.number(), ..Default::default() };
+    if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
+        let error_message = Some(missing_right(Operation::Alter));
+        return context.respond(&UnregisterBrokerResponse { error_message, ..failed(code) });
+    }
+    let reply = context.shell.ask_controller(Request::UnregisterBroker(request), CONTROLLER_WAIT, actions);
+    context.respond_later(async move {
+        match reply.await {
+            Ok(Reply::UnregisterBroker(response)) => response,
+            other => failed(controller_code(other)),
+        }
+    })
+}
+
+impl ChangeRequest for UnregisterBrokerRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let code = response.map(|response| response.error_code);
+        vec![change(format!("broker:{}", self.broker_id), "unregister", code)]
+    }
+}

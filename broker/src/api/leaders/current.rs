@@ -1,0 +1,61 @@
+//! The leader and the replicas of a partition, as clients are told them.
+
+use highwater_core::controller::image::{Partition, ReplicaId, Topic};
+use highwater_protocol::error_code::ErrorCode;
+
+use crate::shell::Shell;
+
+/// Returns the node that leads the controller, or -1.
+pub(crate) fn controller(shell: &Shell) -> i32 {
+    shell.node.controller_node().unwrap_or(-1)
+}
+
+/// The nodes that have replicas of a partition.
+pub(crate) struct ReplicaNodes {
+    pub(crate) replicas: Vec<i32>,
+    /// Nodes that are alive, and whose replicas vote and have caught up with the leader.
+    pub(crate) in_sync: Vec<i32>,
+    pub(crate) offline: Vec<i32>,
+}
+
+impl ReplicaNodes {
+    pub(crate) fn of(shell: &Shell, partition: &Partition, leader: &PartitionLeader) -> Self {
+        let replicas = partition.assignment().replicas;
+        let (mut in_sync, mut offline): (Vec<i32>, Vec<i32>) =
+            replicas.iter().partition(|node_id| shell.node.is_alive(**node_id));
+        let joining =
+            partition.joining.iter().map(|raft_id| ReplicaId::from_raft_id(*raft_id).node_id).collect::<Vec<i32>>();
+        in_sync.retain(|node_id| !joining.contains(node_id) && !leader.behind.contains(node_id));
+        if !leader.error.is_none() {
+            // Without a leader, no replica is in sync.
+            (in_sync, offline) = (Vec::new(), replicas.clone());
+        }
+        Self { replicas, in_sync, offline }
+    }
+}
+
+/// A partition's leader, as far as this node knows.
+pub(crate) struct PartitionLeader {
+    pub(crate) error: ErrorCode,
+    pub(crate) node_id: i32,
+    pub(crate) epoch: i32,
+    /// Nodes whose replicas are not in sync.
+    behind: Vec<i32>,
+}
+
+impl PartitionLeader {
+    pub(crate) fn of(shell: &Shell, topic: &Topic, partition: i32) -> Self {
+        let own = shell.node.identity().node_id;
+        let here = || shell.node.partition(topic.id, partition).is_some_and(|partition| partition.serving().is_some());
+        let serves = |node_id| if node_id == own { here() } else { shell.node.is_alive(node_id) };
+        match shell.node.leader(topic.id, partition).filter(|leader| serves(leader.node_id)) {
+            Some(leader) => Self {
+                error: ErrorCode::None,
+                node_id: leader.node_id,
+                epoch: leader.epoch.0,
+                behind: shell.node.out_of_sync_nodes(topic.id, partition),
+            },
+            None => Self { error: ErrorCode::LeaderNotAvailable, node_id: -1, epoch: -1, behind: Vec::new() },
+        }
+    }
+}

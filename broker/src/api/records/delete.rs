@@ -1,0 +1,99 @@
+//! DeleteRecords (key 21): moves the log start of partitions. Their leaders decide.
+
+use highwater_core::data;
+use highwater_node::Rejection;
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Offset;
+use highwater_protocol::message::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
+use highwater_protocol::message::{DeleteRecordsRequest, DeleteRecordsResponse};
+use uuid::Uuid;
+
+use super::commit_deadline::CommitDeadline;
+use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
+use crate::api::request::errors::replica_error_code;
+use crate::api::request::timeouts::request_timeout;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::by_topic::by_topic;
+
+pub(crate) fn handle(context: &RequestContext, request: DeleteRecordsRequest, actions: &mut Actions) -> Answer {
+    let shell = &context.shell;
+    let deadline = CommitDeadline::after(request_timeout(request.timeout_ms));
+    let image = shell.image();
+    let rights = context.rights(&image);
+    let named = request.topics.into_iter().flat_map(|topic| {
+        let name = topic.name;
+        topic.partitions.into_iter().map(move |one| (name.clone(), Uuid::nil(), one.partition_index, one.offset))
+    });
+    let mut topics = Vec::new();
+    for (name, _, wanted) in by_topic(named) {
+        let mut partitions = Vec::new();
+        for (index, offset) in wanted {
+            let waiting = rights.replica(Operation::Delete, &name, Uuid::nil(), index).and_then(|replica| {
+                let serving = replica.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
+                if !replica.config().deletes() {
+                    return Err(ErrorCode::PolicyViolation);
+                }
+                // Acknowledged records are committed before this request is.
+                let high_watermark = serving.view.high_watermark.max(replica.acknowledged_end());
+                let request = data::Request::DeleteRecords { before: Offset(offset), high_watermark };
+                Ok(replica.submit(request, shell.clock(), actions))
+            });
+            partitions.push((index, waiting));
+        }
+        topics.push((name, partitions));
+    }
+    let owned_context = context.clone();
+    context.respond_later(async move {
+        let mut results = Vec::new();
+        for (name, waiting) in topics {
+            let mut partitions = Vec::new();
+            for (partition_index, waiting) in waiting {
+                let moved = match waiting {
+                    Err(code) => Err(code),
+                    Ok(reply) => {
+                        match deadline.wait(&owned_context, (&name, Uuid::nil(), partition_index), reply).await {
+                            None => Err(ErrorCode::RequestTimedOut),
+                            Some(reply) => new_log_start(reply),
+                        }
+                    }
+                };
+                partitions.push(DeleteRecordsPartitionResult {
+                    partition_index,
+                    low_watermark: moved.as_ref().map_or(-1, |offset| offset.0),
+                    error_code: moved.err().unwrap_or(ErrorCode::None).number(),
+                });
+            }
+            results.push(DeleteRecordsTopicResult { name, partitions });
+        }
+        owned_context.shell.notifiers.retention.notify();
+        DeleteRecordsResponse { topics: results, ..DeleteRecordsResponse::default() }
+    })
+}
+
+fn new_log_start(reply: Result<data::Reply, Rejection>) -> Result<Offset, ErrorCode> {
+    match reply {
+        Ok(data::Reply::LogStart(offset)) => Ok(offset),
+        Ok(data::Reply::Rejected { code, .. }) => Err(code),
+        Ok(_) => unreachable!("unexpected reply to DeleteRecords"),
+        Err(refusal) => Err(replica_error_code(&refusal)),
+    }
+}
+
+impl ChangeRequest for DeleteRecordsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| {
+            all.topics.iter().flat_map(|topic| {
+                topic.partitions.iter().map(|one| ((&topic.name, one.partition_index), one.error_code))
+            })
+        });
+        let partitions =
+            self.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one)));
+        let deleted = partitions.map(|(name, one)| {
+            let detail = format!("delete records of partition {} before {}", one.partition_index, one.offset);
+            change(topic_resource(name), detail, codes.get(&(name, one.partition_index)).copied())
+        });
+        deleted.collect()
+    }
+}

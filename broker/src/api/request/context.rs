@@ -1,0 +1,230 @@
+//! What a handler gets beside the body of its request, and the ways in which it can answer.
+
+use std::borrow::Cow;
+use std::future::Future;
+use std::ops::Deref;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Instant;
+
+use bytes::{Buf, BufMut, BytesMut};
+use futures_util::FutureExt as _;
+use highwater_core::controller::image::{Broker, Listener};
+use highwater_core::controller::security::acls::Viewer;
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::frame::{LENGTH_BYTES, RequestHeader, concatenated, response};
+use highwater_protocol::message::Message;
+use highwater_protocol::wire::Chunk;
+use highwater_storage::reader::Slice;
+
+use super::mute::Mute;
+use super::response::Response;
+use super::rights::RightsChecked;
+use super::route::{Needs, Route};
+use crate::base::broad_requests::SharedRequest;
+use crate::config::listeners::other_name;
+use crate::security::Session;
+use crate::security::access::Requester;
+use crate::shell::{RemoteClient, Shell};
+
+/// Outcome of handling a request.
+pub(crate) enum Answer {
+    /// No response. An error closes the connection: a produce with `acks=0`.
+    ErrorOnly(Pin<Box<dyn Future<Output = Option<ErrorCode>> + Send>>),
+    /// No response: the client has to repeat the request on a new connection.
+    Reconnect,
+    /// The response is ready.
+    Ready(Response),
+    /// Slow work has to be done first. The connection's next request waits for it, so that records keep their order.
+    Preparing(Pin<Box<dyn Future<Output = Answer> + Send>>),
+    /// The response is on its way.
+    Pending(Pin<Box<dyn Future<Output = Response> + Send>>),
+    /// The response is on its way, and no other request of this connection starts before it is ready.
+    Exclusive(Pin<Box<dyn Future<Output = Response> + Send>>),
+}
+
+/// What a handler knows about a request beside its body. Responses that come later keep it, so it is shared.
+#[derive(Clone)]
+pub(crate) struct RequestContext(Arc<RequestParts>);
+
+pub(crate) struct RequestParts {
+    pub(crate) shell: Arc<Shell>,
+    pub(crate) version: i16,
+    pub(crate) correlation_id: i32,
+    /// The client's id, as configured there.
+    pub(crate) client_id: Option<String>,
+    pub(crate) client: RemoteClient,
+    /// Who the client is.
+    pub(crate) session: Arc<Session>,
+    /// Stops reading from the client.
+    pub(super) mute: Arc<Mute>,
+    pub(super) key: ApiKey,
+    /// What the handler may ask for.
+    pub(super) needs: Needs,
+    /// Whether ACLs limit what the client may do.
+    pub(super) is_limited: bool,
+    /// Whether the cluster has any quota. Without one, nothing is measured.
+    pub(crate) has_quotas: bool,
+    pub(super) rights_checked: RightsChecked,
+}
+
+impl Deref for RequestContext {
+    type Target = RequestParts;
+
+    fn deref(&self) -> &RequestParts {
+        &self.0
+    }
+}
+
+impl RequestContext {
+    pub(crate) fn new(
+        shell: &Arc<Shell>,
+        client: RemoteClient,
+        session: &Arc<Session>,
+        mute: &Arc<Mute>,
+        route: &Route,
+        RequestHeader { version, correlation_id, client_id, .. }: RequestHeader,
+    ) -> Self {
+        let image = shell.image();
+        let is_limited = shell.authorizer.has_acls() && !shell.authorizer.allows_everything(&image, session);
+        let (shell, session, rights_checked) = (Arc::clone(shell), Arc::clone(session), RightsChecked::not_yet());
+        let mute = Arc::clone(mute);
+        Self(Arc::new(RequestParts {
+            shell,
+            version,
+            correlation_id,
+            client_id,
+            client,
+            session,
+            mute,
+            key: route.key,
+            needs: route.needs,
+            is_limited,
+            has_quotas: !image.security.quotas.is_empty(),
+            rights_checked,
+        }))
+    }
+
+    /// Returns the client, if ACLs limit what it may do.
+    pub(crate) fn limited_client(&self) -> Option<Arc<Session>> {
+        self.is_limited.then(|| Arc::clone(&self.session))
+    }
+
+    /// Returns whose view a response shows, if ACLs limit what the client may see.
+    pub(crate) fn viewer(&self) -> Option<Viewer> {
+        self.is_limited.then(|| self.shell.authorizer.viewer(&self.session))
+    }
+
+    pub(super) fn requester(&self) -> Requester<'_> {
+        Requester { session: &self.session, client_id: self.client_id.as_deref().unwrap_or_default(), key: self.key }
+    }
+
+    /// Returns the client's address, formatted as in Kafka.
+    pub(crate) fn client_host(&self) -> String {
+        format!("/{}", self.client.address.ip().to_canonical())
+    }
+
+    /// Returns the listener at which this client reaches a broker: the one with the same name as the listener that the
+    /// client connected to. Brokers without it are hidden from the client.
+    pub(crate) fn listener<'a>(&self, broker: &'a Broker) -> Option<Cow<'a, Listener>> {
+        let name = &self.shell.config.listeners[self.client.listener].name;
+        let named = |name: &str| broker.listeners.iter().find(|listener| listener.name == name);
+        let listener = named(name).or_else(|| named(other_name(name)?))?;
+        Some(match self.client.reached_at {
+            // Only single nodes set this, so the broker is this one.
+            Some(here) => Cow::Owned(Listener { name: name.clone(), host: here.ip().to_string(), port: here.port() }),
+            None => Cow::Borrowed(listener),
+        })
+    }
+
+    /// Responds at once.
+    pub(crate) fn respond<M: Message>(&self, body: &M) -> Answer {
+        Answer::Ready(self.encode(body, Vec::new()))
+    }
+
+    /// Responds when `body` is ready.
+    pub(crate) fn respond_later<M: Message + Send + 'static>(
+        &self,
+        body: impl Future<Output = M> + Send + 'static,
+    ) -> Answer {
+        Answer::Pending(Box::pin(self.encode_later(body)))
+    }
+
+    /// Responds when `body` is ready. The connection's next request waits until then.
+    pub(crate) fn respond_exclusively<M: Message + Send + 'static>(
+        &self,
+        body: impl Future<Output = M> + Send + 'static,
+    ) -> Answer {
+        Answer::Exclusive(Box::pin(self.encode_later(body)))
+    }
+
+    /// Responds when `body` is ready, or closes the connection if there is none. The next request waits until then.
+    pub(crate) fn respond_or_reconnect<M: Message>(
+        &self,
+        body: impl Future<Output = Option<M>> + Send + 'static,
+    ) -> Answer {
+        let (context, started) = (self.clone(), Instant::now());
+        Answer::Preparing(Box::pin(body.map(move |body| {
+            context.shell.metrics.record_response(M::KEY, started.elapsed());
+            body.map_or(Answer::Reconnect, |body| context.respond(&body))
+        })))
+    }
+
+    fn encode_later<M: Message + Send + 'static>(
+        &self,
+        body: impl Future<Output = M> + Send + 'static,
+    ) -> impl Future<Output = Response> + Send + 'static {
+        let context = self.clone();
+        let started = Instant::now();
+        // An async block would need room for `body` twice.
+        body.map(move |body| {
+            context.shell.metrics.record_response(M::KEY, started.elapsed());
+            context.encode(&body, Vec::new())
+        })
+    }
+
+    /// Computes a large response outside the threads that serve sockets. The connection's next request waits until it
+    /// is ready.
+    pub(crate) fn respond_broad<M: Message + Send + 'static>(
+        &self,
+        body: impl FnOnce(&Self) -> M + Send + 'static,
+    ) -> Answer {
+        let context = self.clone();
+        Answer::Exclusive(Box::pin(async move {
+            let shell = &context.shell;
+            shell.broad_requests.run(|| context.encode(&body(&context), Vec::new())).await
+        }))
+    }
+
+    /// Like [`Self::respond_broad`], but equal requests share the response.
+    pub(crate) fn respond_shared<M: Message + Send + 'static>(
+        &self,
+        question: SharedRequest,
+        body: impl FnOnce(&Self) -> M + Send + 'static,
+    ) -> Answer {
+        let context = self.clone();
+        Answer::Exclusive(Box::pin(async move {
+            let whole = || concatenated(&context.encode(&body(&context), Vec::new()).chunks);
+            let mut shared = context.shell.broad_requests.run_shared(question, whole).await;
+            // Only the correlation id differs between the clients.
+            let mut start = BytesMut::from(&shared.split_to(LENGTH_BYTES)[..]);
+            shared.advance(size_of::<i32>());
+            start.put_i32(context.correlation_id);
+            Response { chunks: vec![Chunk::Bytes(start.freeze()), Chunk::Bytes(shared)], slices: Vec::new() }
+        }))
+    }
+
+    /// Encodes a response. Panics if the version cannot represent the body: that is a bug, and closes the connection.
+    pub(crate) fn encode<M: Message>(&self, body: &M, slices: Vec<Slice>) -> Response {
+        self.encode_version(body, self.version, slices)
+    }
+
+    /// Same as [`Self::encode`], for a client that may not know the version of its own request.
+    pub(crate) fn encode_version<M: Message>(&self, body: &M, version: i16, slices: Vec<Slice>) -> Response {
+        self.rights_checked.check(self.key, self.needs);
+        let chunks = response(self.correlation_id, body, version)
+            .unwrap_or_else(|error| panic!("a response to {} does not encode: {error}", M::KEY.name()));
+        Response { chunks, slices }
+    }
+}

@@ -1,0 +1,33 @@
+//! Kafka's error codes for what replicas and the controller reject.
+
+use highwater_core::controller::Reply;
+use highwater_node::Rejection;
+use highwater_protocol::error_code::ErrorCode;
+
+/// Why a cluster that is being upgraded rejects transactions.
+pub(crate) const NO_TRANSACTIONS: &str =
+    "transactions need highwater.version 3: upgrade all brokers, then run `highwater cluster upgrade finish`";
+
+/// Returns Kafka's error code for a replica's rejection.
+pub(crate) fn replica_error_code(rejection: &Rejection) -> ErrorCode {
+    match rejection {
+        Rejection::NotLeader { .. } | Rejection::Closing => ErrorCode::NotLeaderOrFollower,
+        Rejection::Offline { .. } | Rejection::DiskFull { .. } => ErrorCode::KafkaStorageError,
+    }
+}
+
+/// Returns Kafka's error code for the controller's rejection.
+pub(crate) fn controller_error_code(rejection: &Rejection) -> ErrorCode {
+    match rejection {
+        Rejection::NotLeader { .. } | Rejection::Closing => ErrorCode::NotController,
+        Rejection::Offline { .. } | Rejection::DiskFull { .. } => ErrorCode::KafkaStorageError,
+    }
+}
+
+/// Same, for a caller that has taken the reply that it expects.
+pub(crate) fn controller_code(reply: Result<Reply, Rejection>) -> ErrorCode {
+    match reply {
+        Ok(other) => unreachable!("the controller answered {other:?} to another question"),
+        Err(rejection) => controller_error_code(&rejection),
+    }
+}

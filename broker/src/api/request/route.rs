@@ -1,0 +1,56 @@
+//! The way from an API key to its handler.
+
+use highwater_protocol::acl::{Operation, ResourceType};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error::DecodeError;
+use highwater_protocol::message::Message;
+use highwater_protocol::wire::Reader;
+
+use super::changes::{self, ChangeRequest};
+use super::{Answer, RequestContext};
+use crate::base::actions::Actions;
+
+/// An API key that is served.
+pub(crate) struct Route {
+    pub(crate) key: ApiKey,
+    pub(crate) needs: Needs,
+    /// Decodes a request's body and handles it.
+    pub(crate) handle: fn(&RequestContext, Reader, &mut Actions) -> Result<Answer, DecodeError>,
+}
+
+/// The rights that a handler may ask for. Some need only one of them.
+pub(crate) type Needs = &'static [(Operation, ResourceType)];
+
+/// The signature of all handlers.
+pub(crate) type Handler<R> = fn(&RequestContext, R, &mut Actions) -> Answer;
+
+/// Decodes a request's body and handles it. Ignores further bytes, as Kafka does: librdkafka adds three to a request for
+/// all topics.
+pub(crate) fn plain<R: Message>(
+    context: &RequestContext,
+    mut reader: Reader,
+    actions: &mut Actions,
+    handler: Handler<R>,
+) -> Result<Answer, DecodeError> {
+    Ok(handler(context, R::decode(&mut reader, context.version)?, actions))
+}
+
+/// Same as [`plain`], and reports the request's changes to the audit log.
+pub(crate) fn audited<R: ChangeRequest + Send + 'static>(
+    context: &RequestContext,
+    mut reader: Reader,
+    actions: &mut Actions,
+    handler: Handler<R>,
+) -> Result<Answer, DecodeError> {
+    Ok(changes::report(context, R::decode(&mut reader, context.version)?, actions, handler))
+}
+
+/// Handles a request without decoding its body, which may hold a password.
+pub(crate) fn unread(
+    context: &RequestContext,
+    _: Reader,
+    actions: &mut Actions,
+    handler: Handler<()>,
+) -> Result<Answer, DecodeError> {
+    Ok(handler(context, (), actions))
+}

@@ -1,0 +1,84 @@
+//! CreatePartitions (key 37). The controller decides, and the response waits until the new partitions have leaders.
+
+use std::collections::BTreeMap;
+
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::create_partitions_request::CreatePartitionsTopic;
+use highwater_protocol::message::create_partitions_response::CreatePartitionsTopicResult;
+use highwater_protocol::message::{CreatePartitionsRequest, CreatePartitionsResponse};
+use tokio::time::Instant;
+
+use crate::api::request::changes::{Change, ChangeRequest, change, codes, topic_resource};
+use crate::api::request::errors::controller_code;
+use crate::api::request::timeouts::{has_time, request_timeout};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::security::access::Resource;
+
+/// First version whose clients know the error for too many changes of partitions.
+const CREATE_PARTITIONS_WITH_QUOTA: i16 = 3;
+
+pub(crate) fn handle(context: &RequestContext, mut request: CreatePartitionsRequest, actions: &mut Actions) -> Answer {
+    let shell = &context.shell;
+    let image = shell.image();
+    let rights = context.rights(&image);
+    let is_denied =
+        |topic: &mut CreatePartitionsTopic| rights.require(Operation::Alter, Resource::Topic(&topic.name)).is_err();
+    let denied = request.topics.extract_if(.., is_denied).map(|topic| (topic.name, topic.count)).collect();
+    let denied = create_partitions_failed(denied, ErrorCode::TopicAuthorizationFailed).results;
+    let within = request_timeout(request.timeout_ms);
+    let deadline = Instant::now() + within;
+    let wanted: Vec<(String, i32)> = request.topics.iter().map(|topic| (topic.name.clone(), topic.count)).collect();
+    if !has_time(request.timeout_ms) {
+        let mut response = create_partitions_failed(wanted, ErrorCode::RequestTimedOut);
+        response.results.extend(denied);
+        return context.respond(&response);
+    }
+    let is_real = !request.validate_only;
+    let existing = |name: &str| image.topic(name).map_or(0, |topic| topic.partitions.len());
+    let more = wanted.iter().map(|(name, count)| usize::try_from(*count).unwrap_or(0).saturating_sub(existing(name)));
+    let more = if is_real { more.sum() } else { 0 };
+    if let Some(throttle_time_ms) = context.reject_mutations(more, CREATE_PARTITIONS_WITH_QUOTA) {
+        let mut response = create_partitions_failed(wanted, ErrorCode::ThrottlingQuotaExceeded);
+        response.results.extend(denied);
+        return context.respond(&CreatePartitionsResponse { throttle_time_ms, ..response });
+    }
+    let reply = shell.ask_controller(Request::CreatePartitions(request), within, actions);
+    let owned_context = context.clone();
+    context.respond_later(async move {
+        let shell = &owned_context.shell;
+        let mut response = match reply.await {
+            Ok(Reply::CreatePartitions(response)) => response,
+            other => create_partitions_failed(wanted.clone(), controller_code(other)),
+        };
+        shell.notifiers.reconciler.notify();
+        let counts: BTreeMap<String, i32> = wanted.into_iter().collect();
+        for result in response.results.iter().filter(|result| is_real && result.error_code == 0) {
+            let count = counts.get(&result.name).copied().unwrap_or(0);
+            if let Some(topic) = shell.image().topic(&result.name) {
+                // Clients will learn later that a partition has no leader yet.
+                drop(tokio::time::timeout_at(deadline, shell.node.when_serving(topic.id, count)).await);
+            }
+        }
+        response.results.extend(denied);
+        response
+    })
+}
+
+fn create_partitions_failed(wanted: Vec<(String, i32)>, code: ErrorCode) -> CreatePartitionsResponse {
+    let result = |(name, _)| CreatePartitionsTopicResult { name, error_code: code.number(), ..Default::default() };
+    CreatePartitionsResponse { results: wanted.into_iter().map(result).collect(), ..Default::default() }
+}
+
+impl ChangeRequest for CreatePartitionsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| all.results.iter().map(|one| (one.name.as_str(), one.error_code)));
+        let code = |name: &str| codes.get(name).copied();
+        let topics = self.topics.iter().filter(|_| !self.validate_only);
+        topics
+            .map(|one| change(topic_resource(&one.name), format!("partitions={}", one.count), code(&one.name)))
+            .collect()
+    }
+}
