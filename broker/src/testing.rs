@@ -7,7 +7,7 @@ use tokio::sync::oneshot;
 
 use crate::config::{Config, ConfigError, RawConfig};
 use crate::events::NodeRuntime;
-use crate::{StartError, start};
+use crate::start::{StartError, start};
 
 /// What differs from `highwater serve`: free ports, and no waiting for the disk or for more members of a group.
 const SETTINGS: [(&str, &str); 4] = [

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use highwater_node::{Identity, NodeError, Refusal, StoppedNode};
 use highwater_storage::disk::os::{DirectoryLock, OsDisk};
 
-use crate::StartError;
 use crate::base::random;
+use crate::start::StartError;
 
 /// Arguments of `recover-cluster`.
 #[derive(clap::Args, Clone, Debug)]

@@ -20,6 +20,7 @@ mod http_bodies;
 mod http_records;
 mod idempotence;
 mod inspect;
+mod layers;
 mod listeners;
 mod live_settings;
 mod login;

@@ -122,7 +122,7 @@ mod tests {
 
     impl Outbox for Woken {
         fn notify_flusher(&mut self, _: crate::base::outbox::Urgency) {}
-        fn run_later(&mut self, _: crate::DeferredAction) {}
+        fn run_later(&mut self, _: crate::base::outbox::DeferredAction) {}
         fn wake(&mut self, _: Arc<FetchWaiter>) {
             self.0 += 1;
         }

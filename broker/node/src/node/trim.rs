@@ -1,7 +1,8 @@
 //! Deletes segments soon after a log start has moved, for example by DeleteRecords. Retention itself runs too rarely for that.
 
+use super::Node;
+use crate::base::outbox::Outbox;
 use crate::limits::ROLL_FREE_BYTES;
-use crate::{Node, Outbox};
 
 impl Node {
     /// Deletes segments below the log start, where there may be some. The next [`Node::apply_retention`] reports errors.

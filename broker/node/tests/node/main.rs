@@ -6,7 +6,6 @@ mod cleaning;
 mod crash;
 mod faults;
 mod flush_mode;
-mod folders;
 mod retention;
 mod same_seed;
 mod serving;
