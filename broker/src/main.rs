@@ -38,9 +38,9 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// Run a broker.
+    /// Run a node.
     Serve(ServeArguments),
-    /// Run a broker, or a cluster of them, in a temporary directory, and print example commands.
+    /// Run a node, or a cluster of them, in a temporary directory, and print example commands.
     Dev {
         /// Start this many nodes, on consecutive ports.
         #[arg(
@@ -119,7 +119,7 @@ struct ServeArguments {
     /// Set one of Kafka's broker settings, or a key of the configuration file.
     #[arg(short = 'D', value_name = "KEY=VALUE")]
     define: Vec<String>,
-    /// Print one line of JSON on standard output once the broker is ready, and log as JSON.
+    /// Print one line of JSON on standard output once the node is ready, and log as JSON.
     #[arg(long)]
     json: bool,
 }

@@ -73,7 +73,7 @@ export function testNodes(nodes) {
     withPage(first, "topics", async (page) => {
       if (IS_LONG) {
         second.signal("SIGSTOP");
-        await see(page, "The cluster is not healthy: broker 2 is silent");
+        await see(page, "The cluster is not healthy: node 2 is silent");
         await visit(page, "groups");
         await row(page, "billing").waitFor();
         second.signal("SIGCONT");
@@ -82,11 +82,11 @@ export function testNodes(nodes) {
       third.signal("SIGKILL");
       await visit(page, "topics");
       await page.reload();
-      await see(page, "The cluster is not healthy: broker 3 is silent");
+      await see(page, "The cluster is not healthy: node 3 is silent");
       await row(page, "orders").waitFor();
       await inspect(page, "node-down");
       await visit(page, "");
-      await page.getByRole("heading", { name: "broker 3 is silent" }).waitFor();
+      await page.getByRole("heading", { name: "node 3 is silent" }).waitFor();
       await inspect(page, "unhealthy");
       await visit(page, "topics/orders");
       await eventually(async () => {

@@ -207,7 +207,7 @@ impl Metrics {
         page.gauge("highwater_connections", "Open client connections.", self.connections.load(Ordering::Relaxed));
         page.counter(
             "highwater_connections_closed_by_broker_total",
-            "Client connections that the broker closed because of an error. The log has the reasons.",
+            "Client connections that the node closed because of an error. The log has the reasons.",
             load(&self.connections_closed),
         );
         page.counter("highwater_request_bytes_total", "Request bytes received.", load(&self.bytes_in));

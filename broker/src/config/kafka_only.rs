@@ -169,8 +169,8 @@ fn shows_cluster(key: &str, value: &str) -> bool {
 /// form three clusters that all look healthy.
 pub(super) fn node_list_missing(others: &[String], node_id: i32, host: &str) -> ConfigError {
     ConfigError::BadValue(format!(
-        "{} belongs to a cluster of several brokers, and nothing says which they are. There is no ZooKeeper here: set the same list of \
-         all brokers on each of them, with their ids and hosts, as in HIGHWATER_NODES=1=HOST:9093,2=HOST:9093,3=HOST:9093. For a broker \
+        "{} belongs to a cluster of several nodes, and nothing says which they are. There is no ZooKeeper here: set the same list of \
+         all nodes on each of them, with their ids and hosts, as in HIGHWATER_NODES=1=HOST:9093,2=HOST:9093,3=HOST:9093. For a node \
          without others set HIGHWATER_NODES={node_id}={host}:9093",
         others.join(" ")
     ))

@@ -57,7 +57,7 @@ fn write_state(page: &mut Page, shell: &Shell) {
 fn write_nodes(page: &mut Page, shell: &Shell) {
     let (image, node) = (shell.image(), &shell.node);
     let alive = image.brokers.keys().filter(|node_id| node.is_alive(**node_id));
-    page.gauge("kafka_brokers", "Brokers in the cluster that are alive.", alive.count());
+    page.gauge("kafka_brokers", "Nodes in the cluster that are alive.", alive.count());
     page.family("highwater_peer_silent", "gauge", "1 if this node gets no heartbeats from another one.");
     for peer in image.brokers.keys().filter(|node_id| **node_id != node.identity().node_id) {
         page.sample("highwater_peer_silent", &format!("peer=\"{peer}\""), u8::from(!node.is_alive(*peer)));

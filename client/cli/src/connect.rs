@@ -18,7 +18,7 @@ const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 /// How to connect to the cluster.
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct Connect {
-    /// Connect to these brokers first, separated by commas; the default port is 9092 [default: 127.0.0.1:9092].
+    /// Connect to these nodes first, separated by commas; the default port is 9092 [default: 127.0.0.1:9092].
     #[arg(short, long, alias = "bootstrap-server", value_name = "HOST[:PORT]", env = "HIGHWATER_BOOTSTRAP")]
     // The value may be a URL with a password.
     #[arg(hide_env_values = true)]
@@ -26,7 +26,7 @@ pub(crate) struct Connect {
     /// Connect with TLS, and use ca.crt, tls.crt and tls.key in this directory. `system` trusts the CAs of the operating system.
     #[arg(long, value_name = "DIR", env = "HIGHWATER_TLS", num_args = 0..=1, default_missing_value = SYSTEM)]
     tls: Option<PathBuf>,
-    /// Expect this name in the certificates of brokers, and not the host that the client connects to.
+    /// Expect this name in the certificates of nodes, and not the host that the client connects to.
     #[arg(long, value_name = "NAME", env = "HIGHWATER_TLS_SERVER_NAME")]
     tls_server_name: Option<String>,
     /// Log in as this user. The password comes from --password-file, HIGHWATER_PASSWORD or the terminal.

@@ -73,7 +73,7 @@ pub enum Verb {
     /// List, add, remove and check ACLs.
     #[command(subcommand)]
     Acl(acl::AclVerb),
-    /// Show the brokers, settings and health of a cluster.
+    /// Show the nodes, settings and health of a cluster.
     #[command(subcommand)]
     Cluster(cluster::Cluster),
     /// List partitions, move them, and change their leaders.

@@ -43,7 +43,7 @@ pub struct SetArguments {
     /// name * stands for all that have no quota of their own.
     #[arg(value_parser = entity)]
     entity: QuotaEntity,
-    /// Limits for each broker: produce and consume in bytes per second, requests in percent of a core, partitions (created or
+    /// Limits for each node: produce and consume in bytes per second, requests in percent of a core, partitions (created or
     /// deleted) and connections per second.
     #[arg(required = true, value_name = "LIMIT=VALUE", value_parser = quota_limits::parse)]
     limits: Vec<(String, f64)>,

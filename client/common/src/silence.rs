@@ -55,6 +55,6 @@ pub(crate) async fn first_answer<T, F: Future<Output = highwater_client::Result<
             }
         }
     };
-    let late = |_| Err(format!("no broker answered within {within:?}"));
+    let late = |_| Err(format!("no node answered within {within:?}"));
     timeout(within, asking).await.unwrap_or_else(late)
 }

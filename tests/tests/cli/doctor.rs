@@ -66,7 +66,7 @@ fn wrong_advertised_addresses_are_named() {
     check(&both, &[], &[("problem", "cluster", "belong to different clusters")]);
     drop(other);
     let text = finish(spawn(&["doctor"], &kafka.to_string()), b"").text().to_owned();
-    assert!(text.contains("PROBLEM  broker       broker 1 advertises ") && text.contains("--advertise"), "{text}");
+    assert!(text.contains("PROBLEM  broker       node 1 advertises ") && text.contains("--advertise"), "{text}");
 }
 
 #[test]
@@ -127,9 +127,9 @@ fn a_wrong_clock_is_named() {
     let broker = TestBroker::new();
     check(&address(&broker), &[], &[("ok", "clock", "agree")]);
     let ahead = with_clock("+2h", &["-b", &address(&broker)]);
-    assert!(ahead.contains("PROBLEM  clock") && ahead.contains("s ahead of that of broker 1"), "{ahead}");
+    assert!(ahead.contains("PROBLEM  clock") && ahead.contains("s ahead of that of node 1"), "{ahead}");
     let behind = with_clock("-5m", &["-b", &address(&broker)]);
-    assert!(behind.contains("warning  clock") && behind.contains("s behind that of broker 1"), "{behind}");
+    assert!(behind.contains("warning  clock") && behind.contains("s behind that of node 1"), "{behind}");
 }
 
 #[test]
@@ -161,5 +161,5 @@ fn the_port_between_nodes_and_a_lost_leader_are_named() {
     let first = cluster.process(0).kafka().to_string();
     cluster.kill(&[2]);
     let text = finish(spawn(&["doctor", "-t", "t", "--timeout", "2s"], &first), b"").text().to_owned();
-    assert!(text.contains("PROBLEM  broker       broker 3 advertises") && text.contains("leads partitions "), "{text}");
+    assert!(text.contains("PROBLEM  broker       node 3 advertises") && text.contains("leads partitions "), "{text}");
 }

@@ -22,7 +22,7 @@ fn a_silent_broker_is_one_problem_and_has_one_word() {
     let started = Instant::now();
     let paused = run(&["cluster", "health"]);
     assert!(started.elapsed() < Duration::from_secs(10), "it took {:?}", started.elapsed());
-    assert!(paused.code == UNHEALTHY && paused.text().starts_with("broker 1 is silent ("), "{}", paused.text());
+    assert!(paused.code == UNHEALTHY && paused.text().starts_with("node 1 is silent ("), "{}", paused.text());
 
     cluster.kill(&[0]);
     let effects = "8 partitions have replicas missing (a 0-1, b 0-1, c 0-1, and 1 more). Start it";
@@ -41,13 +41,13 @@ fn a_silent_broker_is_one_problem_and_has_one_word() {
         assert_eq!(states, json!(["silent", "alive", "alive"]), "{verb}");
     }
     let config = run(&["cluster", "config"]);
-    assert!(config.code == OK && config.stderr.contains("broker 1 is silent"), "{}", config.stderr);
+    assert!(config.code == OK && config.stderr.contains("node 1 is silent"), "{}", config.stderr);
 
     cluster.kill(&[1]);
     loop {
         let lost = run(&["cluster", "health"]);
         if lost.text().contains("): the cluster has no controller; ") && lost.text().lines().count() == 1 {
-            break assert!(lost.text().starts_with("brokers 1-2 are silent (1: "), "{}", lost.text());
+            break assert!(lost.text().starts_with("nodes 1-2 are silent (1: "), "{}", lost.text());
         }
         assert!(started.elapsed() < DEADLINE, "the controller steps down: {}", lost.text());
     }

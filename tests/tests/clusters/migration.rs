@@ -22,7 +22,7 @@ const DEADLINE: Duration = Duration::from_secs(20);
 const EXPECTED: &[&str] = &[
     "connection closed",
     "node is silent",
-    "fencing a silent broker",
+    "fencing a silent node",
     "rejected a connection",
     "security.enforce",
     "would-deny",

@@ -26,7 +26,7 @@ const TAKEN: &str = "new connections get the new certificate";
 const EXPECTED: &[&str] = &[
     "connection closed",
     "node is silent",
-    "fencing a silent broker",
+    "fencing a silent node",
     "cannot use the new certificate",
     "once this certificate has expired",
     "failed to connect to another node",

@@ -165,11 +165,11 @@ fn a_node_with_records_that_the_cluster_has_lost_keeps_them() {
     (0..2).for_each(|partition| produce(&cluster, partition, "second history"));
 
     assert_refused(&cluster, 0, "may have the last copy of acknowledged records");
-    wait_until_health_says(&cluster, "broker 1 has exited, because its data directory may have acknowledged records");
+    wait_until_health_says(&cluster, "node 1 has exited, because its data directory may have acknowledged records");
     rejoin(&cluster, 0);
     cluster.take_in(0);
     cluster.start_missing();
-    wait_until_health_says(&cluster, "replicas on broker 1 have committed records that differ from the others");
+    wait_until_health_says(&cluster, "replicas on node 1 have committed records that differ from the others");
     wait_until_health_says(&cluster, "have two histories (t 0-");
     let undecided = cluster.try_operate(&["partition", "recover", "--yes"]).expect_err("only an operator may choose");
     assert!(undecided.contains("Choose whose records count with --from"), "{undecided}");
@@ -200,7 +200,7 @@ fn a_start_without_the_volume_strands_nothing() {
     let volume = Backup::of(&cluster, 1);
     cluster.lose_disk(1);
     cluster.start_missing();
-    wait_until_health_says(&cluster, "the data directory of broker 2 was replaced: 2 partitions have no majority");
+    wait_until_health_says(&cluster, "the data directory of node 2 was replaced: 2 partitions have no majority");
 
     let refusal = cluster.try_operate(&["partition", "recover", "--yes"]).expect_err("the records may still exist");
     assert!(refusal.contains("add --empty"), "{refusal}");
@@ -214,11 +214,11 @@ fn a_start_without_the_volume_strands_nothing() {
     cluster.stop(1);
     volume.restore(&cluster);
     assert_refused(&cluster, 1, "was replaced");
-    wait_until_health_says(&cluster, "broker 2 has exited, because its data directory was replaced");
+    wait_until_health_says(&cluster, "node 2 has exited, because its data directory was replaced");
     rejoin(&cluster, 1);
     cluster.start_missing();
     let done = cluster.operate(&["partition", "recover", "--yes"]);
-    assert!(done.contains("recovered t-0 with the replica on broker 2"), "{done}");
+    assert!(done.contains("recovered t-0 with the replica on node 2"), "{done}");
     cluster.wait_until_healthy(WHOLE_WITHIN);
     assert_eq!([0, 1].map(|partition| records(&cluster, partition)), ["only copy,", "new,"]);
     assert_eq!(kept_with(&cluster, 1, "only copy").len(), 1, "the first history of t-1");
@@ -227,7 +227,7 @@ fn a_start_without_the_volume_strands_nothing() {
     cluster.stop(1);
     cluster.lose_disk(1);
     cluster.start_missing();
-    wait_until_health_says(&cluster, "the data directory of broker 2 was replaced: 1 partition has no majority");
+    wait_until_health_says(&cluster, "the data directory of node 2 was replaced: 1 partition has no majority");
     cluster.operate(&["partition", "recover", "t", "0", "--empty", "--yes"]);
     cluster.wait_until_healthy(WHOLE_WITHIN);
     cluster.finish(EXPECTED);

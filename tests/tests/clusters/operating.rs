@@ -32,7 +32,7 @@ const MOVES_WITHIN: Duration = Duration::from_secs(60);
 /// How long a moving partition may send no acknowledgement.
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 /// What nodes may complain of: a client that ended while it was answered, and a node that was killed.
-const EXPECTED: &[&str] = &["connection closed", "node is silent", "fencing a silent broker"];
+const EXPECTED: &[&str] = &["connection closed", "node is silent", "fencing a silent node"];
 const BY_RACK: &[(&str, &str)] =
     &[("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector")];
 
@@ -196,7 +196,7 @@ fn commands_show_and_change_a_cluster() {
         assert!(Instant::now() < deadline, "t-0 lacks a replica within {NOTICED_WITHIN:?}");
     }
     let health = told(&cluster, UNHEALTHY, &["cluster", "health"]).remove(0);
-    assert!(health["troubles"].to_string().contains("broker 2"), "{health}");
+    assert!(health["troubles"].to_string().contains("node 2"), "{health}");
     cluster.start_missing();
     told(&cluster, OK, &["cluster", "health", "--wait", "30"]);
     let nodes = told(&cluster, OK, &["cluster", "nodes"]);

@@ -12,7 +12,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 
 const WITHIN: Duration = Duration::from_secs(30);
-const EXPECTED: &[&str] = &["node is silent", "fencing a silent broker", "node 2 answered at the address of node 3"];
+const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "node 2 answered at the address of node 3"];
 
 /// Waits until the metrics of a node have all these lines.
 fn wait_for_metrics(cluster: &Cluster, node: usize, lines: &[&str]) {

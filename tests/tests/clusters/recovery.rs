@@ -20,8 +20,8 @@ const RECORDS: usize = 100;
 pub(crate) const EXPECTED: &[&str] = &[
     "connection closed",
     "node is silent",
-    "fencing a silent broker",
-    "broker registration rejected",
+    "fencing a silent node",
+    "node registration rejected",
     "rejected a connection of another node",
     "a majority of the replicas does not answer",
     "replica went offline",
@@ -92,7 +92,7 @@ fn a_cluster_of_two_can_be_recovered_after_one_lost_its_disk() {
     assert_eq!(moved.expect("runs").status.code(), Some(1), "nothing can move without a leader");
 
     let plan = said(&bootstrap, &["partition", "recover", "t", "0", "--dry-run"]);
-    assert!(plan.contains("broker 1 continues alone from offset 100"), "{plan}");
+    assert!(plan.contains("node 1 continues alone from offset 100"), "{plan}");
     said(&bootstrap, &["partition", "recover", "--yes"]);
     cluster.wait_until_healthy(deadline.saturating_duration_since(Instant::now()));
     let client = connect(&cluster);

@@ -13,7 +13,7 @@ use highwater_tests::size::{Size, scaled, skips};
 const DEADLINE: Duration = Duration::from_secs(20);
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
 /// Expected warnings about a node that is stopped, or is not let in.
-const EXPECTED: &[&str] = &["connection closed", "node is silent", "fencing a silent broker", "registration rejected"];
+const EXPECTED: &[&str] = &["connection closed", "node is silent", "fencing a silent node", "registration rejected"];
 const WITH_TLS: &[(&str, &str)] = &[("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")];
 
 fn host(cluster: &Cluster, node: usize) -> String {
@@ -75,7 +75,7 @@ fn a_certificate_is_valid_only_for_the_nodes_whose_host_it_names() {
     });
     cluster.lose_disk(2);
     let (_, log) = cluster.start_and_fail(2);
-    let reason = "the certificate does not name the host of broker 3";
+    let reason = "the certificate does not name the host of node 3";
     assert!(log.iter().any(|line| line.contains(reason)), "the controller rejects the registration: {log:#?}");
     cluster.finish(&[EXPECTED, &["rejected a connection"]].concat());
 }

@@ -87,7 +87,7 @@ fn upgrade(commit: &str, level: i16) {
         }
         assert!(!cluster.directory(node).join("progress").exists(), "old nodes would ignore a refusal in it");
         let (_, text) = run(&cluster, &["cluster", "upgrade", "status"]);
-        let next = if node < NODES - 1 { "upgrade all brokers first" } else { "cluster upgrade finish" };
+        let next = if node < NODES - 1 { "upgrade all nodes first" } else { "cluster upgrade finish" };
         assert!(text.contains(next) && text.contains(env!("CARGO_PKG_VERSION")), "{text}");
         for change in CHANGES.into_iter().filter(|_| level == 1) {
             let (is_made, text) = run(&cluster, change);

@@ -206,7 +206,7 @@ fn the_level_of_the_log_changes_but_not_that_of_the_audit_log() {
 fn the_command_says_why_a_change_would_not_act() {
     let node = Node::start(&[]);
     for (arguments, status, text) in [
-        ("--set max.conections=9", 2, "unknown broker setting max.conections: did you mean max.connections?"),
+        ("--set max.conections=9", 2, "unknown node setting max.conections: did you mean max.connections?"),
         ("--unset retention.ms", 2, "did you mean log.retention.ms?"),
         ("--set log.retention.ms=1d --set num.partitions=3", 2, "num.partitions needs a restart: change it in"),
         ("--set broker.session.timeout.ms=1", 2, "broker.session.timeout.ms has no effect: the controller"),
@@ -215,12 +215,12 @@ fn the_command_says_why_a_change_would_not_act() {
         ("--set max.connections=0", 1, "max.connections must be at least 2"),
         ("--set follower.replication.throttled.rate=fast", 1, "Not a number"),
         ("--set follower.replication.throttled.rate=10MB", 2, "10MB is not a size: write a number and optionally KiB"),
-        ("7 --set max.connections=9", 3, "broker 7 does not exist"),
+        ("7 --set max.connections=9", 3, "node 7 does not exist"),
         ("--dry-run", 2, "--set"),
         ("--set log.retention.ms=1d --dry-run", 0, "could change the cluster"),
         ("--set num.io.threads=9", 0, "num.io.threads has no effect: the broker sizes threads"),
         ("1 --set max.connections=90 --json", 0, r#""brokers":[1]"#),
-        ("--set max.connections=80", 0, "broker 1 keeps its own value of max.connections; to remove it, run"),
+        ("--set max.connections=80", 0, "node 1 keeps its own value of max.connections; to remove it, run"),
     ] {
         let found = node.config(arguments);
         assert!(found.0 == status && found.1.contains(text), "{arguments}: {found:?}");

@@ -56,7 +56,7 @@ fn a_start_that_cannot_be_meant_is_refused_with_the_reason() {
         ),
         ("HIGHWATER_LOG__LEVEL=warning", &fresh, "did you mean warn?"),
         ("HIGHWATER_LOG__FORMAT=jsn", &fresh, "did you mean json?"),
-        ("KAFKA_BROKER_ID=2", &fresh, "KAFKA_BROKER_ID=2 belongs to a cluster of several brokers"),
+        ("KAFKA_BROKER_ID=2", &fresh, "KAFKA_BROKER_ID=2 belongs to a cluster of several nodes"),
         ("KAFKA_HEAP_OPTS=-Xmx1g", &kafkas, "has data of Apache Kafka in it"),
         ("KAFKA_HEAP_OPTS=-Xmx1g", &file, &is_a_file),
     ] {

@@ -190,7 +190,7 @@ impl Formation {
             }
             Reply::Rejected { code: ErrorCode::DuplicateBrokerRegistration, message } => {
                 let since = *self.rejected_since.get_or_insert_with(|| {
-                    tracing::warn!(reason = message, "broker registration rejected; retrying");
+                    tracing::warn!(reason = message, "node registration rejected; retrying");
                     now
                 });
                 if since.after_ms(DUPLICATE_ID_MS) > now { Ok(false) } else { Err(NodeError::Identity(message)) }

@@ -101,14 +101,14 @@ impl Node {
             }
             Ok(Request::RegisterBroker(Registration { node_id, peer_address, .. })) if !self.is_listed(node_id) => {
                 rejected(format!(
-                    "broker {node_id} is not in cluster.nodes of broker {}, and the cluster does not list it: run `highwater cluster add {node_id}={peer_address}`, and start it again",
+                    "node {node_id} is not in cluster.nodes of node {}, and the cluster does not list it: run `highwater cluster add {node_id}={peer_address}`, and start it again",
                     self.identity.node_id
                 ))
             }
             Ok(Request::RegisterBroker(Registration { node_id, .. }))
                 if sender.is_some_and(|ids| !ids.contains(&node_id)) =>
             {
-                rejected(format!("the certificate does not name the host of broker {node_id} in cluster.nodes"))
+                rejected(format!("the certificate does not name the host of node {node_id} in cluster.nodes"))
             }
             Ok(request) => self.controller().submit(request, clock, outbox),
             Err(error) => {
@@ -180,7 +180,7 @@ impl Node {
         if let Some(Ok(Controlled::Rejected { code, message })) = reply.as_mut().and_then(Reply::try_take)
             && *rejection != message
         {
-            tracing::error!(reason = message, "broker registration rejected");
+            tracing::error!(reason = message, "node registration rejected");
             *rejection = message;
             *is_excluded = code == ErrorCode::InconsistentClusterId;
             if *is_excluded {

@@ -25,7 +25,7 @@ pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
     let mut tables = vec![format!("[settings]\n{}", settings(&admin, ConfigResource::Cluster).await?)];
     let cluster = admin.describe_cluster().await?;
     let silent = silence::silent_brokers(&client, &cluster).await;
-    silent.keys().for_each(|id| eprintln!("broker {id} is silent: its own settings are left out"));
+    silent.keys().for_each(|id| eprintln!("node {id} is silent: its own settings are left out"));
     for id in cluster.brokers.iter().map(|broker| broker.id).filter(|id| !silent.contains_key(id)) {
         let own = settings(&admin, ConfigResource::Broker(id)).await?;
         tables.extend((!own.is_empty()).then(|| format!("[brokers.{id}.settings]\n{own}")));

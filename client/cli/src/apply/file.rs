@@ -76,11 +76,11 @@ impl Wanted {
 
     fn add_broker(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let id = units::number::<i32>(0)(&entry.key)
-            .map_err(|_| entry.mistake("write the id of a broker, as in [brokers.2.settings]"))?;
+            .map_err(|_| entry.mistake("write the id of a node, as in [brokers.2.settings]"))?;
         let [own] = entry.fields(["settings"])?;
         let own = own.as_ref().map(settings).transpose()?.unwrap_or_default();
         if self.brokers.iter().any(|(other, _, _)| *other == ConfigResource::Broker(id)) {
-            return Err(entry.mistake("this broker is there twice"));
+            return Err(entry.mistake("this node is there twice"));
         }
         self.brokers.push((ConfigResource::Broker(id), entry.at, own));
         Ok(())

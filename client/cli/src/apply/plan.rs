@@ -219,7 +219,7 @@ impl<'a> Comparison<'a> {
                 ConfigResource::Broker(id) if !alive.contains(id) => {
                     self.reject(
                         Some(*at),
-                        format!("broker {id} is silent or does not exist: {} are alive", output::numbers(&alive)),
+                        format!("node {id} is silent or does not exist: {} are alive", output::numbers(&alive)),
                     );
                     continue;
                 }
@@ -235,7 +235,7 @@ impl<'a> Comparison<'a> {
     }
 
     async fn settings_of_any(&self, brokers: &[i32]) -> Result<Vec<ConfigEntry>, Failure> {
-        let mut failure = Failure::error("no broker is alive");
+        let mut failure = Failure::error("no node is alive");
         for id in brokers {
             match self.admin.describe_configs(&ConfigResource::Broker(*id), None, false).await {
                 Ok(entries) => return Ok(entries),
@@ -384,7 +384,7 @@ impl<'a> Comparison<'a> {
         let Some(before) = targets.iter().map(Vec::len).find(|count| *count != replicas) else { return Ok(()) };
         let (topic, alive) = (now.name.clone(), replicas::live_brokers(self.admin).await?.len());
         if replicas > alive {
-            let alive = wording::count(alive, "broker");
+            let alive = wording::count(alive, "node");
             self.reject(Some(at), format!("topic {topic} cannot have {replicas} replicas on {alive}"));
         } else if now.partitions.iter().any(|partition| partition.leader < 0) {
             self.reject(

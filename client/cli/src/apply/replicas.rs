@@ -52,7 +52,7 @@ pub(super) async fn set(admin: &Admin, name: &str, partitions: usize, replicas: 
         target.truncate(replicas);
         while target.len() < replicas {
             let next = next_broker(&brokers, &target, &load);
-            let next = next.ok_or_else(|| Failure::error(format!("too few brokers are alive for {name}")))?;
+            let next = next.ok_or_else(|| Failure::error(format!("too few nodes are alive for {name}")))?;
             *load.entry(next).or_default() += 1;
             target.push(next);
         }

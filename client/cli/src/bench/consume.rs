@@ -47,7 +47,7 @@ pub struct ConsumeArguments {
     /// Keep this many fetches in flight on each connection, from the second pass on.
     #[arg(long, default_value_t = 4, value_parser = units::number::<usize>(1))]
     depth: usize,
-    /// Open this many connections per broker; they share its partitions. If there are more, several read the same one.
+    /// Open this many connections per node; they share its partitions. If there are more, several read the same one.
     #[arg(long, default_value_t = 1, value_parser = units::number::<usize>(1))]
     connections: usize,
     /// Read for this time, and start again at the end of the log.
@@ -229,7 +229,7 @@ impl<'a> Load<'a> {
         let request = ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..ListOffsetsRequest::default() };
         let response = self.wire.call(&request)?;
         let found = response.topics.first().and_then(|topic| topic.partitions.first());
-        let found = found.ok_or_else(|| Failure::error("the response of the broker has no partition"))?;
+        let found = found.ok_or_else(|| Failure::error("the response of the node has no partition"))?;
         wire::check(found.error_code, &format!("listing offsets of partition {partition}"))?;
         Ok(found.offset)
     }
@@ -349,7 +349,7 @@ struct Head {
 impl Head {
     fn decode(bytes: &[u8], version: i16) -> Result<Self, Failure> {
         let (top, partition, head) = Self::fields(BytesMut::from(bytes), version)
-            .map_err(|error| Failure::error(format!("cannot decode the broker's fetch response: {error}")))?;
+            .map_err(|error| Failure::error(format!("cannot decode the node's fetch response: {error}")))?;
         wire::check(top, "fetching")?;
         wire::check(partition, "fetching a partition")?;
         Ok(head)

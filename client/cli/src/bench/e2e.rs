@@ -40,7 +40,7 @@ pub struct E2eArguments {
     /// Create a missing topic with this many partitions.
     #[arg(long, default_value_t = 1, value_parser = units::number::<i32>(1))]
     partitions: i32,
-    /// Create a missing topic with this many replicas; -1 is the broker's default.
+    /// Create a missing topic with this many replicas; -1 is the node's default.
     #[arg(long, default_value_t = -1, allow_negative_numbers = true, value_parser = units::number::<i16>(-1))]
     replication: i16,
     /// Send values of this size; less than 24 bytes counts as 24.

@@ -44,7 +44,7 @@ pub struct ProduceArguments {
     /// Create a missing topic with this many partitions.
     #[arg(long, default_value_t = 1, value_parser = units::number::<i32>(1))]
     partitions: i32,
-    /// Create a missing topic with this many replicas; -1 is the broker's default.
+    /// Create a missing topic with this many replicas; -1 is the node's default.
     #[arg(long, default_value_t = -1, allow_negative_numbers = true, value_parser = units::number::<i16>(-1))]
     replication: i16,
     /// Send values of this size.
@@ -59,7 +59,7 @@ pub struct ProduceArguments {
     /// Keep this many requests in flight on each connection.
     #[arg(long, default_value_t = 5, value_parser = units::number::<usize>(1))]
     depth: usize,
-    /// Open this many connections per broker; they share its partitions.
+    /// Open this many connections per node; they share its partitions.
     #[arg(long, default_value_t = 1, value_parser = units::number::<usize>(1))]
     connections: usize,
     /// Send for this time.
@@ -323,7 +323,7 @@ impl<'a> Load<'a> {
             wire::check(partition.error_code, &format!("producing to partition {}", partition.index))?;
         }
         let Some(due) = self.in_flight.pop_front() else {
-            return Err(Failure::error("the broker answered a request that was never sent"));
+            return Err(Failure::error("the node answered a request that was never sent"));
         };
         self.count(due, Some(due.elapsed()));
         Ok(())

@@ -58,12 +58,12 @@ impl Wire {
     /// Returns the highest version that both sides support, up to `highest`.
     pub(super) fn version(&self, key: ApiKey, highest: i16) -> Result<i16, Failure> {
         let (low, high) = key.versions();
-        let none = || Failure::error(format!("the broker does not support {}", key.name()));
+        let none = || Failure::error(format!("the node does not support {}", key.name()));
         let (broker_low, broker_high) = *self.versions.get(&key.number()).ok_or_else(none)?;
         let version = high.min(broker_high).min(highest);
         if version < low.max(broker_low) {
             return Err(Failure::error(format!(
-                "{}: the broker supports versions {broker_low} to {broker_high}, this client {low} to {}",
+                "{}: the node supports versions {broker_low} to {broker_high}, this client {low} to {}",
                 key.name(),
                 high.min(highest)
             )));
@@ -97,7 +97,7 @@ impl Wire {
         let mut left = parts;
         while !left.is_empty() {
             match self.reader.get_mut().write_vectored(left) {
-                Ok(0) => return Err(Failure::error("the broker closed the connection")),
+                Ok(0) => return Err(Failure::error("the node closed the connection")),
                 Ok(written) => IoSlice::advance_slices(&mut left, written),
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(io_failure("writing to", &error)),
@@ -141,7 +141,7 @@ impl Wire {
         match rustix::event::poll(&mut polled, Some(&timeout)) {
             Ok(ready) => Ok(ready > 0),
             Err(rustix::io::Errno::INTR) => Ok(false),
-            Err(error) => Err(Failure::error(format!("waiting for the broker: {error}"))),
+            Err(error) => Err(Failure::error(format!("waiting for the node: {error}"))),
         }
     }
 }
@@ -150,15 +150,15 @@ impl Wire {
 fn io_failure(doing: &str, error: &std::io::Error) -> Failure {
     use std::io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof, WouldBlock};
     Failure::error(match error.kind() {
-        UnexpectedEof | ConnectionReset | BrokenPipe => "the broker closed the connection".to_owned(),
-        WouldBlock => format!("{doing} the broker: no progress within {IO_TIMEOUT:?}"),
-        _ => format!("{doing} the broker: {error}"),
+        UnexpectedEof | ConnectionReset | BrokenPipe => "the node closed the connection".to_owned(),
+        WouldBlock => format!("{doing} the node: no progress within {IO_TIMEOUT:?}"),
+        _ => format!("{doing} the node: {error}"),
     })
 }
 
 /// Decodes a response.
 pub(super) fn decode<M: Message>(frame: BytesMut, version: i16) -> Result<M, Failure> {
-    let wrong = |error| Failure::error(format!("the broker's {} response does not decode: {error}", M::KEY.name()));
+    let wrong = |error| Failure::error(format!("the node's {} response does not decode: {error}", M::KEY.name()));
     let mut reader = Reader::new(frame);
     frame::response_header(&mut reader, M::KEY, version).map_err(wrong)?;
     M::decode(&mut reader, version).map_err(wrong)
@@ -187,7 +187,7 @@ pub(super) fn topic(client: &Client, name: &str, is_new: bool) -> Result<Topic, 
     let deadline = Instant::now() + LEADER_TIMEOUT;
     loop {
         let metadata = describe(&mut wire, name)?;
-        let found = metadata.topics.first().ok_or_else(|| Failure::error("the broker did not answer for the topic"))?;
+        let found = metadata.topics.first().ok_or_else(|| Failure::error("the node did not answer for the topic"))?;
         let code = ErrorCode::from_number(found.error_code);
         if code == ErrorCode::UnknownTopicOrPartition && !is_new {
             return Err(Failure::NotFound(format!(
@@ -229,7 +229,7 @@ fn describe(wire: &mut Wire, name: &str) -> Result<MetadataResponse, Failure> {
 }
 
 fn leaders(metadata: &MetadataResponse, name: &str) -> Result<Topic, Failure> {
-    let topic = metadata.topics.first().ok_or_else(|| Failure::error("the broker did not answer for the topic"))?;
+    let topic = metadata.topics.first().ok_or_else(|| Failure::error("the node did not answer for the topic"))?;
     let mut partitions: Vec<_> = topic.partitions.iter().collect();
     partitions.sort_by_key(|partition| partition.partition_index);
     let address = |leader: i32| {
@@ -237,8 +237,7 @@ fn leaders(metadata: &MetadataResponse, name: &str) -> Result<Topic, Failure> {
         broker.map(|broker| format!("{}:{}", broker.host, broker.port))
     };
     let leaders: Option<Vec<String>> = partitions.iter().map(|partition| address(partition.leader_id)).collect();
-    let leaders =
-        leaders.ok_or_else(|| Failure::error(format!("a leader of topic {name} is not among the brokers")))?;
+    let leaders = leaders.ok_or_else(|| Failure::error(format!("a leader of topic {name} is not among the nodes")))?;
     Ok(Topic { name: name.to_owned(), id: topic.topic_id, leaders })
 }
 
@@ -296,6 +295,6 @@ mod tests {
     #[test]
     fn the_end_of_the_connection_is_named() {
         let error = std::io::empty().read_exact(&mut [0]).expect_err("has no bytes");
-        assert_eq!(io_failure("reading from", &error).to_string(), "the broker closed the connection");
+        assert_eq!(io_failure("reading from", &error).to_string(), "the node closed the connection");
     }
 }

@@ -14,7 +14,7 @@ use crate::{output, settings};
 pub struct ConfigArguments {
     #[command(flatten)]
     connect: Connect,
-    /// Show or change only the brokers with these ids (default: all).
+    /// Show or change only the nodes with these ids (default: all).
     #[arg(value_name = "BROKER", value_parser = units::number::<i32>(0))]
     brokers: Vec<i32>,
     /// Show defaults too.
@@ -25,7 +25,7 @@ pub struct ConfigArguments {
     /// Check the changes without making them.
     #[arg(long, requires = "changes")]
     dry_run: bool,
-    /// Print JSON: one object per broker, or one for the changes.
+    /// Print JSON: one object per node, or one for the changes.
     #[arg(long)]
     json: bool,
 }
@@ -38,12 +38,12 @@ pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     let all: Vec<i32> = cluster.brokers.iter().map(|broker| broker.id).collect();
     if let Some(unknown) = arguments.brokers.iter().find(|id| !all.contains(id)) {
         let all = output::numbers(&all);
-        return Err(Failure::NotFound(format!("broker {unknown} does not exist: the ids in the cluster are {all}")));
+        return Err(Failure::NotFound(format!("node {unknown} does not exist: the ids in the cluster are {all}")));
     }
     let are_named = !arguments.brokers.is_empty();
     let wanted = if !are_named {
         let silent = silence::silent_brokers(&client, &cluster).await;
-        silent.iter().for_each(|(id, reason)| eprintln!("broker {id} is silent: {reason}"));
+        silent.iter().for_each(|(id, reason)| eprintln!("node {id} is silent: {reason}"));
         all.into_iter().filter(|id| !silent.contains_key(id)).collect()
     } else {
         arguments.brokers

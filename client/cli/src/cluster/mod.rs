@@ -18,15 +18,15 @@ use crate::failure::Failure;
 /// Commands for a cluster.
 #[derive(clap::Subcommand, Clone, Debug)]
 pub enum Cluster {
-    /// Show the cluster's id, controller, brokers and feature levels.
+    /// Show the cluster's id, controller, nodes and feature levels.
     Info(ClusterArguments),
     /// Check the cluster's health; the exit status is 4 if there are problems.
     Health(health::HealthArguments),
-    /// Show the settings of brokers, or change them without a restart.
+    /// Show the settings of nodes, or change them without a restart.
     Config(config::ConfigArguments),
     /// Show what happened: elections, nodes that joined or were silent, and changes with their authors.
     Events(events::EventsArguments),
-    /// Show the state of each broker and the number of its partitions.
+    /// Show the state of each node and the number of its partitions.
     Nodes(ClusterArguments),
     /// Show the replicas of the controller and their progress.
     Quorum(ClusterArguments),
@@ -42,7 +42,7 @@ pub enum Cluster {
     Balance(operate::Options),
     /// Show the partitions that are moving, or cancel their moves.
     Moves(operate::MovesArguments),
-    /// Forget a stopped broker that has no replicas; `remove` also moves the replicas away.
+    /// Forget a stopped node that has no replicas; `remove` also moves the replicas away.
     Unregister(unregister::UnregisterArguments),
     /// Finish the upgrade to a new release.
     #[command(subcommand)]

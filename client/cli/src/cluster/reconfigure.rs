@@ -97,7 +97,7 @@ async fn check(
                 }
                 None if entry.source == "broker" && !brokers.are_named => {
                     let undo = format!("highwater cluster config {broker} --unset {name}");
-                    notes.insert(format!("broker {broker} keeps its own value of {name}; to remove it, run `{undo}`"));
+                    notes.insert(format!("node {broker} keeps its own value of {name}; to remove it, run `{undo}`"));
                 }
                 _ => {}
             }
@@ -114,7 +114,7 @@ fn find<'a>(known: &'a [ConfigEntry], name: &str) -> Result<Option<&'a ConfigEnt
         None if !is_unlisted => {
             let names = known.iter().map(|entry| entry.name.as_str()).chain([LOG_LEVEL]);
             let hint = suggestion::nearest(name, names).map(|near| format!(": did you mean {near}?"));
-            Err(Failure::Usage(format!("unknown broker setting {name}{}", hint.unwrap_or_default())))
+            Err(Failure::Usage(format!("unknown node setting {name}{}", hint.unwrap_or_default())))
         }
         entry => Ok(entry),
     }

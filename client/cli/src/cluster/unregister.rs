@@ -12,7 +12,7 @@ use crate::{confirm, output};
 pub struct UnregisterArguments {
     #[command(flatten)]
     connect: Connect,
-    /// Id of the broker. It must have stopped, and host no replicas.
+    /// Id of the node. It must have stopped, and host no replicas.
     #[arg(value_parser = units::number::<i32>(0))]
     broker: i32,
     /// Skip the confirmation prompt.
@@ -26,8 +26,8 @@ pub struct UnregisterArguments {
 /// Runs `cluster unregister`.
 pub(super) async fn run(arguments: UnregisterArguments) -> Result<(), Failure> {
     let broker = arguments.broker;
-    confirm::destruction(&format!("remove broker {broker} from the cluster"), arguments.yes)?;
+    confirm::destruction(&format!("remove node {broker} from the cluster"), arguments.yes)?;
     arguments.connect.client().await?.admin().unregister_broker(broker).await?;
     let object = json!({ "broker": broker, "result": "unregistered" });
-    output::changed(arguments.json, &object, &format!("unregistered broker {broker}"))
+    output::changed(arguments.json, &object, &format!("unregistered node {broker}"))
 }

@@ -24,9 +24,9 @@ const FEATURES: [&str; 4] = [
 /// Commands for upgrades.
 #[derive(clap::Subcommand, Clone, Debug)]
 pub enum Upgrade {
-    /// Show the release of each broker, the feature levels, and what stops the next step.
+    /// Show the release of each node, the feature levels, and what stops the next step.
     Status(ClusterArguments),
-    /// Let the brokers use everything that their release can do. They cannot return to an older release afterwards.
+    /// Let the nodes use everything that their release can do. They cannot return to an older release afterwards.
     Finish(FinishArguments),
 }
 
@@ -92,10 +92,10 @@ impl Levels {
         let highest = self.highest();
         let old: Vec<i32> = self.brokers.iter().filter(|(_, one)| one.highest == highest).map(|(id, _)| *id).collect();
         if old.len() < self.brokers.len() {
-            Some(format!("upgrade all brokers first: {} still support only level {highest}", output::numbers(&old)))
+            Some(format!("upgrade all nodes first: {} still support only level {highest}", output::numbers(&old)))
         } else if !self.silent.is_empty() {
             let silent = output::numbers(&self.silent);
-            Some(format!("start the silent brokers first, so that their release is known: {silent}"))
+            Some(format!("start the silent nodes first, so that their release is known: {silent}"))
         } else {
             None
         }
@@ -139,11 +139,11 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     } else if highest > level {
         let gained: Vec<&str> =
             (2..).zip(FEATURES).filter(|(at, _)| (level + 1..=highest).contains(at)).map(|(_, name)| name).collect();
-        format!("all brokers support {highest}: run `highwater cluster upgrade finish` to allow {}", gained.join("; "))
+        format!("all nodes support {highest}: run `highwater cluster upgrade finish` to allow {}", gained.join("; "))
     } else if highest_transaction_level > transaction_level {
         format!("run `highwater cluster upgrade finish` to raise {TRANSACTION_VERSION} to {highest_transaction_level}")
     } else if usize::try_from(level).is_ok_and(|level| level <= FEATURES.len()) {
-        "that is all that the brokers support; this command is from a newer release, which they would need for more"
+        "that is all that the nodes support; this command is from a newer release, which they would need for more"
             .to_owned()
     } else {
         "the upgrade is finished".to_owned()
@@ -177,7 +177,7 @@ async fn finish(arguments: FinishArguments) -> Result<(), Failure> {
     }
     if highest > levels.level {
         eprintln!(
-            "no broker can return to an older release afterwards, and ACLs count on all with authorizer.class.name"
+            "no node can return to an older release afterwards, and ACLs count on all with authorizer.class.name"
         );
         confirm::destruction(&format!("raise {FORMATS} to {highest}"), arguments.yes)?;
         admin.set_feature(FORMATS, highest, false).await?;

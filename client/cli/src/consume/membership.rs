@@ -39,7 +39,7 @@ enum Protocol {
     /// A member assigns the partitions.
     #[default]
     Classic,
-    /// The broker assigns the partitions (KIP-848).
+    /// The node assigns the partitions (KIP-848).
     Consumer,
 }
 

@@ -54,7 +54,7 @@ async fn steps(
         Err(error) => {
             let missing = prober.missing_login(address).await;
             return Err(missing.map_or_else(
-                || Finding::problem("protocol", error.to_string()).advice("See the broker's log"),
+                || Finding::problem("protocol", error.to_string()).advice("See the node's log"),
                 |missing| Finding::problem("login", missing.to_string()),
             ));
         }
@@ -113,7 +113,7 @@ async fn explain(error: &Error, address: SocketAddr, patience: Duration) -> Find
         Kind::Login => Finding { step: "login", ..problem }
             .advice("If a password or a token was rejected, the audit log of the node has the reason"),
         Kind::TimedOut => {
-            problem.advice("The broker is paused or overloaded, or this is a proxy without a broker behind it")
+            problem.advice("The node is paused or overloaded, or this is a proxy without a node behind it")
         }
         _ => match timeout(patience, other_protocol(address)).await {
             Ok(Some(other)) => Finding::problem("protocol", format!("{address} speaks {other}"))

@@ -31,7 +31,7 @@ const NEEDED: [ApiKey; 7] = [
 const NOTABLE_SKEW_S: i64 = 30;
 /// How far a timestamp may be ahead: the default of `message.timestamp.after.max.ms`.
 const REJECTED_SKEW_S: i64 = 3600;
-const ADVERTISE: &str = "Clients connect to the address that a broker advertises. If this one runs, give it one that this host \
+const ADVERTISE: &str = "Clients connect to the address that a node advertises. If this one runs, give it one that this host \
                          reaches: --advertise, or --external (HIGHWATER_EXTERNAL) for clients outside its network";
 
 /// The brokers that accept this client at their advertised addresses, by id.
@@ -58,7 +58,7 @@ pub(super) async fn advertised(
     let mut all: Vec<Broker> = first.metadata.brokers.iter().map(broker).collect();
     all.sort_by_key(|broker| broker.id);
     let id = first.metadata.cluster_id.as_deref().unwrap_or("without an id");
-    let text = format!("cluster {id} lists {} for clients", wording::count(all.len(), "broker"));
+    let text = format!("cluster {id} lists {} for clients", wording::count(all.len(), "node"));
     findings.push(if first.metadata.controller_id < 0 || all.is_empty() {
         Finding::problem("cluster", format!("{text}, and has no controller")).advice("See `highwater cluster health`")
     } else {
@@ -77,10 +77,10 @@ pub(super) async fn advertised(
 /// Sums up the steps to a broker in one finding.
 fn judge(broker: &Broker, all: &[Broker], first: &Reached, steps: Vec<Finding>, reached: Option<&Reached>) -> Finding {
     let (id, address) = (broker.id, broker.address());
-    let advertises = format!("broker {id} advertises {address}");
+    let advertises = format!("node {id} advertises {address}");
     if let Some(twin) = all.iter().find(|other| other.id != id && other.address() == address) {
-        let advice = "Give each broker an address of its own with --advertise: a shared one, such as a load balancer's, cannot work";
-        return Finding::problem("broker", format!("{advertises}, and so does broker {}", twin.id)).advice(advice);
+        let advice = "Give each node an address of its own with --advertise: a shared one, such as a load balancer's, cannot work";
+        return Finding::problem("broker", format!("{advertises}, and so does node {}", twin.id)).advice(advice);
     }
     if reached.is_some_and(|reached| reached.metadata.cluster_id != first.metadata.cluster_id) {
         return Finding::problem("broker", format!("{advertises}, where another cluster answers")).advice(ADVERTISE);
@@ -117,7 +117,7 @@ pub(super) async fn versions(first: &Reached, brokers: &Brokers) -> Option<Findi
     }
     if releases.len() > 1 {
         let advice = "That is expected during an upgrade: see `highwater cluster upgrade status`";
-        return Some(Finding::warning("versions", "the brokers run different releases".to_owned()).advice(advice));
+        return Some(Finding::warning("versions", "the nodes run different releases".to_owned()).advice(advice));
     }
     let (_, keys) = releases.first()?;
     let range = |key: &ApiKey| {
@@ -125,7 +125,7 @@ pub(super) async fn versions(first: &Reached, brokers: &Brokers) -> Option<Findi
         Some(format!("{} {low}-{high}", key.name()))
     };
     let ranges: Vec<String> = [ApiKey::Produce, ApiKey::Fetch, ApiKey::JoinGroup].iter().filter_map(range).collect();
-    Some(Finding::ok("versions", format!("the brokers support what this client needs ({})", ranges.join(", "))))
+    Some(Finding::ok("versions", format!("the nodes support what this client needs ({})", ranges.join(", "))))
 }
 
 /// Compares this host's clock with the controller's, the only one that Kafka's protocol shows: the leader of its Raft group reports
@@ -149,14 +149,12 @@ pub(super) async fn clock(first: &Reached) -> Finding {
     let theirs = leader.last_fetch_timestamp;
     let ahead_s = theirs.clamp(before, after.max(before)).saturating_sub(theirs) / 1000;
     let direction = if ahead_s > 0 { "ahead of" } else { "behind" };
-    let text = format!("this host's clock is {} s {direction} that of broker {}", ahead_s.abs(), leader.replica_id);
+    let text = format!("this host's clock is {} s {direction} that of node {}", ahead_s.abs(), leader.replica_id);
     match ahead_s {
         REJECTED_SKEW_S.. => Finding::problem("clock", text)
             .advice("Synchronize both clocks. Topics reject records that are more than an hour ahead"),
         _ if ahead_s.abs() >= NOTABLE_SKEW_S => Finding::warning("clock", text)
             .advice("Synchronize both clocks. Retention, offsets by time, tokens and certificates depend on them"),
-        _ => {
-            Finding::ok("clock", format!("this host and broker {} agree within {NOTABLE_SKEW_S} s", leader.replica_id))
-        }
+        _ => Finding::ok("clock", format!("this host and node {} agree within {NOTABLE_SKEW_S} s", leader.replica_id)),
     }
 }

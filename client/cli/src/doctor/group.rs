@@ -35,10 +35,7 @@ pub(super) async fn coordinator(
             Ok(ErrorCode::NotCoordinator) => {}
             Ok(ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress) => is_unavailable = true,
             Ok(_) => {
-                return Ok(Finding::ok(
-                    "group",
-                    format!("broker {id} coordinates {group}, and this client may use it"),
-                ));
+                return Ok(Finding::ok("group", format!("node {id} coordinates {group}, and this client may use it")));
             }
             Err(_) => is_complete = false,
         }
@@ -46,9 +43,9 @@ pub(super) async fn coordinator(
     let offsets_topic = topic::metadata(first, Some(OFFSETS_TOPIC)).await.unwrap_or_default();
     let exists = offsets_topic.iter().any(|topic| topic.error_code == 0);
     Err(if !is_complete {
-        Finding::skipped("group", format!("no broker that this client can use coordinates {group}"))
+        Finding::skipped("group", format!("no node that this client can use coordinates {group}"))
     } else if exists || is_unavailable {
-        Finding::problem("group", format!("no broker coordinates {group}")).advice("See `highwater cluster health`")
+        Finding::problem("group", format!("no node coordinates {group}")).advice("See `highwater cluster health`")
     } else {
         let text =
             format!("this client may use {group}; the first consumer of the cluster will create its coordinator");

@@ -110,12 +110,12 @@ fn leaders(led: &BTreeMap<i32, Vec<i32>>, brokers: &Brokers) -> Vec<Finding> {
     let problem = |(leader, partitions): (&i32, &Vec<i32>)| {
         let partitions = wording::ranges(partitions);
         if *leader < 0 {
-            let text = format!("no broker leads partitions {partitions}");
+            let text = format!("no node leads partitions {partitions}");
             return Finding::problem("leaders", text).advice("See `highwater cluster health`");
         }
         Finding::skipped(
             "leaders",
-            format!("this client cannot use broker {leader}, which leads partitions {partitions}"),
+            format!("this client cannot use node {leader}, which leads partitions {partitions}"),
         )
     };
     let found: Vec<Finding> = led.iter().filter(|(leader, _)| !brokers.contains_key(leader)).map(problem).collect();

@@ -46,7 +46,7 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     let protocol = if group.protocol.is_empty() { String::new() } else { format!(", {}", group.protocol) };
     let epochs = group.epochs.map(|(epoch, assigned)| format!(", epoch {epoch}, assigned {assigned}"));
     output::line(&output::escaped(&format!(
-        "{}: {}, {}{protocol}{}, coordinated by broker {}",
+        "{}: {}, {}{protocol}{}, coordinated by node {}",
         group.group,
         group.state,
         group.kind,

@@ -14,7 +14,7 @@ pub enum Partition {
     /// List partitions with their leaders and replicas.
     #[command(visible_alias = "ls")]
     List(list::ListArguments),
-    /// Move a partition to other brokers, or change its number of replicas.
+    /// Move a partition to other nodes, or change its number of replicas.
     Move(relocate::MoveArguments),
     /// Make partitions available again that lost most of their replicas; show first which records may be lost.
     Recover(recover::RecoverArguments),

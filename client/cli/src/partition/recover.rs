@@ -28,10 +28,10 @@ pub struct RecoverArguments {
     /// Recover only this partition of the topic (default: all without a leader).
     #[arg(value_parser = units::number::<i32>(0))]
     partition: Option<i32>,
-    /// Continue with the replica on this broker (default: the replica with the newest records that answers).
+    /// Continue with the replica on this node (default: the replica with the newest records that answers).
     #[arg(long, value_name = "BROKER", value_parser = units::number::<i32>(0))]
     from: Option<i32>,
-    /// Start partitions empty if no broker that answers has their records.
+    /// Start partitions empty if no node that answers has their records.
     #[arg(long)]
     empty: bool,
     /// Show what would happen without doing it.

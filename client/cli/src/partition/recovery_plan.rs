@@ -68,7 +68,7 @@ impl Remains {
             (None, Some(longest)) => (Action::Continue, *longest),
             (Some(from), _) if !with_records.contains(&from) => {
                 return Err(Failure::NotFound(format!(
-                    "the broker of --from has no records of {name} or is silent; brokers with records: {}",
+                    "the node of --from has no records of {name} or is silent; nodes with records: {}",
                     output::numbers(&with_records)
                 )));
             }
@@ -87,18 +87,18 @@ impl Remains {
         let name = &self.partition;
         let answering = self.brokers(|replica| replica.end.is_ok() && from.is_none_or(|from| from == replica.broker));
         let reason = |replica: &Replica| match (&replica.end, replica.fault) {
-            (Err(error), _) => format!("broker {}: {error}", replica.broker),
-            (_, Some(ReplicaFault::Offline)) => format!("the log on broker {} cannot be used", replica.broker),
-            _ => format!("the log on broker {} is empty", replica.broker),
+            (Err(error), _) => format!("node {}: {error}", replica.broker),
+            (_, Some(ReplicaFault::Offline)) => format!("the log on node {} cannot be used", replica.broker),
+            _ => format!("the log on node {} is empty", replica.broker),
         };
         let reasons = self.replicas.iter().map(reason).collect::<Vec<_>>().join("; ");
         match answering.first() {
             Some(broker) if may_empty => Ok(*broker),
             Some(_) => Err(Failure::error(format!(
-                "no broker that answers has records of {name} ({reasons}). If a data directory with them still exists, start its broker with it. If all are lost for good, add --empty"
+                "no node that answers has records of {name} ({reasons}). If a data directory with them still exists, start its node with it. If all are lost for good, add --empty"
             ))),
             None => Err(Failure::error(format!(
-                "no broker that answers has records of {name} ({reasons}). Start one of its brokers, with a new data directory if the disk is lost"
+                "no node that answers has records of {name} ({reasons}). Start one of its nodes, with a new data directory if the disk is lost"
             ))),
         }
     }
@@ -143,8 +143,8 @@ impl RecoveryPlan {
     pub(super) fn result(&self) -> String {
         let (name, chosen) = (&self.remains.partition, self.chosen);
         match self.action {
-            Action::Continue => format!("recovered {name} with the replica on broker {chosen}"),
-            Action::StartEmpty => format!("started {name} empty on broker {chosen}"),
+            Action::Continue => format!("recovered {name} with the replica on node {chosen}"),
+            Action::StartEmpty => format!("started {name} empty on node {chosen}"),
             Action::KeepLeader => format!("replaced the replica of {name} on {}", brokers(&self.remains.conflicting())),
         }
     }
@@ -155,7 +155,7 @@ impl RecoveryPlan {
         match self.action {
             Action::Continue => self.describe_continuation(),
             Action::StartEmpty => format!(
-                "{name}: broker {chosen} starts it empty, at offset 0. All its records are lost. A log of it that is damaged or comes back moves to the folder `kept` of its data directory."
+                "{name}: node {chosen} starts it empty, at offset 0. All its records are lost. A log of it that is damaged or comes back moves to the folder `kept` of its data directory."
             ),
             Action::KeepLeader => format!(
                 "{name}: the leader continues. The log on {} is replaced, and its files move to the folder `kept` of its data directory.",
@@ -170,11 +170,10 @@ impl RecoveryPlan {
             remains.survivors().into_iter().partition(|(broker, ..)| *broker == chosen);
         let mut text = format!("{}:", remains.partition);
         for (broker, end, epoch) in own {
-            text += &format!(" broker {broker} continues alone from offset {end} (leader epoch {epoch}).");
+            text += &format!(" node {broker} continues alone from offset {end} (leader epoch {epoch}).");
         }
         for (broker, end, epoch) in &others {
-            text +=
-                &format!(" The log of broker {broker} ends at offset {end} (leader epoch {epoch}) and is replaced.");
+            text += &format!(" The log of node {broker} ends at offset {end} (leader epoch {epoch}) and is replaced.");
         }
 
         let is_replaced = remains.brokers(|replica| replica.fault == Some(ReplicaFault::Replaced)).contains(&chosen);
@@ -186,7 +185,7 @@ impl RecoveryPlan {
             text += " No record is lost that was acknowledged with acks=all and flush.mode=fsync.";
         } else if !silent.is_empty() {
             text += &format!(
-                " Records that were only on brokers {} are lost, including acknowledged ones.",
+                " Records that were only on nodes {} are lost, including acknowledged ones.",
                 output::numbers(&silent)
             );
         }
@@ -195,11 +194,11 @@ impl RecoveryPlan {
 }
 
 fn describe_end((broker, end, epoch): &(i32, i64, i32)) -> String {
-    format!(" The log of broker {broker} ends at offset {end} (leader epoch {epoch}).")
+    format!(" The log of node {broker} ends at offset {end} (leader epoch {epoch}).")
 }
 
 fn brokers(ids: &[i32]) -> String {
-    format!("broker{} {}", if ids.len() == 1 { "" } else { "s" }, output::numbers(ids))
+    format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, output::numbers(ids))
 }
 
 #[cfg(test)]
@@ -231,16 +230,16 @@ mod tests {
 
     #[test]
     fn the_plan_says_which_records_are_lost() {
-        let two = remains(false, &[(SILENT, None), (50, None)]).plan(None, false).expect("broker 2 has records");
+        let two = remains(false, &[(SILENT, None), (50, None)]).plan(None, false).expect("node 2 has records");
         assert_eq!(two.order(), [2, 1]);
         assert_eq!(
             two.description(),
-            "t-0: broker 2 continues alone from offset 50 (leader epoch 4). No record is lost that was acknowledged with acks=all and flush.mode=fsync."
+            "t-0: node 2 continues alone from offset 50 (leader epoch 4). No record is lost that was acknowledged with acks=all and flush.mode=fsync."
         );
         let three = remains(false, &[(SILENT, None), (SILENT, None), (50, None)]);
-        check(three, None, false, "Records that were only on brokers 1,2 are lost, including acknowledged ones.");
+        check(three, None, false, "Records that were only on nodes 1,2 are lost, including acknowledged ones.");
         let five = remains(false, &[(40, None), (SILENT, None), (50, None), (SILENT, None), (SILENT, None)]);
-        check(five, None, false, "The log of broker 1 ends at offset 40 (leader epoch 4) and is replaced.");
+        check(five, None, false, "The log of node 1 ends at offset 40 (leader epoch 4) and is replaced.");
     }
 
     /// The plan promised that nothing was lost, and the recovery then failed.
@@ -253,17 +252,17 @@ mod tests {
     fn a_partition_starts_empty_only_on_request_and_without_any_records() {
         let lost = || remains(false, &[(SILENT, None), (EMPTY, Some(ReplicaFault::Replaced))]);
         check(lost(), None, false, "If all are lost for good, add --empty");
-        check(lost(), None, true, "broker 2 starts it empty");
-        check(remains(false, &[(50, Some(ReplicaFault::Offline))]), None, true, "broker 1 starts it empty");
-        check(remains(false, &[(SILENT, None)]), None, true, "Start one of its brokers");
-        check(remains(false, &[(EMPTY, None), (50, None)]), None, true, "broker 2 continues alone");
+        check(lost(), None, true, "node 2 starts it empty");
+        check(remains(false, &[(50, Some(ReplicaFault::Offline))]), None, true, "node 1 starts it empty");
+        check(remains(false, &[(SILENT, None)]), None, true, "Start one of its nodes");
+        check(remains(false, &[(EMPTY, None), (50, None)]), None, true, "node 2 continues alone");
     }
 
     #[test]
     fn only_an_operator_chooses_between_two_histories() {
         let split = || remains(true, &[(90, Some(ReplicaFault::Conflict)), (50, None), (50, None)]);
         check(split(), None, true, "Choose whose records count with --from");
-        check(split(), Some(1), false, "broker 1 continues alone from offset 90");
-        check(split(), Some(3), false, "the leader continues. The log on broker 1 is replaced");
+        check(split(), Some(1), false, "node 1 continues alone from offset 90");
+        check(split(), Some(3), false, "the leader continues. The log on node 1 is replaced");
     }
 }

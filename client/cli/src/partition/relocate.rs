@@ -26,7 +26,7 @@ pub struct MoveArguments {
     /// Number of the partition.
     #[arg(value_parser = units::number::<i32>(0))]
     partition: i32,
-    /// Put the replicas on the brokers with these ids, separated by commas, the preferred leader first.
+    /// Put the replicas on the nodes with these ids, separated by commas, the preferred leader first.
     #[arg(long, value_name = "BROKERS", required = true, value_delimiter = ',', value_parser = units::number::<i32>(0))]
     to: Vec<i32>,
     /// Wait until the partition has moved.
@@ -51,7 +51,7 @@ pub(super) async fn run(arguments: MoveArguments) -> Result<(), Failure> {
     }
     if arguments.to.len() == 2 && from.len() != 2 {
         eprintln!(
-            "warning: with two replicas, {partition} stops while one of their brokers is down. Use three to survive that"
+            "warning: with two replicas, {partition} stops while one of their nodes is down. Use three to survive that"
         );
     }
     admin.reassign(&partition, Some(&arguments.to)).await?;
@@ -62,7 +62,7 @@ pub(super) async fn run(arguments: MoveArguments) -> Result<(), Failure> {
     let TopicPartition { topic, partition } = partition;
     let object = json!({ "topic": topic, "partition": partition, "replicas": arguments.to, "result": result });
     let brokers = output::numbers(&arguments.to);
-    output::changed(arguments.json, &object, &format!("{topic}-{partition} {done} brokers {brokers}"))
+    output::changed(arguments.json, &object, &format!("{topic}-{partition} {done} nodes {brokers}"))
 }
 
 /// Waits for a leader, which the new replicas copy the log from. Without one the partition cannot move. Returns
@@ -79,7 +79,7 @@ async fn wait_for_leader(admin: &Admin, partition: &TopicPartition) -> Result<Ve
         if Instant::now() >= deadline {
             let TopicPartition { topic, partition } = partition;
             return Err(Failure::error(format!(
-                "{topic}-{partition} cannot move without a leader: start the brokers of its replicas. If most of them are permanently lost, see `highwater partition recover {topic} {partition} --dry-run`"
+                "{topic}-{partition} cannot move without a leader: start the nodes of its replicas. If most of them are permanently lost, see `highwater partition recover {topic} {partition} --dry-run`"
             )));
         }
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -18,7 +18,7 @@ pub struct TransferLeaderArguments {
     /// Number of the partition.
     #[arg(value_parser = units::number::<i32>(0))]
     partition: i32,
-    /// Make the broker with this id the leader (default: the next replica in sync).
+    /// Make the node with this id the leader (default: the next replica in sync).
     #[arg(long, value_name = "BROKER", value_parser = units::number::<i32>(0))]
     to: Option<i32>,
     /// Print a JSON object.
@@ -35,14 +35,14 @@ pub(super) async fn run(arguments: TransferLeaderArguments) -> Result<(), Failur
         return Err(Failure::NotFound(format!("{} has no partition {}", partition_id.topic, partition_id.partition)));
     };
     if admin.reassignments().await?.iter().any(|one| one.partition == partition_id) {
-        return Err(Failure::error("the partition is moving to other brokers: try again when it has moved"));
+        return Err(Failure::error("the partition is moving to other nodes: try again when it has moved"));
     }
     let next = match arguments.to {
         Some(broker) if partition.replicas.contains(&broker) => broker,
         Some(broker) => {
             let replicas = output::numbers(&partition.replicas);
             return Err(Failure::NotFound(format!(
-                "broker {broker} has no replica of the partition: brokers {replicas} have one"
+                "node {broker} has no replica of the partition: nodes {replicas} have one"
             )));
         }
         None => next(partition).ok_or_else(|| {
@@ -55,7 +55,7 @@ pub(super) async fn run(arguments: TransferLeaderArguments) -> Result<(), Failur
     admin.elect_preferred_leaders(std::slice::from_ref(&partition_id)).await?;
     let TopicPartition { topic, partition } = partition_id;
     let object = json!({ "topic": topic, "partition": partition, "leader": next, "result": "changed" });
-    output::changed(arguments.json, &object, &format!("broker {next} is now the leader of {topic}-{partition}"))
+    output::changed(arguments.json, &object, &format!("node {next} is now the leader of {topic}-{partition}"))
 }
 
 /// Returns the next replica after the leader that is in sync.

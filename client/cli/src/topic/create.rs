@@ -20,10 +20,10 @@ pub struct CreateArguments {
     pub(crate) connect: Connect,
     #[command(flatten)]
     pub(crate) topics: TopicNames,
-    /// Create this many partitions (default: the broker's num.partitions).
+    /// Create this many partitions (default: the node's num.partitions).
     #[arg(short, long, value_name = "N", value_parser = units::number::<i32>(1))]
     partitions: Option<i32>,
-    /// Create this many replicas of each partition (default: the broker's default.replication.factor).
+    /// Create this many replicas of each partition (default: the node's default.replication.factor).
     #[arg(short, long, alias = "replication-factor", value_name = "N", value_parser = units::number::<i16>(1))]
     replicas: Option<i16>,
     /// Set a setting of the topic, as in retention.ms=7d or segment.bytes=1GiB.
@@ -46,7 +46,7 @@ async fn warn_about_two_replicas(admin: &Admin, name: &str) {
     let Ok(topic) = admin.describe_topic(name).await else { return };
     if topic.partitions.first().is_some_and(|partition| partition.replicas.len() == 2) {
         eprintln!(
-            "{name} has 2 replicas: it rejects records while one of their brokers is down. Use --replicas 3 to survive that"
+            "{name} has 2 replicas: it rejects records while one of their nodes is down. Use --replicas 3 to survive that"
         );
     }
 }

@@ -24,7 +24,7 @@ pub struct ListArguments {
     /// Show internal topics too.
     #[arg(short, long)]
     internal: bool,
-    /// Show the disk space of each topic on all brokers, largest first.
+    /// Show the disk space of each topic on all nodes, largest first.
     #[arg(short, long)]
     size: bool,
     /// Print JSON, one object per topic.
@@ -78,7 +78,7 @@ async fn sizes(admin: &Admin) -> Result<HashMap<String, i64>, Failure> {
                     *size = size.saturating_add(replica.bytes);
                 }
             }
-            Err(error) => eprintln!("highwater: sizes are without broker {}: {error}", broker.id),
+            Err(error) => eprintln!("highwater: sizes are without node {}: {error}", broker.id),
         }
     }
     Ok(sizes)

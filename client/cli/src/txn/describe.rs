@@ -42,7 +42,7 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     let age = open_ms.map(|age| format!(" for {}", seconds(age))).unwrap_or_default();
     output::line(&output::escaped(&format!(
         "{id}: {state}{age}, timeout {timeout:?}, producer {producer_id}, epoch {producer_epoch}, \
-         coordinated by broker {coordinator}"
+         coordinated by node {coordinator}"
     )))?;
     for group in groups.unwrap_or_default() {
         output::line(&format!("holds offsets of group {}", output::escaped(&group)))?;

@@ -43,10 +43,10 @@ impl Symptoms {
     fn silent(&self) -> Option<Problem> {
         let brokers: Vec<i32> = self.silent.keys().copied().collect();
         let (cause, it) = match self.silent.first_key_value()? {
-            (id, reason) if brokers.len() == 1 => (format!("broker {id} is silent ({reason})"), "it"),
+            (id, reason) if brokers.len() == 1 => (format!("node {id} is silent ({reason})"), "it"),
             _ => {
                 let reasons = self.silent.iter().map(|(id, reason)| format!("{id}: {reason}"));
-                (format!("brokers {} are silent ({})", wording::ranges(&brokers), examples(reasons, "; ")), "them")
+                (format!("nodes {} are silent ({})", wording::ranges(&brokers), examples(reasons, "; ")), "them")
             }
         };
         let no_controller = self.lacks_controller().then(|| "the cluster has no controller".to_owned());
@@ -90,9 +90,9 @@ impl Symptoms {
         Some(Problem {
             kind: Cause::NoLeader,
             brokers: Vec::new(),
-            cause: format!("{cause}, although the brokers answer"),
+            cause: format!("{cause}, although the nodes answer"),
             effects: Vec::new(),
-            advice: "An election takes seconds; if it lasts, /readyz of these brokers has the reason".to_owned(),
+            advice: "An election takes seconds; if it lasts, /readyz of these nodes has the reason".to_owned(),
         })
     }
 
@@ -106,8 +106,8 @@ impl Symptoms {
         let brokers: Vec<i32> = brokers.into_iter().collect();
         let cause = match brokers[..] {
             [] => return None,
-            [id] => format!("broker {id} is behind"),
-            _ => format!("brokers {} are behind", wording::ranges(&brokers)),
+            [id] => format!("node {id} is behind"),
+            _ => format!("nodes {} are behind", wording::ranges(&brokers)),
         };
         let advice = if self.full.iter().flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
             "Replicas go offline on a full disk, and are copied again once it has room"
@@ -242,9 +242,9 @@ mod tests {
             &[(1, &[1, 2, 3], &[1, 3]), (1, &[1, 2, 3], &[1]), (-1, &[2], &[]), (-1, &[3], &[]), (1, &[1], &[1])],
             VOTERS,
             &[
-                "broker 2 is silent (why): 1 partition has no leader (t 2); 2 partitions have replicas missing (t 0-1)",
-                "1 partition has no leader (t 3), although the brokers answer",
-                "broker 3 is behind: 1 partition has replicas that are not in sync (t 1)",
+                "node 2 is silent (why): 1 partition has no leader (t 2); 2 partitions have replicas missing (t 0-1)",
+                "1 partition has no leader (t 3), although the nodes answer",
+                "node 3 is behind: 1 partition has replicas that are not in sync (t 1)",
             ],
         );
     }
@@ -253,7 +253,7 @@ mod tests {
     fn an_observer_is_no_problem_but_a_broker_that_replaces_itself_is() {
         check(&[], &[], &[(1, true), (2, false), (3, false)], &[]);
         let replacing = [(1, true), (2, true), (2, false), (3, true)];
-        check(&[], &[], &replacing, &["broker 2 is behind: a replica of the controller is not in place yet"]);
+        check(&[], &[], &replacing, &["node 2 is behind: a replica of the controller is not in place yet"]);
     }
 
     /// Health never named `recover-cluster`, and expected an election where a partition had lost all its replicas.
@@ -277,7 +277,7 @@ mod tests {
             (without_controller(&[]), Cause::NoController, "check that the nodes reach each other"),
             (symptoms(&[], &[(-1, &[2], &[])], VOTERS), Cause::NoLeader, "/readyz"),
             (with_fault(1, &[1], ReplicaFault::Offline), Cause::Behind, "wait for it"),
-            (with_fault(-1, &[], ReplicaFault::Offline), Cause::Lost, "Restart the broker"),
+            (with_fault(-1, &[], ReplicaFault::Offline), Cause::Lost, "Restart the node"),
             (with_fault(-1, &[], ReplicaFault::Replaced), Cause::Lost, "recover-cluster --rejoin"),
             (with_fault(1, &[1], ReplicaFault::Conflict), Cause::Conflict, "partition recover --dry-run"),
             (refused(NodeRefusal::OldCopy), Cause::Refused, "recover-cluster --rejoin"),

@@ -53,7 +53,7 @@ impl Symptoms {
         };
         let all = self.topics.iter().flat_map(|topic| topic.partitions.iter().flat_map(|one| brokers_of(topic, one)));
         let brokers: Vec<i32> = all.collect::<BTreeSet<i32>>().into_iter().collect();
-        let named = format!("broker{} {}", if brokers.len() == 1 { "" } else { "s" }, wording::ranges(&brokers));
+        let named = format!("node{} {}", if brokers.len() == 1 { "" } else { "s" }, wording::ranges(&brokers));
 
         let (kind, cause, symptom, advice) = match fault {
             ReplicaFault::Conflict => (
@@ -66,13 +66,13 @@ impl Symptoms {
                 Cause::Lost,
                 format!("the data directory of {named} was replaced"),
                 "no majority any more",
-                "If the earlier directory still exists, for example on a volume that was not mounted, run `highwater recover-cluster --rejoin` on it, and start its broker with it. Then, or if it is lost, see `highwater partition recover --dry-run`",
+                "If the earlier directory still exists, for example on a volume that was not mounted, run `highwater recover-cluster --rejoin` on it, and start its node with it. Then, or if it is lost, see `highwater partition recover --dry-run`",
             ),
             _ => (
                 Cause::Lost,
                 format!("logs on {named} cannot be used"),
                 "no leader",
-                "/readyz there has the reason. Restart the broker once its disk works and has room; if a log is damaged, see `highwater partition recover --dry-run`",
+                "/readyz there has the reason. Restart the node once its disk works and has room; if a log is damaged, see `highwater partition recover --dry-run`",
             ),
         };
         let effect = self.count(symptom, |topic, partition| !brokers_of(topic, partition).is_empty())?;
@@ -81,7 +81,7 @@ impl Symptoms {
 }
 
 fn refused_directory(broker: i32, refusal: NodeRefusal) -> Problem {
-    let rejoin = "run `highwater recover-cluster --rejoin` on this one, and start the broker";
+    let rejoin = "run `highwater recover-cluster --rejoin` on this one, and start the node";
     let (reason, advice) = match refusal {
         NodeRefusal::OldCopy => {
             ("is an old copy", format!("Start it with its newer directory. If that is lost, {rejoin}"))
@@ -95,6 +95,6 @@ fn refused_directory(broker: i32, refusal: NodeRefusal) -> Problem {
             format!("Its log says which. If it has no other directory, {rejoin}"),
         ),
     };
-    let cause = format!("broker {broker} has exited, because its data directory {reason}");
+    let cause = format!("node {broker} has exited, because its data directory {reason}");
     Problem { kind: Cause::Refused, brokers: vec![broker], cause, effects: Vec::new(), advice }
 }

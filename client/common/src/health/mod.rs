@@ -144,7 +144,7 @@ async fn details(client: &Client, broker: i32) -> (Vec<Problem>, Vec<String>) {
         None => Vec::new(),
     };
     let is_open = settings.get(ENFORCE).is_some_and(|value| value == "false");
-    let open = is_open.then(|| format!("broker {broker} rejects no client, because it has {ENFORCE}=false"));
+    let open = is_open.then(|| format!("node {broker} rejects no client, because it has {ENFORCE}=false"));
     let expiry = client.certificate_expiry(broker).await.ok().flatten();
     let expiring = expiry.and_then(|expiry| expiring_certificate(broker, expiry, SystemTime::now()));
     // An older node asks all others before it answers, and one of them may be silent.
@@ -158,7 +158,7 @@ fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {
         Some(Problem {
             kind: Cause::DiskFull,
             brokers: vec![broker],
-            cause: format!("broker {broker} rejects records"),
+            cause: format!("node {broker} rejects records"),
             effects: vec![format!("{free} bytes are free for {}, and {FREE_SPACE_FLOOR} is {floor}", dir.path)],
             advice: "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest. In a cluster, nodes with room lead its partitions, and `highwater cluster balance` moves replicas away".to_owned(),
         })
@@ -172,7 +172,7 @@ fn expiring_certificate(broker: i32, expiry: SystemTime, now: SystemTime) -> Opt
         return None;
     }
     let date = jiff::Timestamp::try_from(expiry).ok()?.strftime("%Y-%m-%d");
-    Some(format!("the certificate of broker {broker} expires on {date}: see `highwater certificates --help`"))
+    Some(format!("the certificate of node {broker} expires on {date}: see `highwater certificates --help`"))
 }
 
 #[cfg(test)]
@@ -186,7 +186,7 @@ mod tests {
         assert_eq!(expiring_certificate(1, now + 31 * day, now), None);
         assert_eq!(
             expiring_certificate(2, now + 29 * day, now).as_deref(),
-            Some("the certificate of broker 2 expires on 2024-11-02: see `highwater certificates --help`")
+            Some("the certificate of node 2 expires on 2024-11-02: see `highwater certificates --help`")
         );
     }
 
@@ -199,7 +199,7 @@ mod tests {
             replicas: Vec::new(),
         };
         let found = full_disks(3, 100, &[dir(99), dir(100), dir(-1)]);
-        let line = "broker 3 rejects records: 99 bytes are free for /data, and log.free.space.floor.bytes is 100. Add";
+        let line = "node 3 rejects records: 99 bytes are free for /data, and log.free.space.floor.bytes is 100. Add";
         assert!(found.len() == 1 && found[0].to_string().starts_with(line), "{found:?}");
     }
 
