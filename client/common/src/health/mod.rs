@@ -46,7 +46,7 @@ pub struct Problem {
     pub kind: Cause,
     /// The brokers that are at fault, if that is known.
     pub brokers: Vec<i32>,
-    /// The cause, as in "broker 2 is silent".
+    /// The cause, as in "node 2 is silent".
     pub cause: String,
     /// What follows from it, with counts and a few examples.
     pub effects: Vec<String>,
