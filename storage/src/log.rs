@@ -527,8 +527,8 @@ impl SharedLog {
                 self.sync_names()?;
             }
 
-            // After a truncation, the same positions may hold other bytes, which are not synced. The lock keeps the next
-            // truncation out until the segments are marked.
+            // After a truncation, the same positions may hold other bytes, which are not synced. The lock keeps the
+            // next truncation out until the segments are marked.
             let state = self.state.read();
             if state.truncations != checkpoint.truncations {
                 continue;

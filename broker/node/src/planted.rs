@@ -47,7 +47,7 @@ highwater_protocol::plantable! {
     CutTailShown: "entries that wait for their truncation are published when their replacements commit",
     LossNotNoticed: "a replica keeps voting after a power loss took acknowledged entries from its page cache",
     MembersNotFlushed: "the commit index of a membership change is not flushed",
-    CutForgetsPageCache: "with flush.mode=os, a truncation becomes durable without the entries that replace the old ones",
+    CutForgetsPageCache: "with flush.mode=os, a truncation becomes durable without the entries that follow it",
     FencedForGood: "a fenced node that comes back does not register again",
     LeaderForgotten: "a node forgets the leader of a partition that is not in its image yet",
     OldHistoryKept: "a replica keeps its log although its partition was recovered without it",

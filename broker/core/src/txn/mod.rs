@@ -1,4 +1,7 @@
-//! The txn machine: a partition of `__transaction_state`, which coordinates the transactional ids that belong to it.
+//! Transactions. `partition.rs` and `verification.rs` are the side of a partition, which the data machine and the group
+//! machine share. The rest is the coordinator.
+//!
+//! The txn machine is a partition of `__transaction_state`, and coordinates the transactional ids that belong to it.
 //!
 //! Each change of a transactional id is one record with its whole new state, in Apache Kafka's format. The result of a
 //! transaction is decided with one entry. Once that is committed, markers leave for all partitions of the transaction, and

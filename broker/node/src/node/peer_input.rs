@@ -27,7 +27,7 @@ impl Node {
             PeerMessage::Raft { message, .. } if node_of(message.to) != self.identity.node_id => {
                 return Err(PeerFrameError::Misdirected(node_of(message.to)));
             }
-            // Rule 21.
+            // Raft gets no input until the peers have compared this node's directory (safety rule 21).
             PeerMessage::Raft { .. } | PeerMessage::Hibernate(_) | PeerMessage::TransferNeeded(_)
                 if !self.context.progress.may_vote() => {}
             PeerMessage::Raft { topic_id, partition, held_by_all, message } => {
