@@ -295,6 +295,10 @@ fn end_with_new_epoch(
     if let Err(code) = check(known, producer) {
         return rejected(code);
     }
+    // A result never changes. The producer in force is that of the markers here, whose epoch no client was given.
+    if matches!(known.phase, Phase::Prepared(_)) {
+        return rejected(ErrorCode::ProducerFenced);
+    }
 
     // The producer id that takes over is in the same record as the result, so that the next coordinator can repeat the
     // answer (transaction rule 5).

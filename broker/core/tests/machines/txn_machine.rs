@@ -388,6 +388,20 @@ fn the_last_epoch_is_followed_by_a_new_producer_id() {
 }
 
 /// The server aborts a transaction at the last epoch, for which it needs no new id. The producer gets one when it asks.
+/// DescribeTransactions shows the epoch of the markers. An EndTxn that named it was taken for the end of another
+/// transaction, so the partitions that had no marker yet got the opposite one.
+#[test]
+fn the_epoch_of_the_markers_cannot_change_their_result() {
+    let mut coordinator = Coordinator::new();
+    let producer = coordinator.producer_at(LAST_EPOCH);
+    coordinator.ask(&add(producer, &[0, 1], true));
+    coordinator.ask(&end(producer, Marker::Commit, true));
+
+    let of_markers = ProducerIdAndEpoch { epoch: i16::MAX, ..producer };
+    assert_eq!(coordinator.ask(&end(of_markers, Marker::Abort, true)), rejected(ErrorCode::ProducerFenced));
+    assert_eq!(coordinator.state(), "PrepareCommit");
+}
+
 #[test]
 fn a_timeout_at_the_last_epoch_leaves_the_producer_alive() {
     let mut coordinator = Coordinator::new();
