@@ -44,7 +44,7 @@ const EXPECTED: &[&str] = &[
     "node is silent",
     "the disk is nearly full",
     "failed to connect to another node",
-    "fencing a broker that is silent",
+    "fencing a silent node",
     "a majority of the replicas does not answer",
     "os error 5",
 ];
