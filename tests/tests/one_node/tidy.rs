@@ -6,6 +6,8 @@ use std::process::Command;
 use highwater_core::config::{ConfigDef, table};
 use highwater_tests::process::binary;
 
+use crate::layers::sources;
+
 const CONFIGURATION: &str = include_str!("../../../docs/reference/configuration.md");
 const WORKSPACE: &str = include_str!("../../../Cargo.toml");
 
@@ -66,6 +68,24 @@ fn every_dependency_has_a_reason() {
     for line in foreign {
         assert!(line.split_once('#').is_some_and(|(_, reason)| reason.trim().len() > 5), "no reason: {line}");
     }
+}
+
+/// A reader can skip such a statement, and sees the real code without it.
+#[test]
+fn each_planted_bug_is_a_statement_of_its_own() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let mut switches = 0;
+    for file in ["storage/src", "broker/core/src", "broker/node/src"].iter().flat_map(|at| sources(&root.join(at))) {
+        let source = std::fs::read_to_string(&file).expect("text");
+        let lines: Vec<&str> = source.lines().collect();
+        for (number, line) in lines.iter().enumerate().filter(|(_, line)| line.contains("planted!(")) {
+            let (indent, code) = line.split_at(line.len() - line.trim_start().len());
+            let end = lines[number..].iter().find_map(|later| later.strip_prefix(indent)?.strip_prefix('}'));
+            assert!(code.starts_with("if planted!(") && end == Some(""), "{}:{}: {code}", file.display(), number + 1);
+            switches += 1;
+        }
+    }
+    assert!(switches > 100, "only {switches} switches were found");
 }
 
 #[test]
