@@ -12,6 +12,7 @@ use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::network::Network;
 use highwater_tests::recorder::Mark;
 use highwater_tests::size::{Size, scaled, skips};
+use highwater_tests::wait;
 use highwater_tests::workload::{TOPIC, Workload, partitions};
 
 /// Number of nodes.
@@ -218,12 +219,17 @@ impl Trial {
         self.workload.recorder().silence(victim.led[0], SILENCE, RECOVERS_WITHIN);
     }
 
+    /// Fills a disk until the other nodes lead in the place of its node. That may be too quick for clients to notice.
     fn fill_disk(&self, victim: &Victim) -> Vec<Duration> {
         let disk = self.cluster.disk(victim.node);
         disk.fill("of another", FLOOR_BYTES / 2);
-        self.silence(victim);
+        let filled = self.workload.recorder().mark();
+        wait::until("the full node leads nothing", RECOVERS_WITHIN, || {
+            !self.cluster.leaders(TOPIC).contains(&victim.node)
+        });
+        let outages = self.outage(filled, &victim.led);
         disk.free("of another");
-        self.outage(self.workload.recorder().mark(), &victim.led)
+        outages
     }
 
     fn slow_disk(&self, victim: &Victim) -> Vec<Duration> {
