@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::process::{Process, Start, any_port, binary, pause};
 use serde_json::Value;
 
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
@@ -127,7 +127,7 @@ pub(crate) fn exit_code(child: &mut Child) -> i32 {
             child.kill().expect("kills");
             panic!("a command did not end within {DEADLINE:?}");
         }
-        std::thread::yield_now();
+        pause();
     }
 }
 
