@@ -13,8 +13,13 @@ use tempfile::TempDir;
 use crate::loop_disk::{Cutter, ENDS_WITH_THE_TEST, LoopDisk};
 use crate::network::Network;
 use crate::process::{self, Process, Starting, binary};
+use crate::size::scaled;
 use crate::wire::Wire;
 use crate::{calls, http};
+
+/// Only `tests/long` has the usual 50 partitions of each internal topic: creating and moving them takes most of a short test.
+const FEW_COORDINATORS: &[(&str, &str)] =
+    &[("offsets.topic.num.partitions", "6"), ("transaction.state.log.num.partitions", "6")];
 
 /// Every node has its own address, so all can use the same ports.
 const KAFKA_PORT: u16 = 9092;
@@ -183,6 +188,7 @@ impl Cluster {
         }
         // Each node has its own rack.
         arguments.extend(process::defines(&[("broker.rack", &format!("rack-{}", node + 1))]));
+        arguments.extend(process::defines(scaled(FEW_COORDINATORS, &[])));
         arguments.extend(process::defines(self.setup.settings));
         arguments.extend(self.arguments[node].clone());
         let enter = self.network.iter().flat_map(|network| network.enter(node));

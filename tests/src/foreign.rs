@@ -85,6 +85,15 @@ pub struct Producer {
     client: u32,
 }
 
+/// How fast a producer writes.
+#[derive(Clone, Copy)]
+pub struct Pace {
+    /// Records that wait for their acknowledgement.
+    pub in_flight: usize,
+    /// `linger.ms`
+    pub linger_ms: usize,
+}
+
 /// An acknowledged record.
 pub struct Acknowledged {
     partition: u32,
@@ -96,18 +105,11 @@ pub struct Acknowledged {
 }
 
 impl Producer {
-    /// Starts to write to an existing topic. `client` is its number in a history, `waiting` the number of records in flight.
-    pub fn start(
-        library: Library,
-        bootstrap: &str,
-        topic: &str,
-        partitions: usize,
-        client: u32,
-        waiting: usize,
-    ) -> Self {
-        let numbers = [partitions.to_string(), client.to_string(), waiting.to_string()];
-        let [partitions, number, waiting] = numbers.each_ref().map(String::as_str);
-        let arguments = [bootstrap, topic, partitions, number, waiting];
+    /// Starts to write to an existing topic. `client` is its number in a history.
+    pub fn start(library: Library, bootstrap: &str, topic: &str, partitions: usize, client: u32, pace: Pace) -> Self {
+        let numbers = [partitions, client as usize, pace.in_flight, pace.linger_ms].map(|number| number.to_string());
+        let [partitions, number, waiting, linger] = numbers.each_ref().map(String::as_str);
+        let arguments = [bootstrap, topic, partitions, number, waiting, linger];
         Self { program: Program::start(library, "Producer", &arguments), client }
     }
 
@@ -206,8 +208,8 @@ fn from_hexadecimal(text: &str) -> Vec<u8> {
     (0..text.len()).step_by(2).map(|at| u8::from_str_radix(digits(at), 16).expect("hexadecimal")).collect()
 }
 
-/// Records in flight: enough to keep a broker busy.
-const WAITING: usize = 1500;
+/// Enough to keep a broker busy.
+const BUSY: Pace = Pace { in_flight: 1500, linger_ms: 2 };
 
 /// A topic with a single producer, in which record number `n` of a partition must have offset `n`.
 pub struct Numbered {
@@ -229,7 +231,7 @@ struct Log {
 impl Numbered {
     /// Starts to write to a topic.
     pub fn start(bootstrap: &str, topic: &str, partitions: usize) -> Self {
-        let writer = Producer::start(Library::Librdkafka, bootstrap, topic, partitions, 0, WAITING);
+        let writer = Producer::start(Library::Librdkafka, bootstrap, topic, partitions, 0, BUSY);
         Self { writer, topic: topic.to_owned(), partitions: vec![Log::default(); partitions] }
     }
 

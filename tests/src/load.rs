@@ -15,7 +15,9 @@ use crate::process::{binary, pause};
 /// The topic, which must exist.
 pub const TOPIC: &str = "t";
 /// Records that a client writes between two steps.
-const RECORDS: u64 = 50;
+const RECORDS: u64 = 25;
+/// How often it writes, at most.
+const PACE: Duration = Duration::from_millis(20);
 const DEADLINE: Duration = Duration::from_secs(20);
 
 /// A client that writes one record after the other.
@@ -38,7 +40,10 @@ impl Load {
         let task = runtime.spawn(async move {
             let client = builder.connect().await.map_err(|error| error.to_string())?;
             let producer = client.producer().delivery_timeout(DEADLINE).build();
+            let mut pace = tokio::time::interval(PACE);
+            pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
             while !stop.load(Ordering::Relaxed) {
+                pace.tick().await;
                 let value = format!("{name}-{}", count.load(Ordering::Relaxed));
                 producer.send(Record::new(TOPIC).value(value)).await.map_err(|error| error.to_string())?;
                 count.fetch_add(1, Ordering::Relaxed);

@@ -22,9 +22,9 @@ use highwater_protocol::random::Random;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
-use crate::foreign::{self, Library};
+use crate::foreign::{self, Library, Pace};
 use crate::recorder::Recorder;
-use crate::size::{Size, size};
+use crate::size::{Size, scaled, size};
 
 /// The topic of all clients.
 pub const TOPIC: &str = "log";
@@ -45,10 +45,11 @@ const FOREIGN: [(Library, u32, u32, u32); 2] = [(Library::Librdkafka, 10, 22, 1)
 const PATIENCE: Duration = Duration::from_secs(2);
 /// Records in flight for each producer and partition.
 const DEPTH: usize = 4;
-/// Records in flight for a producer of another project.
-const FOREIGN_WAITING: usize = 40;
+/// How producers of other projects write in a long run, and in others.
+const FOREIGN_FAST: Pace = Pace { in_flight: 40, linger_ms: 2 };
+const FOREIGN_SLOW: Pace = Pace { in_flight: 8, linger_ms: 20 };
 /// How often a producer of ours writes to a partition. A long run writes as fast as the cluster accepts it.
-const PACE: Duration = Duration::from_millis(5);
+const PACE: Duration = Duration::from_millis(20);
 const MOST_VALUE_BYTES: u64 = 2000;
 /// Records of a poll, and how long it waits for the first one.
 const POLL: usize = 1000;
@@ -133,10 +134,11 @@ impl Workload {
         tasks.push(runtime.spawn(Arc::clone(&shared).read()));
         tasks.push(runtime.spawn(Arc::clone(&shared).read_in_a_group()));
         tasks.push(runtime.spawn(Arc::clone(&shared).watch()));
+        let pace = scaled(FOREIGN_SLOW, FOREIGN_FAST);
         let start_foreign = |(library, producer, member, group): (Library, u32, u32, u32)| {
             let group = (group, GROUPS[group as usize]);
             (
-                foreign::Producer::start(library, bootstrap, TOPIC, PARTITIONS as usize, producer, FOREIGN_WAITING),
+                foreign::Producer::start(library, bootstrap, TOPIC, PARTITIONS as usize, producer, pace),
                 foreign::Member::start(library, bootstrap, TOPIC, member, group),
             )
         };

@@ -27,7 +27,7 @@ public final class Producer {
         int partitions = Integer.parseInt(arguments[2]);
         int waiting = Integer.parseInt(arguments[4]);
         Producer producer = new Producer(arguments[1], Integer.parseInt(arguments[3]), waiting);
-        try (KafkaProducer<byte[], byte[]> kafka = new KafkaProducer<>(properties(arguments[0]))) {
+        try (KafkaProducer<byte[], byte[]> kafka = new KafkaProducer<>(properties(arguments[0], arguments[5]))) {
             for (long turn = 0; !Lines.haveEnded(); turn++) {
                 producer.send(kafka, (int) (turn % partitions), turn / partitions);
             }
@@ -35,12 +35,12 @@ public final class Producer {
         // Closing waits for every record; one that was given up has ended the process.
     }
 
-    private static Map<String, Object> properties(String brokers) {
+    private static Map<String, Object> properties(String brokers, String lingerMs) {
         return Map.of(
             "bootstrap.servers", brokers,
             "key.serializer", ByteArraySerializer.class,
             "value.serializer", ByteArraySerializer.class,
-            "linger.ms", 2,
+            "linger.ms", lingerMs,
             "request.timeout.ms", 5_000,
             "delivery.timeout.ms", 300_000,
             "reconnect.backoff.ms", 20,

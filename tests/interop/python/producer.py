@@ -1,5 +1,5 @@
 """An idempotent producer of librdkafka that writes until its input ends: producer.py BROKERS TOPIC PARTITIONS
-CLIENT WAITING
+CLIENT WAITING LINGER_MS
 
 Each partition gets its numbers in order, 0, 1, 2 and so on, in values as `tests/checker/src/value.rs` draws them. Every
 acknowledgement is a line: partition, offset, number, and when it was sent and acknowledged in nanoseconds of the machine's
@@ -15,14 +15,14 @@ import zlib
 from confluent_kafka import Producer
 
 brokers, topic = sys.argv[1:3]
-partitions, client, waiting = (int(number) for number in sys.argv[3:])
+partitions, client, waiting, linger_ms = (int(number) for number in sys.argv[3:])
 PADDING = b"x" * 700
 
 producer = Producer({
     "bootstrap.servers": brokers,
     "enable.idempotence": True,
     "acks": "all",
-    "linger.ms": 2,
+    "linger.ms": linger_ms,
     "batch.size": 1_000_000,
     "queue.buffering.max.messages": waiting,
     "message.timeout.ms": 300_000,

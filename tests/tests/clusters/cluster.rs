@@ -19,7 +19,7 @@ use highwater_tests::workload::{TOPIC, Workload, partitions};
 const NODES: usize = 3;
 const SEED: u64 = 0x5eed_00c1;
 /// Limit for the records of our client that are acknowledged before a fault.
-const MOST_RECORDS: u64 = 1000;
+const MOST_RECORDS: u64 = 500;
 const RECOVERS_WITHIN: Duration = Duration::from_secs(30);
 /// A partition is unavailable after this time without an acknowledgement.
 const SILENCE: Duration = Duration::from_millis(300);
