@@ -35,8 +35,9 @@ use workload::ACTIONS;
 /// Workloads of a normal run and of a long one.
 const SEEDS: std::ops::Range<u64> = 0..3;
 const LONG_SEEDS: std::ops::Range<u64> = 0..40;
-/// Images per workload in a plain `cargo test`. Larger runs take all.
+/// Images per workload in a plain `cargo test`, and in `tests/run`. A long run takes all.
 const FEW_IMAGES: u64 = 1000;
+const MANY_IMAGES: u64 = 6000;
 /// How many different images a long run must reach.
 const DISTINCT_IMAGES: usize = 200_000;
 const EFFORT: Effort = Effort { cuts: 32, cuts_in_recovery: 5, recoveries: 120, continuations: 16 };
@@ -57,8 +58,14 @@ fn every_crash_point() {
     let seeds: Vec<u64> = seeds().collect();
     let mut report = Report::default();
     let mut failed = Vec::new();
-    let wants_all = ["TEST_SIZE", "CRASH_SEEDS"].iter().any(|name| std::env::var_os(name).is_some());
-    let images = if wants_all { u64::MAX } else { FEW_IMAGES };
+    let is_set = |name| std::env::var_os(name).is_some();
+    let images = if is_long() || is_set("CRASH_SEEDS") {
+        u64::MAX
+    } else if is_set("TEST_SIZE") {
+        MANY_IMAGES
+    } else {
+        FEW_IMAGES
+    };
     for result in in_parallel(&seeds, |seed| {
         let mut report = Report::default();
         explore(*seed, EFFORT, &mut report, images).map(|()| report)

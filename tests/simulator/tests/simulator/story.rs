@@ -8,7 +8,7 @@ use highwater_simulator::world::World;
 /// What happens to a cluster without other faults.
 pub(crate) type Story = fn(&mut World) -> Result<(), Violation>;
 
-/// Seeds without a mistake, which must pass.
+/// Seeds without a mistake, which must pass in `tests/long`. Other runs have one.
 const GOOD: u64 = 3;
 /// Seeds after which a mistake counts as unnoticed.
 const PATIENCE: u64 = 100;
@@ -18,9 +18,10 @@ pub(crate) fn is_small_run() -> bool {
     std::env::var_os("TEST_SIZE").is_none()
 }
 
-/// Runs a story with a few seeds, then with each mistake. A small run has one seed and no mistakes.
+/// Runs a story with a few seeds, then with each mistake. A small run has no mistakes.
 pub(crate) fn check<M: Copy + Into<Bug>>(story: Story, nodes: i32, mistakes: &[M]) {
-    let (good, mistakes) = if is_small_run() { (1, &[][..]) } else { (GOOD, mistakes) };
+    let good = if std::env::var("TEST_SIZE").is_ok_and(|size| size == "long") { GOOD } else { 1 };
+    let mistakes = if is_small_run() { &[] } else { mistakes };
     for seed in 0..good {
         if let Err(violation) = told(story, nodes, seed) {
             panic!("seed {seed}: {}", violation.0);
