@@ -1,7 +1,7 @@
 //! Writes exactly one record to `invoices` for each record in `orders`, however often it is killed and restarted:
 //!
 //! ```text
-//! cargo run --example invoices -- localhost:9092 billing-0
+//! cargo run -p highwater-client --example invoices -- localhost:9092 billing-0
 //! ```
 //!
 //! It keeps nothing on disk: its position is committed together with the invoices. Instances with other names share the work.
