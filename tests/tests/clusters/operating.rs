@@ -67,6 +67,31 @@ async fn wait_for_moves(admin: &Admin) {
     }
 }
 
+/// After a start, the first snapshot of such a partition names one member, so its replicas did not start their Raft clocks.
+/// They elected no leader until the node that had been alone was back.
+#[test]
+fn a_partition_that_began_with_one_replica_elects_a_leader_without_it() {
+    let mut cluster = start(3, &[]);
+    cluster.operate(&["topic", "create", "t", "-r", "1"]);
+    let first = cluster.leaders("t")[0];
+    let nodes = [first, (first + 1) % 3, (first + 2) % 3];
+    cluster.operate(&[
+        "partition",
+        "move",
+        "t",
+        "0",
+        "--to",
+        &nodes.map(|node| (node + 1).to_string()).join(","),
+        "--wait",
+    ]);
+    cluster.wait_until_healthy(MOVES_WITHIN);
+
+    cluster.kill(&nodes);
+    cluster.leave_out(first);
+    cluster.start_missing();
+    assert_ne!(cluster.leaders("t")[0], first);
+}
+
 #[test]
 fn partitions_move_under_load_and_lose_nothing() {
     let cluster = start(4, &[("group.initial.rebalance.delay.ms", "0")]);

@@ -373,6 +373,8 @@ impl<M: Machine> Replica<M> {
                     continue;
                 }
                 inner.raw.apply_conf_change(&change).expect("a committed membership change can be applied");
+                // The Raft clock stands while a group has one member, which after a start is that of the snapshot.
+                inner.wake();
             }
         }
 
