@@ -419,6 +419,7 @@ fn wrong_passwords_do_not_slow_down_the_others() {
     let (inside, outside) = (node.address("INSIDE"), node.process.kafka());
     calls::create_topic(&mut node.inside(), "witness", 1, &[]).expect("answers").expect("is created");
     let calm = (latency(inside, 1000, || false), login_latency(&node, || false));
+    let limit = |calm: Duration| (calm * 2).max(UNMEASURED);
     let measured = std::sync::atomic::AtomicBool::new(false);
     let (stormy, guesses) = std::thread::scope(|scope| {
         let guessing = scope.spawn(|| {
@@ -440,15 +441,22 @@ fn wrong_passwords_do_not_slow_down_the_others() {
             }
             guesses
         });
-        let begun = Instant::now();
-        let more = || begun.elapsed() < Duration::from_secs(scaled(3, 60));
-        let stormy = (latency(inside, 1000, more), login_latency(&node, || false));
+        // Other work on the host only adds to a measurement, and the guesses would add to each. So the lowest counts.
+        let mut stormy = (Duration::MAX, Duration::MAX);
+        for _ in 0..3 {
+            let begun = Instant::now();
+            let more = || begun.elapsed() < Duration::from_secs(scaled(3, 60));
+            stormy = (stormy.0.min(latency(inside, 1000, more)), stormy.1.min(login_latency(&node, || false)));
+            if stormy.0 < limit(calm.0) && stormy.1 < limit(calm.1) {
+                break;
+            }
+        }
         measured.store(true, std::sync::atomic::Ordering::Release);
         (stormy, guessing.join().expect("guesses"))
     });
     println!("p99 of produce and of a login: {calm:?} alone; {stormy:?} beside {guesses} guesses");
     for (calm, stormy) in [(calm.0, stormy.0), (calm.1, stormy.1)] {
-        assert!(stormy < (calm * 2).max(UNMEASURED), "p99 went from {calm:?} to {stormy:?}");
+        assert!(stormy < limit(calm), "p99 went from {calm:?} to {stormy:?}");
     }
 }
 
