@@ -1,6 +1,6 @@
 //! Highwater answers as Apache Kafka 4.4 did when the transcript was taken.
 //!
-//! `AGREEMENT_KAFKA=host:port` takes a new transcript from that broker first, `REWRITE=1` writes docs/reference/compatibility.md anew.
+//! `AGREEMENT_KAFKA=host:port` takes a new transcript from that broker first, `REWRITE=1` regenerates docs/reference/compatibility.md.
 
 use std::net::SocketAddr;
 

@@ -466,7 +466,7 @@ impl<M: Machine> Replica<M> {
             return;
         }
 
-        // The view comes before everything that announces it. A client that is told of a leader, woken or answered
+        // The view comes before everything that announces it. A client that learns the leader, wakes up or gets a reply
         // must find at least this view.
         let CommittedViews { newest, readable_bytes, stable_bytes } = inner.take_committed_views();
         let has_new_view = newest.is_some();
@@ -561,7 +561,7 @@ impl<M: Machine> Replica<M> {
         self.go_offline(inner, Rejection::Offline { reason }, outbox);
     }
 
-    /// Stops this replica for good, and rejects everything that waits for it.
+    /// Stops this replica permanently, and rejects everything that waits for it.
     pub(crate) fn go_offline(&self, inner: &mut Inner<M>, rejection: Rejection, outbox: &mut dyn Outbox) {
         // The view goes first, so that the fetches which are woken below find that the replica no longer serves.
         if self.is_controller {
