@@ -15,6 +15,7 @@ pub mod ids;
 pub mod message;
 pub mod node_operation;
 mod planted;
+pub mod queue;
 #[doc(hidden)]
 pub mod random;
 pub mod records;

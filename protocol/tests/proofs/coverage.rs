@@ -88,6 +88,8 @@ const KEYS: &[Row] = &[
     (32001, "AlterNodes", 0, 0, Some(0)),
     (32002, "DescribeEvents", 0, 0, Some(0)),
     (32003, "DescribeLags", 0, 0, Some(0)),
+    (32004, "ReceiveRecords", 0, 0, Some(0)),
+    (32005, "SettleRecords", 0, 0, Some(0)),
 ];
 
 #[test]

@@ -71,6 +71,8 @@ pub enum ApiKey {
     AlterNodes = 32001,
     DescribeEvents = 32002,
     DescribeLags = 32003,
+    ReceiveRecords = 32004,
+    SettleRecords = 32005,
 }
 
 impl ApiKey {
@@ -142,6 +144,8 @@ impl ApiKey {
         Self::AlterNodes,
         Self::DescribeEvents,
         Self::DescribeLags,
+        Self::ReceiveRecords,
+        Self::SettleRecords,
     ];
 
     /// Returns the API key with this number.
@@ -213,6 +217,8 @@ impl ApiKey {
             32001 => Some(Self::AlterNodes),
             32002 => Some(Self::DescribeEvents),
             32003 => Some(Self::DescribeLags),
+            32004 => Some(Self::ReceiveRecords),
+            32005 => Some(Self::SettleRecords),
             _ => None,
         }
     }
@@ -286,6 +292,8 @@ impl ApiKey {
             Self::AlterNodes => "AlterNodes",
             Self::DescribeEvents => "DescribeEvents",
             Self::DescribeLags => "DescribeLags",
+            Self::ReceiveRecords => "ReceiveRecords",
+            Self::SettleRecords => "SettleRecords",
         }
     }
 
@@ -358,6 +366,8 @@ impl ApiKey {
             Self::AlterNodes => (0, 0),
             Self::DescribeEvents => (0, 0),
             Self::DescribeLags => (0, 0),
+            Self::ReceiveRecords => (0, 0),
+            Self::SettleRecords => (0, 0),
         }
     }
 
@@ -430,6 +440,8 @@ impl ApiKey {
             Self::AlterNodes => Some(0),
             Self::DescribeEvents => Some(0),
             Self::DescribeLags => Some(0),
+            Self::ReceiveRecords => Some(0),
+            Self::SettleRecords => Some(0),
         }
     }
 }
@@ -507,6 +519,8 @@ macro_rules! with_all_messages {
             AlterNodesRequest, AlterNodesResponse, highwater;
             DescribeEventsRequest, DescribeEventsResponse, highwater;
             DescribeLagsRequest, DescribeLagsResponse, highwater;
+            ReceiveRecordsRequest, ReceiveRecordsResponse, highwater;
+            SettleRecordsRequest, SettleRecordsResponse, highwater;
         }
     };
 }

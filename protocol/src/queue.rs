@@ -1,0 +1,56 @@
+//! The numbers and names that nodes and clients share about queues: outcomes, and the headers of records.
+
+/// What a worker says about a record. The numbers up to [`Self::Renew`] are Kafka's acknowledgement types.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum AcknowledgeType {
+    /// The offset has no record. Only share consumers say this.
+    Gap = 0,
+    /// The record is done.
+    Accept = 1,
+    /// Deliver the record again.
+    Release = 2,
+    /// Do not deliver the record again. It becomes a dead letter, if the group has them.
+    Reject = 3,
+    /// Keep the lock for longer.
+    Renew = 4,
+    /// Deliver a finished record once more, with all its attempts. Only SettleRecords has this, and it needs no lock.
+    Resend = 100,
+}
+
+impl AcknowledgeType {
+    /// Returns its number in a request.
+    pub fn number(self) -> i8 {
+        self as i8
+    }
+
+    /// Finds a type by its number.
+    pub fn from_number(number: i8) -> Option<Self> {
+        let all = [Self::Gap, Self::Accept, Self::Release, Self::Reject, Self::Renew, Self::Resend];
+        all.into_iter().find(|kind| kind.number() == number)
+    }
+}
+
+/// The header that delays a record, on a topic with `delivery.delay.enable`. Its value is a time in ms since 1970, as text.
+pub const DELIVER_AT: &str = "x-deliver-at";
+
+/// The headers of a dead letter (KIP-1191). All values are text.
+pub mod letter {
+    /// What the names of all these headers begin with.
+    pub const PREFIX: &str = "__dlq.errors.";
+    /// Name of the record's topic.
+    pub const TOPIC: &str = "__dlq.errors.topic";
+    /// Id of that topic, as a UUID with hyphens. Kafka does not write it.
+    pub const TOPIC_ID: &str = "__dlq.errors.topic.id";
+    /// The record's partition.
+    pub const PARTITION: &str = "__dlq.errors.partition";
+    /// The record's offset.
+    pub const OFFSET: &str = "__dlq.errors.offset";
+    /// The group or subscription that gave up.
+    pub const GROUP: &str = "__dlq.errors.group";
+    /// How often the record was delivered.
+    pub const DELIVERY_COUNT: &str = "__dlq.errors.delivery.count";
+    /// Why it failed.
+    pub const MESSAGE: &str = "__dlq.errors.message";
+    /// `true` if the letter has the record's key, value and headers. Kafka does not write it.
+    pub const IS_COPY: &str = "__dlq.errors.copy";
+}
