@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use crate::queue::{QueueId, StoreRequest};
 use crate::txn::{Verify, WriteMarkers};
 
 /// An effect.
@@ -14,4 +15,9 @@ pub enum Effect {
     WriteMarkers(WriteMarkers),
     /// Logs that the coordinator has aborted the transaction of an id, and why. Its producer learns only that it is fenced.
     LogAbort(Arc<str>, &'static str),
+    /// Asks a group's coordinator to load or save a queue of this partition.
+    StoreQueue(StoreRequest),
+    /// Tells the leaders of partitions that these queues were reset or deleted. It is sent once: a leader that misses it
+    /// learns from its next save (queue rule 6).
+    QueuesReplaced(Vec<QueueId>),
 }

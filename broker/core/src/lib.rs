@@ -15,5 +15,6 @@ pub mod group;
 pub mod machine;
 #[cfg(feature = "planted")]
 pub mod planted;
+pub mod queue;
 pub mod txn;
 pub mod view;

@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use super::describe::{BrokerSettings, broker_value};
+use super::share::ShareConfig;
 use super::{Settings, find, table};
 
 /// The settings for groups that have an effect.
@@ -24,6 +25,8 @@ pub struct GroupConfig {
     pub offsets_check_interval_ms: u64,
     /// `group.consumer.*`
     pub consumer: ConsumerConfig,
+    /// `group.share.*`
+    pub share: ShareConfig,
 }
 
 /// The settings for consumer groups that have an effect.
@@ -42,7 +45,7 @@ pub struct ConsumerConfig {
 
 /// A broker setting that a group may override, within the broker's limits.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct LimitedValue {
+pub(super) struct LimitedValue {
     value: i32,
     min: i32,
     max: i32,
@@ -103,17 +106,14 @@ impl GroupConfig {
             offsets_retention_ms: number::<i64>(value, "offsets.retention.minutes").saturating_mul(60_000),
             offsets_check_interval_ms: number(value, "offsets.retention.check.interval.ms"),
             consumer: ConsumerConfig::from_values(value),
+            share: ShareConfig::from_values(value),
         }
     }
 }
 
 impl ConsumerConfig {
     fn from_values(value: &dyn Fn(&str) -> String) -> Self {
-        let bounded = |name: &str| LimitedValue {
-            value: number(value, &format!("group.consumer.{name}")),
-            min: number(value, &format!("group.consumer.min.{name}")),
-            max: number(value, &format!("group.consumer.max.{name}")),
-        };
+        let bounded = |name| LimitedValue::read(value, "group.consumer", name);
         let listed = value("group.consumer.assignors");
         let assignors = listed.split(',').filter_map(|name| Assignor::from_name(name.trim())).collect();
         Self {
@@ -143,7 +143,16 @@ impl ConsumerConfig {
 }
 
 impl LimitedValue {
-    fn of(&self, own: Option<&String>) -> i32 {
+    /// Reads `PREFIX.NAME`, `PREFIX.min.NAME` and `PREFIX.max.NAME`.
+    pub(super) fn read(value: &dyn Fn(&str) -> String, prefix: &str, name: &str) -> Self {
+        Self {
+            value: number(value, &format!("{prefix}.{name}")),
+            min: number(value, &format!("{prefix}.min.{name}")),
+            max: number(value, &format!("{prefix}.max.{name}")),
+        }
+    }
+
+    pub(super) fn of(&self, own: Option<&String>) -> i32 {
         let own = own.and_then(|own| own.trim().parse::<i32>().ok());
         own.map_or(self.value, |own| own.min(self.max).max(self.min))
     }
@@ -188,7 +197,7 @@ impl MigrationPolicy {
 }
 
 /// Parses a checked setting, or else its default.
-fn number<T: FromStr + Default>(value: &dyn Fn(&str) -> String, name: &str) -> T {
+pub(super) fn number<T: FromStr + Default>(value: &dyn Fn(&str) -> String, name: &str) -> T {
     let default = || find(table::BROKER, name).and_then(|def| def.default?.parse().ok()).unwrap_or_default();
     value(name).trim().parse().unwrap_or_else(|_| default())
 }

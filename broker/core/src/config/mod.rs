@@ -4,6 +4,7 @@ pub mod address_limits;
 pub mod cleaner;
 pub mod describe;
 pub mod group;
+pub mod share;
 pub mod table;
 pub mod topic;
 

@@ -25,10 +25,15 @@ pub(super) const OPERATIONS_LEVEL: i16 = 4;
 /// The level from which on nodes remember how far each other's data directories have come, and a lost partition can start empty. Older
 /// releases would start on a directory that was refused.
 pub(super) const PROGRESS_LEVEL: i16 = 5;
+/// The level from which on coordinators store share groups, and the controller stores subscriptions. Older releases would leave
+/// them out of their snapshots.
+pub(super) const QUEUES_LEVEL: i16 = 6;
+/// Share groups at level 1, with dead letters at level 2.
+const SHARE: &str = "share.version";
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=PROGRESS_LEVEL), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=QUEUES_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -90,6 +95,12 @@ impl Image {
     /// Whether all brokers remember how far each other's data directories have come.
     pub fn has_progress(&self) -> bool {
         self.features.get(FORMATS).is_some_and(|level| *level >= PROGRESS_LEVEL)
+    }
+
+    /// Returns the level of `share.version` in force: 0 without queues, 1 with them, 2 with dead letters too.
+    pub fn share_version(&self) -> i16 {
+        let has_formats = self.features.get(FORMATS).is_some_and(|level| *level >= QUEUES_LEVEL);
+        self.features.get(SHARE).copied().filter(|_| has_formats).unwrap_or(0)
     }
 }
 

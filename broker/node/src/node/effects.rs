@@ -66,6 +66,7 @@ impl Node {
             PendingEffect::Effect(_, Effect::LogAbort(id, reason)) => {
                 tracing::info!(transactional_id = &*id, reason, "aborted a transaction")
             }
+            PendingEffect::Effect(_, Effect::StoreQueue(_) | Effect::QueuesReplaced(_)) => {}
             // If these replicas no longer lead, their successors ask again.
             PendingEffect::Verified(to, producer, verification, answer) => {
                 if let Some(replica) = self.data(to.0, to.1) {

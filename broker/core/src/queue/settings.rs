@@ -1,0 +1,97 @@
+//! The settings in force for the queues of one group.
+
+use super::Origin;
+use crate::cluster::Cluster;
+use crate::config::share::parse_duration_ms;
+use crate::controller::image::ResourceType;
+
+/// How the queues of a group behave.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct QueueSettings {
+    /// Where a new queue begins.
+    pub start: Start,
+    /// Whether records of aborted transactions are left out, and those of open ones held back.
+    pub reads_committed: bool,
+    /// How long a lock lasts, unless the worker names a time.
+    pub lock_ms: u64,
+    /// After how many failed attempts a record is given up. `None` if the queue's driver decides that.
+    pub attempt_limit: Option<u32>,
+    /// Most unfinished records, without delayed ones.
+    pub window: usize,
+    /// Whether share consumers may renew locks.
+    pub may_renew: bool,
+    /// How long a record waits after its first failed attempt. The time doubles with each further one.
+    pub backoff_ms: u64,
+    /// The age at which a record is given up.
+    pub max_age_ms: Option<u64>,
+    /// Where records go that are given up. Without it, they are dropped and counted.
+    pub letters: Option<LetterSettings>,
+}
+
+/// Where a queue begins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Start {
+    /// At the log start.
+    Earliest,
+    /// After the records that exist at its first use.
+    Latest,
+    /// At the first record that is at most this many ms old at its first use.
+    Age(u64),
+    /// At this offset.
+    Offset(i64),
+}
+
+/// How a group's dead letters are written.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LetterSettings {
+    /// Name of the topic for them.
+    pub topic: String,
+    /// Whether a letter has the record's key, value and headers.
+    pub copies: bool,
+    /// Whether a letter that cannot be written is dropped and counted after five tries.
+    pub drops_on_failure: bool,
+    /// The principal and address whose rights count. Without them, the node writes, and the topic has to consent.
+    pub owner: Option<(String, std::net::IpAddr)>,
+}
+
+impl QueueSettings {
+    /// Returns the settings of a group. `origin` is who created it.
+    pub fn of(cluster: &Cluster, group: &str, origin: Origin) -> Self {
+        let own = cluster.image.settings(ResourceType::Group, group);
+        let text = |name: &str| own.get(name).map(|value| value.trim().to_ascii_lowercase());
+        let flag = |name: &str| text(name).map(|value| value == "true");
+        let number = |name: &str| text(name).and_then(|value| value.parse::<u64>().ok());
+        let limited = cluster.group_config.share.for_group(own);
+
+        // Somebody who asks over HTTP expects a queue: everything that was sent, and nothing that was taken back.
+        let is_http = origin == Origin::Http;
+        let start = match text("share.auto.offset.reset").as_deref() {
+            None if is_http => Start::Earliest,
+            Some("earliest") => Start::Earliest,
+            Some(value) => {
+                value.strip_prefix("by_duration:").and_then(parse_duration_ms).map_or(Start::Latest, Start::Age)
+            }
+            None => Start::Latest,
+        };
+        let letter_topic = own.get("errors.deadletterqueue.topic.name").map(|name| name.trim());
+        let letters = letter_topic.filter(|name| !name.is_empty() && cluster.image.share_version() >= 2).map(|topic| {
+            LetterSettings {
+                topic: topic.to_owned(),
+                copies: flag("errors.deadletterqueue.copy.record.enable").unwrap_or(false),
+                drops_on_failure: text("errors.deadletterqueue.on.failure").is_some_and(|value| value == "drop"),
+                owner: None,
+            }
+        });
+        Self {
+            start,
+            reads_committed: text("share.isolation.level").map_or(is_http, |level| level == "read_committed"),
+            lock_ms: limited.lock_ms,
+            attempt_limit: Some(limited.attempt_limit),
+            window: limited.window,
+            may_renew: flag("share.renew.acknowledge.enable").unwrap_or(true),
+            backoff_ms: number("share.retry.backoff.ms").unwrap_or(0),
+            max_age_ms: number("share.record.max.age.ms").filter(|age| *age > 0),
+            letters,
+        }
+    }
+}
