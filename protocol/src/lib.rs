@@ -20,6 +20,7 @@ pub mod queue;
 pub mod random;
 pub mod records;
 pub mod scram;
+pub mod subscription;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod wire;

@@ -13,6 +13,7 @@ mod offsets;
 mod partitions;
 mod quotas;
 mod results;
+mod subscriptions;
 #[cfg(test)]
 mod tests;
 mod topics;
@@ -27,6 +28,7 @@ pub use highwater_protocol::acl::{
 };
 
 pub use highwater_protocol::acl_host::AclHost;
+pub use highwater_protocol::subscription::DeliveryState;
 
 pub use cluster::{ClusterDescription, FORMATS, Feature, Quorum, QuorumMember, TRANSACTION_VERSION};
 pub use configs::{ConfigChange, ConfigEntry, ConfigResource};
@@ -38,6 +40,7 @@ pub use nodes::{NodeChange, NodeMode, NodeStatus, Nodes, PartitionMove};
 pub use offsets::ListedOffset;
 pub use partitions::Reassignment;
 pub use quotas::{Quota, QuotaEntity};
+pub use subscriptions::{AlteredSubscription, PartitionDelivery, Subscription, SubscriptionSetting};
 pub use topics::NewTopic;
 pub use transactions::{ActiveProducer, TransactionDescription, TransactionListing};
 pub use unusable::{NodeRefusal, ReplicaFault, UnusableReplica};

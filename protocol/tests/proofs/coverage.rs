@@ -90,6 +90,8 @@ const KEYS: &[Row] = &[
     (32003, "DescribeLags", 0, 0, Some(0)),
     (32004, "ReceiveRecords", 0, 0, Some(0)),
     (32005, "SettleRecords", 0, 0, Some(0)),
+    (32006, "AlterSubscriptions", 0, 0, Some(0)),
+    (32007, "DescribeSubscriptions", 0, 0, Some(0)),
 ];
 
 #[test]

@@ -14,6 +14,7 @@ use super::change::{
 use super::features::{FORMATS, OPERATIONS_LEVEL, SECURITY_LEVEL, Supported, TRANSACTIONS_LEVEL};
 use super::operations::{Mode, Operations};
 use super::security::Security;
+use super::subscriptions::Subscription;
 use super::topic_summary::TopicSummary;
 use super::tracked_map::TrackedMap;
 use crate::config::describe::{BrokerSettings, broker_value, topic_values};
@@ -181,6 +182,7 @@ pub struct Image {
     pub security: Arc<Security>,
     /// The list of nodes, and planned moves.
     pub operations: Arc<Operations>,
+    subscriptions: TrackedMap<String, Arc<Subscription>>,
 }
 
 impl ResourceType {
@@ -318,6 +320,21 @@ impl Image {
             return self.controllers.as_ref();
         }
         self.topic_by_id(topic_id)?.partitions.get(usize::try_from(index).ok()?)
+    }
+
+    /// Finds a push subscription by its name.
+    pub fn subscription(&self, name: &str) -> Option<&Subscription> {
+        self.subscriptions.get(name).map(Arc::as_ref)
+    }
+
+    /// Returns all push subscriptions, sorted by name.
+    pub fn subscriptions(&self) -> impl Iterator<Item = &Arc<Subscription>> {
+        self.subscriptions.iter().map(|(_, subscription)| subscription)
+    }
+
+    /// Returns the names of the subscriptions that were created, changed or deleted since an earlier image, sorted.
+    pub fn subscriptions_changed_since<'a>(&'a self, before: &'a Self) -> Vec<&'a str> {
+        self.subscriptions.changed_since(&before.subscriptions).into_iter().map(String::as_str).collect()
     }
 
     /// Whether all brokers know users and ACLs.

@@ -24,6 +24,7 @@ pub mod registration;
 mod replace_replica;
 mod room;
 pub mod security;
+pub mod subscriptions;
 mod topic_summary;
 pub mod topics;
 mod tracked_map;

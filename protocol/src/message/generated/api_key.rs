@@ -73,6 +73,8 @@ pub enum ApiKey {
     DescribeLags = 32003,
     ReceiveRecords = 32004,
     SettleRecords = 32005,
+    AlterSubscriptions = 32006,
+    DescribeSubscriptions = 32007,
 }
 
 impl ApiKey {
@@ -146,6 +148,8 @@ impl ApiKey {
         Self::DescribeLags,
         Self::ReceiveRecords,
         Self::SettleRecords,
+        Self::AlterSubscriptions,
+        Self::DescribeSubscriptions,
     ];
 
     /// Returns the API key with this number.
@@ -219,6 +223,8 @@ impl ApiKey {
             32003 => Some(Self::DescribeLags),
             32004 => Some(Self::ReceiveRecords),
             32005 => Some(Self::SettleRecords),
+            32006 => Some(Self::AlterSubscriptions),
+            32007 => Some(Self::DescribeSubscriptions),
             _ => None,
         }
     }
@@ -294,6 +300,8 @@ impl ApiKey {
             Self::DescribeLags => "DescribeLags",
             Self::ReceiveRecords => "ReceiveRecords",
             Self::SettleRecords => "SettleRecords",
+            Self::AlterSubscriptions => "AlterSubscriptions",
+            Self::DescribeSubscriptions => "DescribeSubscriptions",
         }
     }
 
@@ -368,6 +376,8 @@ impl ApiKey {
             Self::DescribeLags => (0, 0),
             Self::ReceiveRecords => (0, 0),
             Self::SettleRecords => (0, 0),
+            Self::AlterSubscriptions => (0, 0),
+            Self::DescribeSubscriptions => (0, 0),
         }
     }
 
@@ -442,6 +452,8 @@ impl ApiKey {
             Self::DescribeLags => Some(0),
             Self::ReceiveRecords => Some(0),
             Self::SettleRecords => Some(0),
+            Self::AlterSubscriptions => Some(0),
+            Self::DescribeSubscriptions => Some(0),
         }
     }
 }
@@ -521,6 +533,8 @@ macro_rules! with_all_messages {
             DescribeLagsRequest, DescribeLagsResponse, highwater;
             ReceiveRecordsRequest, ReceiveRecordsResponse, highwater;
             SettleRecordsRequest, SettleRecordsResponse, highwater;
+            AlterSubscriptionsRequest, AlterSubscriptionsResponse, highwater;
+            DescribeSubscriptionsRequest, DescribeSubscriptionsResponse, highwater;
         }
     };
 }

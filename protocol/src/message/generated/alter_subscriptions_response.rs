@@ -1,0 +1,121 @@
+// Written by `cargo run -p highwater-codegen` from protocol/specs. Do not edit.
+
+use crate::message::prelude::*;
+
+/// `AlterSubscriptionsResponse`, fields as in the spec.
+#[derive(Clone, PartialEq)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct AlterSubscriptionsResponse {
+    pub throttle_time_ms: i32,
+    pub error_code: i16,
+    pub error_message: Option<String>,
+    pub secret: Option<String>,
+    pub changed: Vec<String>,
+}
+
+impl std::fmt::Debug for AlterSubscriptionsResponse {
+    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        to.debug_struct("AlterSubscriptionsResponse")
+            .field("throttle_time_ms", &self.throttle_time_ms)
+            .field("error_code", &self.error_code)
+            .field("error_message", &self.error_message)
+            .field("secret", &"(secret)")
+            .field("changed", &self.changed)
+            .finish()
+    }
+}
+
+impl Default for AlterSubscriptionsResponse {
+    fn default() -> Self {
+        Self {
+            throttle_time_ms: Default::default(),
+            error_code: Default::default(),
+            error_message: None,
+            secret: None,
+            changed: Default::default(),
+        }
+    }
+}
+
+impl AlterSubscriptionsResponse {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.throttle_time_ms = reader.i32()?;
+        value.error_code = reader.i16()?;
+        value.error_message = reader.nullable_string(flexible)?;
+        value.secret = reader.nullable_string(flexible)?;
+        value.changed = reader.array(flexible, 1, |reader| reader.string(flexible))?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.i32(self.throttle_time_ms);
+        writer.i16(self.error_code);
+        match &self.error_message {
+            None => {
+                writer.null_string(flexible);
+            }
+            Some(inside) => {
+                writer.string(inside, flexible)?;
+            }
+        }
+        match &self.secret {
+            None => {
+                writer.null_string(flexible);
+            }
+            Some(inside) => {
+                writer.string(inside, flexible)?;
+            }
+        }
+        writer.array_length(self.changed.len(), flexible)?;
+        for element in &self.changed {
+            writer.string(element, flexible)?;
+        }
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl AlterSubscriptionsResponse {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.throttle_time_ms = chance.i32();
+        value.error_code = chance.i16();
+        value.error_message = chance.option(true, |chance| chance.string());
+        value.secret = chance.option(true, |chance| chance.string());
+        value.changed = chance.array(|chance| chance.string());
+        let _ = (&chance, version);
+        value
+    }
+}
+
+impl Message for AlterSubscriptionsResponse {
+    const KEY: ApiKey = ApiKey::AlterSubscriptions;
+    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        version_is_known(Self::KEY, version).map_err(DecodeError::from)?;
+        Self::read(reader, version)
+    }
+    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        version_is_known(Self::KEY, version).map_err(EncodeError::from)?;
+        self.write(writer, version)
+    }
+    #[cfg(any(test, feature = "testing"))]
+    fn sample(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        Self::draw(chance, version)
+    }
+}
