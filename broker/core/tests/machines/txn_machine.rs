@@ -95,7 +95,7 @@ impl Coordinator {
             match effect {
                 Effect::WriteMarkers(markers) => self.sent.push(markers),
                 Effect::LogAbort(..) => {}
-                Effect::Verify(_) => panic!("a coordinator asks nobody"),
+                other => panic!("no effect of a transaction's coordinator: {other:?}"),
             }
         }
         appended
