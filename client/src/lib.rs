@@ -27,6 +27,7 @@ mod opening;
 mod probe;
 pub mod producer;
 mod property;
+pub mod queue;
 mod record;
 mod renewal;
 mod sasl;
