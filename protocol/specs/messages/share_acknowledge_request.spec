@@ -1,4 +1,4 @@
-message ShareAcknowledgeRequest key=79 request versions=0-2 flexible=0+
+message ShareAcknowledgeRequest key=79 request versions=1-2 flexible=0+
   group_id string 0+ nullable=0+ default=null
   member_id string 0+ nullable=0+
   share_session_epoch i32 0+

@@ -1,4 +1,4 @@
-message ShareFetchRequest key=78 request versions=0-2 flexible=0+
+message ShareFetchRequest key=78 request versions=1-2 flexible=0+
   group_id string 0+ nullable=0+ default=null
   member_id string 0+ nullable=0+
   share_session_epoch i32 0+
@@ -13,7 +13,6 @@ message ShareFetchRequest key=78 request versions=0-2 flexible=0+
     topic_id uuid 0+
     partitions []FetchPartition 0+
       partition_index i32 0+
-      partition_max_bytes i32 0-0
       acknowledgement_batches []AcknowledgementBatch 0+
         first_offset i64 0+
         last_offset i64 0+

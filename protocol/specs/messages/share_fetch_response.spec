@@ -1,4 +1,4 @@
-message ShareFetchResponse key=78 response versions=0-2 flexible=0+
+message ShareFetchResponse key=78 response versions=1-2 flexible=0+
   throttle_time_ms i32 0+
   error_code i16 0+
   error_message string 0+ nullable=0+ default=null

@@ -1,3 +1,3 @@
-message ShareGroupDescribeRequest key=77 request versions=0-1 flexible=0+
+message ShareGroupDescribeRequest key=77 request versions=1-1 flexible=0+
   group_ids []string 0+
   include_authorized_operations bool 0+

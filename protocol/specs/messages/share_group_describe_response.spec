@@ -1,4 +1,4 @@
-message ShareGroupDescribeResponse key=77 response versions=0-1 flexible=0+
+message ShareGroupDescribeResponse key=77 response versions=1-1 flexible=0+
   throttle_time_ms i32 0+
   groups []DescribedGroup 0+
     error_code i16 0+

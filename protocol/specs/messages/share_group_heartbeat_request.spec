@@ -1,4 +1,4 @@
-message ShareGroupHeartbeatRequest key=76 request versions=0-1 flexible=0+
+message ShareGroupHeartbeatRequest key=76 request versions=1-1 flexible=0+
   group_id string 0+
   member_id string 0+
   member_epoch i32 0+

@@ -1,4 +1,4 @@
-message ShareGroupHeartbeatResponse key=76 response versions=0-1 flexible=0+
+message ShareGroupHeartbeatResponse key=76 response versions=1-1 flexible=0+
   throttle_time_ms i32 0+
   error_code i16 0+
   error_message string 0+ nullable=0+ default=null

@@ -52,6 +52,16 @@ fn records_survive_encoding() {
     value_comes_back::<ConsumerGroupRegularExpressionValue>();
     key_comes_back::<TransactionLogKey>();
     value_comes_back::<TransactionLogValue>();
+    key_comes_back::<QueueKey>();
+    value_comes_back::<QueueValue>();
+    key_comes_back::<DelayedRecordKey>();
+    value_comes_back::<DelayedRecordValue>();
+    key_comes_back::<ShareGroupKey>();
+    value_comes_back::<ShareGroupValue>();
+    key_comes_back::<ShareMemberKey>();
+    value_comes_back::<ShareMemberValue>();
+    key_comes_back::<ShareTopicKey>();
+    value_comes_back::<ShareTopicValue>();
 }
 
 /// The limit on allocations does not apply to records that this program wrote: this one needs much more memory than it

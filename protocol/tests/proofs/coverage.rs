@@ -18,7 +18,7 @@ type Row = (i16, &'static str, i16, i16, Option<i16>);
 ///   them too);
 /// - OffsetCommit 0 and OffsetFetch 0 use offsets in ZooKeeper.
 ///
-/// Keys 90, 91 and 92 are newer than 3.9 and start at 0. Version 0 of keys 76 to 79 is the early access version in 3.9.
+/// Keys 90, 91 and 92 are newer than 3.9 and start at 0. Keys 76 to 79 start at 1, as in Kafka 4.4.
 #[rustfmt::skip]
 const KEYS: &[Row] = &[
     (0, "Produce", 3, 13, Some(9)),
@@ -76,10 +76,10 @@ const KEYS: &[Row] = &[
     (69, "ConsumerGroupDescribe", 0, 1, Some(0)),
     (74, "ListConfigResources", 0, 1, Some(0)),
     (75, "DescribeTopicPartitions", 0, 0, Some(0)),
-    (76, "ShareGroupHeartbeat", 0, 1, Some(0)),
-    (77, "ShareGroupDescribe", 0, 1, Some(0)),
-    (78, "ShareFetch", 0, 2, Some(0)),
-    (79, "ShareAcknowledge", 0, 2, Some(0)),
+    (76, "ShareGroupHeartbeat", 1, 1, Some(0)),
+    (77, "ShareGroupDescribe", 1, 1, Some(0)),
+    (78, "ShareFetch", 1, 2, Some(0)),
+    (79, "ShareAcknowledge", 1, 2, Some(0)),
     (90, "DescribeShareGroupOffsets", 0, 1, Some(0)),
     (91, "AlterShareGroupOffsets", 0, 0, Some(0)),
     (92, "DeleteShareGroupOffsets", 0, 0, Some(0)),

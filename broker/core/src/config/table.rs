@@ -14,6 +14,7 @@ pub const TOPIC: &[ConfigDef] = &[
     ConfigDef { name: "compression.zstd.level", kind: Int, default: Some("3"), read_only: false, sensitive: false, doc: "The zstd level that the broker compresses with." },
     ConfigDef { name: "delete.protection", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether requests to delete the topic are rejected. Retention and DeleteRecords still delete its records." },
     ConfigDef { name: "delete.retention.ms", kind: Long, default: Some("86400000"), read_only: false, sensitive: false, doc: "How long compaction keeps tombstones, in milliseconds." },
+    ConfigDef { name: "delivery.delay.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Whether queues hold a record back until the time in its header x-deliver-at. A compacted topic cannot have it." },
     ConfigDef { name: "errors.deadletterqueue.group.enable", kind: Boolean, default: Some("false"), read_only: false, sensitive: false, doc: "Has no effect: share and streams groups are not supported yet." },
     ConfigDef { name: "file.delete.delay.ms", kind: Long, default: Some("60000"), read_only: false, sensitive: false, doc: "Has no effect: files are deleted as soon as the deletion is committed and no reader uses them." },
     ConfigDef { name: "flush.messages", kind: Long, default: Some("9223372036854775807"), read_only: false, sensitive: false, doc: "Has no effect: flush.mode decides when records are flushed, for all partitions together." },

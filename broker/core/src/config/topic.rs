@@ -60,6 +60,10 @@ pub struct TopicConfig {
     pub max_compaction_lag_ms: i64,
     /// `delete.retention.ms`
     pub delete_retention_ms: i64,
+    /// `delivery.delay.enable`
+    pub delays_delivery: bool,
+    /// `errors.deadletterqueue.group.enable`
+    pub takes_dead_letters: bool,
     /// `producer.id.expiration.ms` of the broker.
     pub producer_expiration_ms: u64,
 }
@@ -85,6 +89,7 @@ impl TopicConfig {
     pub fn from_values(value: &dyn Fn(&str) -> String, producer_expiration_ms: u64) -> Self {
         let number = |name: &str| value(name).trim().parse::<i64>().unwrap_or(-1);
         let size = |name: &str| usize::try_from(number(name)).unwrap_or(usize::MAX);
+        let flag = |name: &str| value(name).trim().eq_ignore_ascii_case("true");
         Self {
             flush_mode: if value("flush.mode") == "os" { FlushMode::Os } else { FlushMode::Fsync },
             retention_ms: number("retention.ms"),
@@ -105,6 +110,8 @@ impl TopicConfig {
             min_compaction_lag_ms: number("min.compaction.lag.ms"),
             max_compaction_lag_ms: number("max.compaction.lag.ms"),
             delete_retention_ms: number("delete.retention.ms"),
+            delays_delivery: flag("delivery.delay.enable"),
+            takes_dead_letters: flag("errors.deadletterqueue.group.enable"),
             producer_expiration_ms,
         }
     }

@@ -49,12 +49,8 @@ impl ShareFetchRequest {
         value.max_wait_ms = reader.i32()?;
         value.min_bytes = reader.i32()?;
         value.max_bytes = reader.i32()?;
-        if version >= 1 {
-            value.max_records = reader.i32()?;
-        }
-        if version >= 1 {
-            value.batch_size = reader.i32()?;
-        }
+        value.max_records = reader.i32()?;
+        value.batch_size = reader.i32()?;
         if version >= 2 {
             value.share_acquire_mode = reader.i8()?;
         }
@@ -97,16 +93,8 @@ impl ShareFetchRequest {
         writer.i32(self.max_wait_ms);
         writer.i32(self.min_bytes);
         writer.i32(self.max_bytes);
-        if version >= 1 {
-            writer.i32(self.max_records);
-        } else if !(self.max_records == Default::default()) {
-            return Err(EncodeError::missing("max_records", version));
-        }
-        if version >= 1 {
-            writer.i32(self.batch_size);
-        } else if !(self.batch_size == Default::default()) {
-            return Err(EncodeError::missing("batch_size", version));
-        }
+        writer.i32(self.max_records);
+        writer.i32(self.batch_size);
         if version >= 2 {
             writer.i8(self.share_acquire_mode);
         }
@@ -141,12 +129,8 @@ impl ShareFetchRequest {
         value.max_wait_ms = chance.i32();
         value.min_bytes = chance.i32();
         value.max_bytes = chance.i32();
-        if version >= 1 {
-            value.max_records = chance.i32();
-        }
-        if version >= 1 {
-            value.batch_size = chance.i32();
-        }
+        value.max_records = chance.i32();
+        value.batch_size = chance.i32();
         if version >= 2 {
             value.share_acquire_mode = chance.i8();
         }
@@ -223,17 +207,12 @@ impl FetchTopic {
 #[expect(missing_docs, reason = "the names are Kafka's")]
 pub struct FetchPartition {
     pub partition_index: i32,
-    pub partition_max_bytes: i32,
     pub acknowledgement_batches: Vec<AcknowledgementBatch>,
 }
 
 impl Default for FetchPartition {
     fn default() -> Self {
-        Self {
-            partition_index: Default::default(),
-            partition_max_bytes: Default::default(),
-            acknowledgement_batches: Default::default(),
-        }
+        Self { partition_index: Default::default(), acknowledgement_batches: Default::default() }
     }
 }
 
@@ -242,9 +221,6 @@ impl FetchPartition {
         let flexible = true;
         let mut value = Self::default();
         value.partition_index = reader.i32()?;
-        if version <= 0 {
-            value.partition_max_bytes = reader.i32()?;
-        }
         value.acknowledgement_batches =
             reader.array(flexible, 17, |reader| AcknowledgementBatch::read(reader, version))?;
         if flexible {
@@ -262,11 +238,6 @@ impl FetchPartition {
     pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = true;
         writer.i32(self.partition_index);
-        if version <= 0 {
-            writer.i32(self.partition_max_bytes);
-        } else if !(self.partition_max_bytes == Default::default()) {
-            return Err(EncodeError::missing("partition_max_bytes", version));
-        }
         writer.array_length(self.acknowledgement_batches.len(), flexible)?;
         for element in &self.acknowledgement_batches {
             element.write(writer, version)?;
@@ -284,9 +255,6 @@ impl FetchPartition {
     pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
         let mut value = Self::default();
         value.partition_index = chance.i32();
-        if version <= 0 {
-            value.partition_max_bytes = chance.i32();
-        }
         value.acknowledgement_batches = chance.array(|chance| AcknowledgementBatch::draw(chance, version));
         let _ = (&chance, version);
         value

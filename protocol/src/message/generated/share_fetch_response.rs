@@ -34,9 +34,7 @@ impl ShareFetchResponse {
         value.throttle_time_ms = reader.i32()?;
         value.error_code = reader.i16()?;
         value.error_message = reader.nullable_string(flexible)?;
-        if version >= 1 {
-            value.acquisition_lock_timeout_ms = reader.i32()?;
-        }
+        value.acquisition_lock_timeout_ms = reader.i32()?;
         value.responses = reader.array(flexible, 17, |reader| ShareFetchableTopicResponse::read(reader, version))?;
         value.node_endpoints = reader.array(flexible, 10, |reader| NodeEndpoint::read(reader, version))?;
         if flexible {
@@ -63,11 +61,7 @@ impl ShareFetchResponse {
                 writer.string(inside, flexible)?;
             }
         }
-        if version >= 1 {
-            writer.i32(self.acquisition_lock_timeout_ms);
-        } else if !(self.acquisition_lock_timeout_ms == Default::default()) {
-            return Err(EncodeError::missing("acquisition_lock_timeout_ms", version));
-        }
+        writer.i32(self.acquisition_lock_timeout_ms);
         writer.array_length(self.responses.len(), flexible)?;
         for element in &self.responses {
             element.write(writer, version)?;
@@ -91,9 +85,7 @@ impl ShareFetchResponse {
         value.throttle_time_ms = chance.i32();
         value.error_code = chance.i16();
         value.error_message = chance.option(true, |chance| chance.string());
-        if version >= 1 {
-            value.acquisition_lock_timeout_ms = chance.i32();
-        }
+        value.acquisition_lock_timeout_ms = chance.i32();
         value.responses = chance.array(|chance| ShareFetchableTopicResponse::draw(chance, version));
         value.node_endpoints = chance.array(|chance| NodeEndpoint::draw(chance, version));
         let _ = (&chance, version);

@@ -14,7 +14,6 @@ const ROUNDS: u64 = 6;
 
 const DROPPED: &str =
     "Kafka 4.0 removed it, and so did that crate; Highwater supports the lowest versions of Kafka 3.9";
-const EARLY: &str = "the early access version of share groups, removed when they became stable";
 const NEW: &str = "newer than the schemas of that crate";
 
 /// What the other crate lacks of Kafka's keys: key, version, whether it lacks the response too, and why. There are no
@@ -42,11 +41,7 @@ const MISSING_THERE: &[(ApiKey, i16, bool, &str)] = &[
     (ApiKey::DescribeLogDirs, 0, true, DROPPED),
     (ApiKey::DescribeLogDirs, 5, true, NEW),
     (ApiKey::DeleteGroups, 3, true, NEW),
-    (ApiKey::ShareGroupHeartbeat, 0, true, EARLY),
-    (ApiKey::ShareGroupDescribe, 0, true, EARLY),
-    (ApiKey::ShareFetch, 0, true, EARLY),
     (ApiKey::ShareFetch, 2, true, NEW),
-    (ApiKey::ShareAcknowledge, 0, true, EARLY),
     (ApiKey::ShareAcknowledge, 2, true, NEW),
     (ApiKey::DescribeShareGroupOffsets, 1, true, NEW),
 ];

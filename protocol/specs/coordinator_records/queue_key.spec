@@ -1,0 +1,4 @@
+record QueueKey key=1000 key versions=0-0 flexible=none
+  group_id string 0
+  topic_id uuid 0
+  partition i32 0
