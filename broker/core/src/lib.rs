@@ -11,6 +11,7 @@ pub mod config;
 pub mod controller;
 pub mod data;
 pub mod effect;
+pub mod filter;
 pub mod group;
 pub mod machine;
 #[cfg(feature = "planted")]

@@ -220,8 +220,5 @@ pub(crate) const TAIL_PATIENCE: Duration = Duration::from_secs(1);
 /// Searches of a node, and the bytes of matches that wait in one of them for those of other partitions.
 pub(crate) const SEARCHES: usize = 16;
 pub(crate) const SEARCH_MATCH_BYTES: usize = 8 << 20;
-/// Conditions of one read, search or tail, and the names in the path of a `where`.
-pub(crate) const FILTERS: usize = 16;
-pub(crate) const FILTER_PATH_NAMES: usize = 64;
 
 const _: () = assert!(READ_BYTES >= SENDFILE_BYTES, "a read must hold at least what is not worth a sendfile");

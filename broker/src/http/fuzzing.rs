@@ -4,6 +4,7 @@ use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue};
 use bytes::Bytes;
 use highwater_common::position::Position;
+use highwater_core::filter::Comparison;
 use highwater_protocol::records::record::Record;
 
 use super::body::{encoding, inflate};
@@ -11,9 +12,8 @@ use super::error::HttpError;
 use super::extract::{Charset, Query};
 use super::login::Secret;
 use super::records::body_type::BodyType;
-use super::records::comparison::Comparison;
 use super::records::cursor::Cursor;
-use super::records::filter::Filter;
+use super::records::filter;
 use super::records::format;
 use super::records::produce::PARSER;
 
@@ -24,7 +24,7 @@ pub fn query(text: &str, record: &Record) -> bool {
         format::of(&query)?;
         query.parse::<Position>("from")?;
         query.parse::<Cursor>("cursor")?;
-        Ok::<_, HttpError>(Filter::of(&query)?.matches(record))
+        Ok::<_, HttpError>(filter::of(&query)?.matches(record))
     };
     parse().is_ok()
 }

@@ -4,7 +4,6 @@
 //! one, and checks rights and quotas itself.
 
 pub(super) mod body_type;
-pub(super) mod comparison;
 pub(super) mod cursor;
 pub(super) mod filter;
 pub(super) mod format;

@@ -9,10 +9,11 @@ use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use highwater_common::position::Position;
+use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::Instant;
 
-use super::filter::{self, Filter};
+use super::filter;
 use super::format;
 use super::reader::{self, Located, Reader, TopicPartition};
 use super::scan::{Direction, Scan};
@@ -38,7 +39,7 @@ pub(super) async fn records(
     let (format, from) = (format::of(&query)?, query.parse("from")?.unwrap_or(Position::Earliest));
     let max = query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX);
     let deadline = Instant::now() + Duration::from_millis(query.within("wait_ms", 0..=HTTP_READ_WAIT_MS)?.unwrap_or(0));
-    let filter = Arc::new(Filter::of(&query)?);
+    let filter = Arc::new(filter::of(&query)?);
     let reader = Reader::new(caller, &query).await?;
     let partition = find_partition(&reader, &topic, &partition)?;
     let located = reader.locate(std::slice::from_ref(&partition), from, HTTP_LEADER_WAIT).await.remove(0);

@@ -3,12 +3,12 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
+use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::records::batch::{Batch, RecordsError};
 use highwater_protocol::records::compression::decompress;
 use highwater_protocol::records::record::{Record, records};
 
-use super::filter::Filter;
 use super::reader::{Chunk, TopicPartition};
 use crate::base::limits::{HTTP_BATCH_HEADERS, HTTP_INFLATED_BYTES};
 use crate::http::error::HttpError;

@@ -12,11 +12,12 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use highwater_common::json::http::Format;
 use highwater_common::position::Position;
+use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
 use serde_json::{Value, json};
 
 use super::cursor::Cursor;
-use super::filter::{self, Filter};
+use super::filter;
 use super::format;
 use super::reader::{self, Chunk, Located, Reader, TopicPartition};
 use super::scan::{Direction, Scan};
@@ -62,7 +63,7 @@ pub(super) async fn search(
         records: Arc::clone(&port.records),
         reader,
         direction,
-        filter: Filter::of(&query)?,
+        filter: filter::of(&query)?,
         format: format::of(&query)?,
         max: query.within("max", 1..=HTTP_RECORDS)?.unwrap_or(DEFAULT_MAX),
         partitions: Vec::new(),

@@ -18,12 +18,13 @@ use futures_util::{FutureExt, StreamExt};
 use highwater_common::json::http::Format;
 use highwater_common::position::Position;
 use highwater_core::controller::image::{Image, Topic};
+use highwater_core::filter::Filter;
 use highwater_protocol::error_code::ErrorCode;
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::cursor::Cursor;
-use super::filter::{self, Filter};
+use super::filter;
 use super::format;
 use super::reader::{self, Chunk, Located, Reader, TopicPartition, may_pass};
 use super::scan::{Direction, Scan};
@@ -61,7 +62,7 @@ pub(super) async fn tail(
     let names = query.all("topic").flat_map(|list| list.split(',')).map(str::trim).filter(|name| !name.is_empty());
     let topics = names.collect::<BTreeSet<_>>().into_iter().map(|name| reader.topic(name));
     let topics = topics.collect::<Result<Vec<_>, _>>()?;
-    let (filter, format) = (Arc::new(Filter::of(&query)?), format::of(&query)?);
+    let (filter, format) = (Arc::new(filter::of(&query)?), format::of(&query)?);
     let (partitions, now) = (partitions(&topics, &query, &headers)?, Instant::now());
     let mut tail = Tail {
         records: Arc::clone(&port.records),

@@ -8,8 +8,8 @@ use std::str::FromStr;
 use serde::de::{Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use crate::base::limits::FILTER_PATH_NAMES;
-
+/// Most names in a path.
+const PATH_NAMES: usize = 64;
 /// Each operator, with the outcomes that fulfil it. `None` is that of values of different types. Longer ones come first.
 const OPERATORS: [(&str, &[Option<Ordering>]); 7] = [
     ("==", &[Some(Ordering::Equal)]),
@@ -23,7 +23,7 @@ const OPERATORS: [(&str, &[Option<Ordering>]); 7] = [
 const OPERATOR_SIGNS: [char; 4] = ['=', '!', '<', '>'];
 
 /// A field, an operator and a literal.
-pub(in crate::http) struct Comparison {
+pub struct Comparison {
     path: String,
     accepts: &'static [Option<Ordering>],
     literal: Literal,
@@ -48,8 +48,8 @@ impl FromStr for Comparison {
         if path.is_empty() || literal.is_empty() || literal.starts_with(OPERATOR_SIGNS) {
             return Err(FORM);
         }
-        const _: () = assert!(FILTER_PATH_NAMES == 64, "the message names the limit");
-        if path.split('.').count() > FILTER_PATH_NAMES {
+        const _: () = assert!(PATH_NAMES == 64, "the message names the limit");
+        if path.split('.').count() > PATH_NAMES {
             return Err("a path has 64 names at most");
         }
         let literal = Literal::parse(literal, operator.starts_with(['<', '>']))?;
@@ -77,7 +77,7 @@ impl Literal {
 
 impl Comparison {
     /// Whether a value is JSON, has the field, and the comparison holds.
-    pub(in crate::http) fn matches(&self, value: &[u8]) -> bool {
+    pub fn matches(&self, value: &[u8]) -> bool {
         let json = str::from_utf8(value).unwrap_or_default().trim_start_matches('\u{feff}');
         let Some(field) = find(json, &self.path) else { return false };
         let text = field.starts_with('"').then(|| serde_json::from_str::<String>(field).ok()).flatten();
