@@ -7,6 +7,7 @@ use prost::{Message, Oneof};
 
 use super::image::ResourceType;
 use super::operations::{Move, NodeEntry};
+use super::subscriptions::SubscriptionChange;
 
 /// Changes that take effect together.
 #[derive(Clone, PartialEq, Message)]
@@ -20,7 +21,7 @@ pub(super) struct Command {
 pub(super) struct Change {
     #[prost(
         oneof = "Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27"
     )]
     pub(super) kind: Option<Kind>,
 }
@@ -85,6 +86,11 @@ pub(super) enum Kind {
     MoveEnded(Move),
     #[prost(bool, tag = "25")]
     WantsBalance(bool),
+    /// A new or changed subscription. This and all below need `highwater.version` 6.
+    #[prost(message, tag = "26")]
+    Subscription(Box<SubscriptionChange>),
+    #[prost(string, tag = "27")]
+    SubscriptionDeleted(String),
 }
 
 #[derive(Clone, PartialEq, Message)]

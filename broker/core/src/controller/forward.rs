@@ -22,6 +22,7 @@ use super::operations::Operation;
 use super::registration::Registration;
 use super::security::ClusterSecret;
 use super::security::credentials::{Credential, CredentialEdit};
+use super::subscriptions::{DeletedSubscription, Subscription, SubscriptionChange};
 use super::{Reply, Request};
 use crate::config::Settings;
 
@@ -43,7 +44,7 @@ pub enum ForwardError {
 struct ForwardedRequest {
     #[prost(
         oneof = "RequestKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26"
     )]
     kind: Option<RequestKind>,
 }
@@ -98,6 +99,10 @@ enum RequestKind {
     Operate(ForwardedOperation),
     #[prost(message, tag = "24")]
     RecoverEmpty(PartitionReplica),
+    #[prost(message, tag = "25")]
+    PutSubscription(Box<SubscriptionChange>),
+    #[prost(message, tag = "26")]
+    DeleteSubscription(DeletedSubscription),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -316,6 +321,10 @@ pub fn encode(request: &Request) -> Vec<u8> {
         }
         Request::AlterQuotas(request) => RequestKind::AlterQuotas(written(request)),
         Request::CreateSecret(secret) => RequestKind::CreateSecret(secret.as_change()),
+        Request::PutSubscription(subscription) => RequestKind::PutSubscription(Box::new(subscription.as_change())),
+        Request::DeleteSubscription { name, id } => {
+            RequestKind::DeleteSubscription(DeletedSubscription { name: name.clone(), id: id.as_bytes().to_vec() })
+        }
         Request::Operate(operation) => RequestKind::Operate(ForwardedOperation { operation: Some(operation.clone()) }),
     };
     ForwardedRequest { kind: Some(kind) }.encode_to_vec()
@@ -396,6 +405,10 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
         }
         RequestKind::AlterQuotas(bytes) => Request::AlterQuotas(read(&bytes)?),
         RequestKind::Operate(forwarded) => Request::Operate(forwarded.operation.ok_or(ForwardError::Unknown)?),
+        RequestKind::PutSubscription(change) => Request::PutSubscription(Box::new(Subscription::from_change(*change))),
+        RequestKind::DeleteSubscription(DeletedSubscription { name, id }) => {
+            Request::DeleteSubscription { name, id: uuid_of(&id) }
+        }
         RequestKind::CreateSecret(change) => {
             Request::CreateSecret(ClusterSecret::from_change(&change).ok_or(ForwardError::Unknown)?)
         }
@@ -625,6 +638,7 @@ mod tests {
             Request::CreateSecret(ClusterSecret([7; SECRET_BYTES])),
             Request::Operate(Operation::Drain(node(chance))),
             Request::Operate(Operation::Cancel(())),
+            Request::DeleteSubscription { name: "billing".to_owned(), id: uuid(chance) },
         ]
     }
 

@@ -442,6 +442,11 @@ impl Image {
                 | Kind::MoveEnded(_)
                 | Kind::WantsBalance(_)),
             ) => Arc::make_mut(&mut self.operations).fold(change),
+            Some(Kind::Subscription(change)) => {
+                let subscription = Subscription::from_change(*change);
+                self.subscriptions.insert(subscription.name.clone(), Arc::new(subscription));
+            }
+            Some(Kind::SubscriptionDeleted(name)) => self.subscriptions.remove(&name),
             Some(security) => Arc::make_mut(&mut self.security).fold(security),
             None => {}
         }
@@ -476,6 +481,7 @@ impl Image {
         changes.push(Kind::FeaturesEpoch(self.features_epoch).into());
         changes.extend(self.security.as_changes());
         changes.extend(self.operations.as_changes());
+        changes.extend(self.subscriptions().map(|stored| Kind::Subscription(Box::new(stored.as_change())).into()));
         changes
     }
 

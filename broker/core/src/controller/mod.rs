@@ -52,6 +52,7 @@ use self::placement::Placement;
 use self::registration::Registration;
 use self::security::ClusterSecret;
 use self::security::credentials::CredentialEdit;
+use self::subscriptions::Subscription;
 use crate::config::Settings;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 
@@ -174,6 +175,15 @@ pub enum Request {
     CreateSecret(ClusterSecret),
     /// Add, drain or remove a node, or move replicas as planned.
     Operate(Operation),
+    /// Store a new subscription, or the next revision of one.
+    PutSubscription(Box<Subscription>),
+    /// Delete a subscription.
+    DeleteSubscription {
+        /// Its name.
+        name: String,
+        /// Its id.
+        id: Uuid,
+    },
 }
 
 /// The controller's answer.
@@ -291,6 +301,8 @@ impl Machine for ControllerMachine {
                 Ok(changes) => (changes, Reply::Accepted),
                 Err((code, message)) => (Vec::new(), Reply::Rejected { code, message }),
             },
+            Request::PutSubscription(subscription) => subscriptions::put(image, &subscription),
+            Request::DeleteSubscription { name, id } => subscriptions::delete(image, &name, id),
             Request::AllocateProducerIds => {
                 let first = image.next_producer_id;
                 (vec![Change::next_producer_id(first + PRODUCER_ID_BLOCK)], Reply::ProducerIds(first))

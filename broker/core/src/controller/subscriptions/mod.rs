@@ -1,16 +1,168 @@
 //! Push subscriptions, as the controller keeps them.
+//!
+//! The node that a client asks makes the next revision of a subscription, because only it can check rights, resolve the
+//! start and draw a secret. The controller stores that revision if it follows the one that it has. So what was checked is
+//! what is stored, and a repeated request changes nothing.
 
+mod edit;
+mod endpoint;
+mod settings;
+mod stored;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::IpAddr;
+
+use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
+pub use self::edit::{Edit, Edited};
+pub use self::endpoint::{SECRET_BYTES, SigningKey, without_query};
+pub use self::settings::{
+    DeliverySettings, Exhausted, Order, PayloadFormat, Retry, SettingValue, is_public_setting, START, URL,
+};
+pub(super) use self::stored::{DeletedSubscription, SubscriptionChange};
+use super::change::{Change, Kind};
+use super::image::Image;
+use super::topics::check_topic_name;
+use super::{Rejection, Reply, error_fields};
+use crate::config::Settings;
+
+/// Most subscriptions of a cluster.
+pub const SUBSCRIPTIONS: usize = 1000;
+/// The error for a revision that does not follow the stored one. The node makes another from its newer image.
+pub const CONFLICT: ErrorCode = ErrorCode::InvalidUpdateVersion;
+
 /// A push subscription. Its name is also the id of its share group.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Subscription {
     /// The name.
     pub name: String,
     /// A subscription that is created again gets a new id.
     pub id: Uuid,
+    /// Is 1 at creation, and rises by one with each change.
+    pub revision: u64,
     /// Whether delivery is paused. Only then may its group be reset.
     pub is_paused: bool,
     /// The names of its topics, which need not exist.
     pub topics: Vec<String>,
+    /// Who last changed its settings.
+    pub owner: Owner,
+    /// Where the queues begin, by topic id and partition. All others begin at 0.
+    pub starts: BTreeMap<Uuid, Vec<i64>>,
+    /// The settings, or why this release cannot use them.
+    pub settings: Result<DeliverySettings, String>,
+    /// The settings as they were given, secrets included.
+    given: Settings,
+    /// The secret before the current one, and until when it signs too, in ms since 1970.
+    replaced_secret: Option<(String, i64)>,
+}
+
+/// The client whose rights and quotas a subscription has.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Owner {
+    /// As in `User:billing`.
+    pub principal: String,
+    /// The address of its request.
+    pub address: IpAddr,
+    /// Whether it had the certificate of a node, which may do everything.
+    pub is_administrator: bool,
+}
+
+/// Leaves out the settings, some of which are secret.
+impl fmt::Debug for Subscription {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = to.debug_struct("Subscription");
+        fields.field("name", &self.name).field("id", &self.id).field("revision", &self.revision);
+        fields.field("is_paused", &self.is_paused).field("topics", &self.topics).finish_non_exhaustive()
+    }
+}
+
+impl Subscription {
+    /// Returns the offset at which a queue begins that does not exist yet.
+    pub fn start(&self, topic_id: Uuid, partition: i32) -> i64 {
+        let offsets = self.starts.get(&topic_id).zip(usize::try_from(partition).ok());
+        offsets.and_then(|(offsets, partition)| offsets.get(partition)).copied().unwrap_or(0)
+    }
+
+    /// Returns the key of the replaced secret, and until when it signs too, in ms since 1970.
+    pub fn replaced_key(&self) -> Option<(SigningKey, i64)> {
+        let (secret, until_ms) = self.replaced_secret.as_ref()?;
+        Some((SigningKey::parse(secret).ok()?, *until_ms))
+    }
+
+    /// Returns the value in force of a setting that is not secret.
+    pub fn setting(&self, name: &str) -> Option<&str> {
+        settings::value_of(&self.given, name).filter(|_| is_public_setting(name))
+    }
+
+    /// Returns all settings in force, without the values of secret ones.
+    pub fn describe(&self) -> Vec<SettingValue> {
+        settings::describe(&self.given)
+    }
+}
+
+/// Checks that all nodes know subscriptions.
+pub fn check_level(image: &Image) -> Result<(), (ErrorCode, String)> {
+    if image.share_version() >= 1 {
+        return Ok(());
+    }
+    let message = "subscriptions need highwater.version 6 and share.version 1: upgrade all nodes, then run \
+                   `highwater cluster upgrade finish`";
+    Err((ErrorCode::UnsupportedVersion, message.to_owned()))
+}
+
+/// Checks that the controller would store this revision.
+pub fn check(image: &Image, new: &Subscription) -> Result<(), (ErrorCode, String)> {
+    check_level(image)?;
+    check_name(&new.name)?;
+    new.settings.as_ref().map_err(|why| (ErrorCode::InvalidConfig, why.clone()))?;
+
+    match image.subscription(&new.name) {
+        Some(old) if old == new => Ok(()),
+        Some(old) if old.id == new.id && old.revision.checked_add(1) == Some(new.revision) => Ok(()),
+        Some(old) if old.id != new.id && new.revision == 1 => Err(exists(&new.name)),
+        Some(_) => Err((CONFLICT, format!("subscription {} was changed at the same time: try again", new.name))),
+        None if new.revision > 1 => Err(not_found(&new.name)),
+        None if image.subscriptions().count() >= SUBSCRIPTIONS => {
+            let message = format!("the cluster has {SUBSCRIPTIONS} subscriptions, which is the limit: delete one first");
+            Err((ErrorCode::PolicyViolation, message))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Returns the error for a name that no subscription has.
+pub fn not_found(name: &str) -> (ErrorCode, String) {
+    (ErrorCode::ResourceNotFound, format!("subscription {name:.255} does not exist: see `highwater subscription list`"))
+}
+
+fn exists(name: &str) -> Rejection {
+    (ErrorCode::DuplicateResource, format!("subscription {name} exists already: alter it, or choose another name"))
+}
+
+/// A name goes into URLs, metrics and commands, like that of a topic.
+fn check_name(name: &str) -> Result<(), Rejection> {
+    check_topic_name(name).map_err(|_| {
+        let message = format!("{name:.255} is no name for a subscription: use 1 to 249 letters, digits, '.', '_' and '-'");
+        (ErrorCode::InvalidRequest, message)
+    })
+}
+
+/// Stores a new subscription, or the next revision of one.
+pub(super) fn put(image: &Image, new: &Subscription) -> (Vec<Change>, Reply) {
+    match check(image, new) {
+        Ok(()) if image.subscription(&new.name) == Some(new) => (Vec::new(), Reply::Accepted),
+        Ok(()) => (vec![Kind::Subscription(Box::new(new.as_change())).into()], Reply::Accepted),
+        Err(rejection) => {
+            let code = rejection.0;
+            (Vec::new(), Reply::Rejected { code, message: error_fields(rejection).1.unwrap_or_default() })
+        }
+    }
+}
+
+/// Deletes a subscription, unless it is gone. A later one of the same name stays.
+pub(super) fn delete(image: &Image, name: &str, id: Uuid) -> (Vec<Change>, Reply) {
+    let deleted = image.subscription(name).filter(|subscription| subscription.id == id);
+    (deleted.map(|_| Kind::SubscriptionDeleted(name.to_owned()).into()).into_iter().collect(), Reply::Accepted)
 }

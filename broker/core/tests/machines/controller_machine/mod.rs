@@ -10,6 +10,7 @@ mod parse;
 mod print;
 mod properties;
 mod security;
+mod subscriptions;
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -334,6 +335,7 @@ impl Script for TestController {
             }
             other => operations::run(self, command)
                 .or_else(|| security::run(self, command, &parts))
+                .or_else(|| subscriptions::run(self, command, &parts))
                 .unwrap_or_else(|| panic!("no command {other}")),
         }
     }

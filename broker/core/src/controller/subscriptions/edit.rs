@@ -1,0 +1,133 @@
+//! Makes the next revision of a subscription from what a client asks for.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_subscriptions_request::AlteredSetting;
+use highwater_protocol::subscription::NEW_SECRET;
+use uuid::Uuid;
+
+use super::endpoint::{SECRET_BYTES, secret_of};
+use super::settings::{DeliverySettings, HEADERS, SECRET, START, URL, normalized, topics_of, value_of};
+use super::{Owner, Subscription, check_name, exists};
+use crate::config::Settings;
+use crate::controller::image::Image;
+
+/// How long a replaced secret still signs requests.
+const ROTATION_MS: i64 = 24 * 60 * 60 * 1000;
+/// Most settings in one request: enough to replace all that a subscription can have.
+const REQUEST_SETTINGS: usize = 200;
+
+/// A client's changes of settings.
+pub struct Edit<'a> {
+    /// The settings. One without a value gets its default.
+    pub settings: &'a [AlteredSetting],
+    /// The client.
+    pub owner: Owner,
+    /// Random bytes, in case that a new secret is needed.
+    pub key: [u8; SECRET_BYTES],
+    /// The time, in ms since 1970.
+    pub now_ms: i64,
+}
+
+/// A revision that is not stored yet. The starts of its new topics are still missing.
+pub struct Edited {
+    /// The subscription. It equals the stored one if nothing has changed.
+    pub subscription: Subscription,
+    /// The secret, if it is a new one that the client does not know.
+    pub secret: Option<String>,
+    /// The names of the settings whose values have changed.
+    pub changed: Vec<String>,
+}
+
+impl Edit<'_> {
+    /// Returns a new subscription.
+    pub fn create(&self, image: &Image, name: &str, id: Uuid) -> Result<Edited, (ErrorCode, String)> {
+        check_name(name)?;
+        if image.subscription(name).is_some() {
+            return Err(exists(name));
+        }
+        let (given, secret) = self.applied_to(&Settings::new()).map_err(invalid)?;
+        let changed = given.keys().cloned().collect();
+        let subscription = Subscription {
+            name: name.to_owned(),
+            id,
+            revision: 1,
+            is_paused: false,
+            topics: topics_of(&given),
+            owner: self.owner.clone(),
+            starts: BTreeMap::new(),
+            settings: Ok(DeliverySettings::parse(&given).map_err(invalid)?),
+            given,
+            replaced_secret: None,
+        };
+        Ok(Edited { subscription, secret, changed })
+    }
+
+    /// Returns the next revision of a subscription.
+    pub fn alter(&self, image: &Image, old: &Subscription) -> Result<Edited, (ErrorCode, String)> {
+        let (given, secret) = self.applied_to(&old.given).map_err(invalid)?;
+        let names: BTreeSet<&String> = given.keys().chain(old.given.keys()).collect();
+        let is_changed = |name: &&String| value_of(&given, name) != value_of(&old.given, name);
+        let changed: Vec<String> = names.into_iter().filter(is_changed).cloned().collect();
+        if changed.iter().any(|name| name == START) {
+            let advice = format!("`highwater subscription replay {} --from` moves a subscription", old.name);
+            return Err(invalid(format!("start cannot be changed: {advice}")));
+        }
+
+        let mut new = old.clone();
+        new.settings = Ok(DeliverySettings::parse(&given).map_err(invalid)?);
+        new.topics = topics_of(&given);
+        new.starts.retain(|id, _| image.topic_by_id(*id).is_some_and(|topic| new.topics.contains(&topic.name)));
+        if changed.iter().any(|name| name == SECRET) {
+            let until_ms = self.now_ms.saturating_add(ROTATION_MS);
+            new.replaced_secret = old.given.get(SECRET).map(|secret| (secret.clone(), until_ms));
+        }
+        new.given = given;
+        new.owner = self.owner.clone();
+        new.revision += u64::from(new != *old);
+        Ok(Edited { subscription: new, secret, changed })
+    }
+
+    /// Returns the settings after the changes, and the secret if it had to be made.
+    fn applied_to(&self, old: &Settings) -> Result<(Settings, Option<String>), String> {
+        if self.settings.len() > REQUEST_SETTINGS {
+            return Err(format!("the request has {} settings, and the limit is {REQUEST_SETTINGS}", self.settings.len()));
+        }
+        let mut changes = BTreeMap::new();
+        for setting in self.settings {
+            let (name, value) = normalized(&setting.name, setting.value.as_deref())?;
+            if changes.insert(name.clone(), value).is_some() {
+                return Err(format!("{name} is named twice: name it once"));
+            }
+        }
+
+        let mut given = old.clone();
+        // Headers are credentials for one endpoint. Whoever may alter the subscription must not get them sent elsewhere.
+        if changes.get(URL).is_some_and(|url| url.as_ref() != old.get(URL)) {
+            given.retain(|name, _| !name.starts_with(HEADERS));
+        }
+        for (name, value) in changes {
+            match value {
+                Some(value) => given.insert(name, value),
+                None => given.remove(&name),
+            };
+        }
+
+        let needs_secret = given.get(SECRET).is_none_or(|secret| secret.eq_ignore_ascii_case(NEW_SECRET));
+        let secret = needs_secret.then(|| secret_of(&self.key));
+        given.extend(secret.clone().map(|secret| (SECRET.to_owned(), secret)));
+        Ok((given, secret))
+    }
+}
+
+impl Subscription {
+    /// Returns the revision that is paused or not. The owner stays, because nothing else changes.
+    pub fn with_paused(&self, is_paused: bool) -> Self {
+        Self { is_paused, revision: self.revision + u64::from(is_paused != self.is_paused), ..self.clone() }
+    }
+}
+
+fn invalid(message: String) -> (ErrorCode, String) {
+    (ErrorCode::InvalidConfig, message)
+}

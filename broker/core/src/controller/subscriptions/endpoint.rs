@@ -1,0 +1,102 @@
+//! The URL, the headers and the secret of a subscription. No error here repeats what may be secret.
+
+use std::fmt;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use http::{HeaderName, HeaderValue, Uri};
+
+/// Length of the key in a secret that the cluster makes.
+pub const SECRET_BYTES: usize = 32;
+/// What a secret begins with, and the lengths of its key, as in Standard Webhooks.
+const SECRET_PREFIX: &str = "whsec_";
+const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
+
+/// Headers that say where a request goes or where it ends, and those that describe its body.
+const RESERVED_HEADERS: [&str; 12] = [
+    "connection",
+    "content-encoding",
+    "content-length",
+    "content-type",
+    "expect",
+    "host",
+    "keep-alive",
+    "proxy-connection",
+    "te",
+    "trailer",
+    "transfer-encoding",
+    "upgrade",
+];
+/// What the names of the node's own headers begin with.
+const RESERVED_PREFIXES: [&str; 3] = ["ce-", "highwater-", "webhook-"];
+
+/// The key for the signatures of requests.
+#[derive(Clone, PartialEq, Eq)]
+pub struct SigningKey(pub Vec<u8>);
+
+impl fmt::Debug for SigningKey {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.write_str("(secret)")
+    }
+}
+
+impl SigningKey {
+    pub(super) fn parse(secret: &str) -> Result<Self, String> {
+        let key = secret.strip_prefix(SECRET_PREFIX).and_then(|key| STANDARD.decode(key).ok());
+        key.filter(|key| KEY_BYTES.contains(&key.len())).map(Self).ok_or_else(|| {
+            let (fewest, most) = KEY_BYTES.into_inner();
+            format!("secret: write {SECRET_PREFIX} and the base64 of {fewest} to {most} bytes, or `new` to get one")
+        })
+    }
+}
+
+pub(super) fn secret_of(key: &[u8; SECRET_BYTES]) -> String {
+    format!("{SECRET_PREFIX}{}", STANDARD.encode(key))
+}
+
+pub(super) fn parse_url(text: &str) -> Result<Uri, String> {
+    let wrong = |why: &str| format!("url: {why}");
+    let form = || wrong("write http:// or https://, a host and a path, as in https://billing.example/orders");
+    if text.contains('#') {
+        return Err(wrong("a fragment is never sent: remove it, or write %23 for the #"));
+    }
+    if !text.is_ascii() {
+        return Err(wrong("write the host in Punycode, and percent-encode the rest"));
+    }
+
+    let url: Uri = text.parse().map_err(|_| form())?;
+    let authority = url.authority().filter(|_| matches!(url.scheme_str(), Some("http" | "https"))).ok_or_else(form)?;
+    if authority.as_str().contains('@') {
+        return Err(wrong("it must not have a user or a password: set headers.authorization instead"));
+    }
+    if authority.host().is_empty() {
+        return Err(form());
+    }
+    // `Uri` takes a port that is no number for a missing one.
+    if authority.as_str() != authority.host() && authority.port_u16().is_none_or(|port| port == 0) {
+        return Err(wrong("write a port from 1 to 65535"));
+    }
+    Ok(url)
+}
+
+/// Returns a URL for logs. Its query often holds a key, and a URL that is not valid may hold anything.
+pub fn without_query(url: &str) -> &str {
+    let url = url.trim();
+    match parse_url(url) {
+        Ok(_) => url.split_once('?').map_or(url, |(before, _)| before),
+        Err(_) => "(invalid)",
+    }
+}
+
+pub(super) fn parse_header(name: &str, value: &str) -> Result<(HeaderName, HeaderValue), String> {
+    let Ok(header) = HeaderName::from_bytes(name.as_bytes()) else {
+        return Err("headers: the name of a header has letters, digits and '-', as in headers.x-api-key".to_owned());
+    };
+    if RESERVED_HEADERS.contains(&name) || RESERVED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
+        return Err(format!("headers.{name}: only the node sets this header: remove it"));
+    }
+    let mut value = HeaderValue::from_str(value)
+        .map_err(|_| format!("headers.{name}: the value has a line break or another control character"))?;
+    value.set_sensitive(true);
+    Ok((header, value))
+}

@@ -1,0 +1,384 @@
+//! The settings of a subscription: their names, defaults and limits. Nothing else parses them.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use http::{HeaderName, HeaderValue, Uri};
+
+use super::endpoint::{SigningKey, parse_header, parse_url};
+use crate::config::Settings;
+use crate::controller::topics::{check_topic_name, is_internal};
+use crate::filter::{CONDITIONS, Filter, KINDS};
+
+/// The setting with the endpoint.
+pub const URL: &str = "url";
+/// The setting that says where new topics of a subscription begin.
+pub const START: &str = "start";
+pub(super) const TOPICS: &str = "topics";
+pub(super) const SECRET: &str = "secret";
+/// What the settings for fixed headers begin with.
+pub(super) const HEADERS: &str = "headers.";
+const FILTER: &str = "filter.";
+const MAX_RECORDS: &str = "batch.max_records";
+const DEAD_LETTER: &str = "dead_letter";
+const EXHAUSTED: &str = "exhausted";
+const FORMAT: &str = "format";
+
+const MAX_TOPICS: usize = 100;
+const MAX_HEADERS: usize = 32;
+/// Length limits of a setting's name, of a value other than the topics, and of all settings together.
+const NAME_BYTES: usize = 128;
+const VALUE_BYTES: usize = 8192;
+const TOTAL_BYTES: usize = 32_000;
+const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+/// The sizes that a subscription's window may have. A save holds all its unfinished records.
+const WINDOWS: RangeInclusive<usize> = 2000..=4000;
+
+/// The settings with a fixed name, and their defaults.
+const DEFAULTS: [(&str, Option<&str>); 19] = [
+    (TOPICS, None),
+    (URL, None),
+    (START, Some("latest")),
+    ("isolation", Some("read_committed")),
+    (MAX_RECORDS, Some("100")),
+    ("batch.max_bytes", Some("1048576")),
+    ("batch.window_ms", Some("0")),
+    ("order", Some("key")),
+    ("lanes", Some("8")),
+    ("timeout_ms", Some("30000")),
+    ("retry.max", Some("10")),
+    ("retry.min_ms", Some("1000")),
+    ("retry.max_ms", Some("600000")),
+    ("max_age_ms", None),
+    (EXHAUSTED, Some("block")),
+    (DEAD_LETTER, None),
+    ("partial", Some("false")),
+    (FORMAT, Some("json")),
+    (SECRET, None),
+];
+/// The settings whose values are words in any letter case.
+const WORDS: [&str; 5] = ["isolation", "order", EXHAUSTED, "partial", FORMAT];
+
+/// How a subscription delivers its records.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DeliverySettings {
+    /// The endpoint.
+    pub url: Uri,
+    /// Whether records of aborted transactions are left out, and those of open ones held back.
+    pub reads_committed: bool,
+    /// Most records in a request.
+    pub max_records: usize,
+    /// Most bytes in the body of a request with more than one record.
+    pub max_bytes: usize,
+    /// How long a record waits for others that fill its batch.
+    pub window_ms: i64,
+    /// Which records must not overtake each other.
+    pub order: Order,
+    /// Most requests at a time for one partition.
+    pub lanes: usize,
+    /// Time limit of a request.
+    pub timeout_ms: i64,
+    /// How failed records are tried again.
+    pub retry: Retry,
+    /// The age at which a record is given up.
+    pub max_age_ms: Option<i64>,
+    /// What happens to a record without attempts left.
+    pub exhausted: Exhausted,
+    /// The topic for dead letters.
+    pub dead_letter: Option<String>,
+    /// Whether an answer names the records that failed.
+    pub is_partial: bool,
+    /// What a request looks like.
+    pub format: PayloadFormat,
+    /// The key for signatures.
+    pub key: SigningKey,
+    /// Fixed headers.
+    pub headers: Vec<(HeaderName, HeaderValue)>,
+    /// The kind and the text of each condition.
+    conditions: Vec<(&'static str, String)>,
+}
+
+/// Which records must not overtake each other.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Order {
+    /// Those with the same key.
+    Key,
+    /// All of a partition.
+    Partition,
+    /// None.
+    None,
+}
+
+/// How failed records are tried again.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Retry {
+    /// Most attempts after the first. `None` for no limit.
+    pub max: Option<u32>,
+    /// The back-off after the first failure. It doubles with each further one.
+    pub min_ms: i64,
+    /// The longest back-off.
+    pub max_ms: i64,
+}
+
+/// What happens to a record without attempts left.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Exhausted {
+    /// It becomes a dead letter.
+    DeadLetter,
+    /// It is tried again after each longest back-off.
+    Block,
+    /// It is dropped and counted.
+    Drop,
+}
+
+/// What a request looks like.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum PayloadFormat {
+    /// A batch of records as JSON.
+    Json,
+    /// One record, in the binary mode of CloudEvents.
+    CloudEvents,
+}
+
+/// A setting, as users may see it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SettingValue {
+    /// Its name.
+    pub name: String,
+    /// The value in force, unless there is none or it is secret.
+    pub value: Option<String>,
+    /// Whether nobody has set it.
+    pub is_default: bool,
+    /// Whether it can be replaced but never read.
+    pub is_secret: bool,
+}
+
+impl DeliverySettings {
+    pub(super) fn parse(given: &Settings) -> Result<Self, String> {
+        check_sizes(given)?;
+        let topics = topics_of(given);
+        check_topics(&topics)?;
+
+        let url = given.get(URL).ok_or("url is missing: name the endpoint, as in https://billing.example/orders")?;
+        let order = word(given, "order", &[("key", Order::Key), ("partition", Order::Partition), ("none", Order::None)])?;
+        let lanes = size(given, "lanes", 1..=64)?;
+        let outcomes = [("dead_letter", Exhausted::DeadLetter), ("block", Exhausted::Block), ("drop", Exhausted::Drop)];
+        let headers = given.iter().filter_map(|(name, value)| Some(parse_header(name.strip_prefix(HEADERS)?, value)));
+        let settings = Self {
+            url: parse_url(url)?,
+            reads_committed: word(given, "isolation", &[("read_committed", true), ("read_uncommitted", false)])?,
+            max_records: size(given, MAX_RECORDS, 1..=2000)?,
+            max_bytes: size(given, "batch.max_bytes", 1..=6 << 20)?,
+            window_ms: number(given, "batch.window_ms", 0..=300_000)?,
+            order,
+            lanes: if order == Order::Partition { 1 } else { lanes },
+            timeout_ms: number(given, "timeout_ms", 1000..=900_000)?,
+            retry: Retry::parse(given)?,
+            max_age_ms: given.get("max_age_ms").map(|_| number(given, "max_age_ms", 1000..=3650 * DAY_MS)).transpose()?,
+            exhausted: word(given, EXHAUSTED, &outcomes)?,
+            dead_letter: given.get(DEAD_LETTER).cloned(),
+            is_partial: word(given, "partial", &[("true", true), ("false", false)])?,
+            format: word(given, FORMAT, &[("json", PayloadFormat::Json), ("cloudevents", PayloadFormat::CloudEvents)])?,
+            key: SigningKey::parse(given.get(SECRET).map_or("", String::as_str))?,
+            headers: headers.collect::<Result<_, _>>()?,
+            conditions: conditions(given)?,
+        };
+
+        settings.check_letters(&topics)?;
+        settings.check_format()?;
+        Ok(settings)
+    }
+
+    /// Returns the filter. Records that do not match it count as done.
+    pub fn filter(&self) -> Filter {
+        let mut filter = Filter::default();
+        for (kind, text) in &self.conditions {
+            filter.add(kind, text).expect("the settings were checked");
+        }
+        filter
+    }
+
+    /// Returns the most unfinished records of a partition: a full batch for each lane, if that fits.
+    pub fn window(&self) -> usize {
+        (self.max_records * self.lanes).clamp(*WINDOWS.start(), *WINDOWS.end())
+    }
+
+    fn check_letters(&self, topics: &[String]) -> Result<(), String> {
+        match (&self.dead_letter, self.exhausted) {
+            (None, Exhausted::DeadLetter) => Err("exhausted=dead_letter: name a topic in dead_letter".to_owned()),
+            (None, _) => Ok(()),
+            (Some(_), Exhausted::Drop) => Err("exhausted=drop writes no dead letters: remove it, or dead_letter".to_owned()),
+            (Some(topic), _) if topics.contains(topic) => {
+                Err(format!("dead_letter={topic}: the subscription would get its own dead letters: name another topic"))
+            }
+            (Some(topic), _) => check_topic(DEAD_LETTER, topic),
+        }
+    }
+
+    fn check_format(&self) -> Result<(), String> {
+        if self.format == PayloadFormat::CloudEvents && (self.is_partial || self.max_records > 1) {
+            return Err(format!("format=cloudevents sends one record in each request: remove partial and {MAX_RECORDS}"));
+        }
+        Ok(())
+    }
+}
+
+impl Retry {
+    fn parse(given: &Settings) -> Result<Self, String> {
+        let max = u32::try_from(number(given, "retry.max", -1..=10_000)?).ok();
+        let (min_ms, max_ms) = (number(given, "retry.min_ms", 1..=DAY_MS)?, number(given, "retry.max_ms", 1..=DAY_MS)?);
+        if min_ms > max_ms {
+            return Err(format!("retry.min_ms={min_ms} is above retry.max_ms={max_ms}: set both"));
+        }
+        Ok(Self { max, min_ms, max_ms })
+    }
+
+    /// Whether a record that has failed so often has no attempts left.
+    pub fn is_exhausted(self, failures: u32) -> bool {
+        self.max.is_some_and(|max| failures > max)
+    }
+
+    /// Returns the back-off after so many failures, without its random part.
+    pub fn backoff_ms(self, failures: u32) -> i64 {
+        self.min_ms.saturating_mul(1 << failures.saturating_sub(1).min(32)).min(self.max_ms)
+    }
+}
+
+/// Whether the value of a setting may be shown. That of an unknown one may be a secret under a misspelt name.
+pub fn is_public_setting(name: &str) -> bool {
+    is_known(name) && name != SECRET && !name.starts_with(HEADERS)
+}
+
+/// Returns a setting in the form in which it is stored. An empty value is none.
+pub(super) fn normalized(name: &str, value: Option<&str>) -> Result<(String, Option<String>), String> {
+    let name = name.trim().to_ascii_lowercase();
+    if name.len() > NAME_BYTES {
+        return Err(format!("the name of a setting has {} bytes, and the limit is {NAME_BYTES}", name.len()));
+    }
+    if !is_known(&name) {
+        return Err(unknown(&name));
+    }
+
+    let value = match value {
+        // The spaces around a key are part of it.
+        Some(value) if name.starts_with(FILTER) => value.to_owned(),
+        Some(value) if name == TOPICS => {
+            let topics: BTreeSet<&str> = value.split(',').map(str::trim).filter(|topic| !topic.is_empty()).collect();
+            Vec::from_iter(topics).join(",")
+        }
+        Some(value) if WORDS.contains(&name.as_str()) => value.trim().to_ascii_lowercase(),
+        Some(value) => value.trim().to_owned(),
+        None => String::new(),
+    };
+    Ok((name, Some(value).filter(|value| !value.is_empty())))
+}
+
+pub(super) fn topics_of(given: &Settings) -> Vec<String> {
+    given.get(TOPICS).into_iter().flat_map(|topics| topics.split(',')).map(str::to_owned).collect()
+}
+
+/// Returns the value in force of a setting.
+pub(super) fn value_of<'a>(given: &'a Settings, name: &str) -> Option<&'a str> {
+    match (given.get(name), name) {
+        (Some(value), _) => Some(value),
+        (None, EXHAUSTED) if given.contains_key(DEAD_LETTER) => Some("dead_letter"),
+        (None, MAX_RECORDS) if value_of(given, FORMAT) == Some("cloudevents") => Some("1"),
+        (None, _) => DEFAULTS.iter().find(|(known, _)| *known == name)?.1,
+    }
+}
+
+pub(super) fn describe(given: &Settings) -> Vec<SettingValue> {
+    let further = given.keys().map(String::as_str).filter(|name| !has_fixed_name(name));
+    let described = |name: &str| SettingValue {
+        name: name.to_owned(),
+        value: value_of(given, name).filter(|_| is_public_setting(name)).map(str::to_owned),
+        is_default: !given.contains_key(name),
+        is_secret: !is_public_setting(name),
+    };
+    DEFAULTS.iter().map(|(name, _)| *name).chain(further).map(described).collect()
+}
+
+fn has_fixed_name(name: &str) -> bool {
+    DEFAULTS.iter().any(|(known, _)| *known == name)
+}
+
+fn is_known(name: &str) -> bool {
+    has_fixed_name(name) || name.starts_with(HEADERS) || filter_kind(name).is_some()
+}
+
+fn unknown(name: &str) -> String {
+    let fixed: Vec<&str> = DEFAULTS.iter().map(|(name, _)| *name).collect();
+    let filters = KINDS.join(", filter.");
+    format!("unknown setting {name}: a subscription has {}, headers.NAME, filter.{filters}", fixed.join(", "))
+}
+
+/// Returns the kind of condition of a setting such as `filter.where` or `filter.where.price`.
+fn filter_kind(name: &str) -> Option<&'static str> {
+    let kind = name.strip_prefix(FILTER)?.split('.').next()?;
+    KINDS.iter().copied().find(|known| *known == kind)
+}
+
+fn conditions(given: &Settings) -> Result<Vec<(&'static str, String)>, String> {
+    let mut conditions = Vec::new();
+    for (name, text) in given {
+        let Some(kind) = filter_kind(name) else { continue };
+        Filter::default().add(kind, text).map_err(|why| format!("{name}={text:.200}: {why}"))?;
+        conditions.push((kind, text.clone()));
+    }
+    if conditions.len() > CONDITIONS {
+        return Err(format!("the subscription has {} filters, and the limit is {CONDITIONS}", conditions.len()));
+    }
+    Ok(conditions)
+}
+
+fn check_sizes(given: &Settings) -> Result<(), String> {
+    if let Some(name) = given.keys().find(|name| !is_known(name)) {
+        return Err(unknown(name));
+    }
+    if let Some((name, value)) = given.iter().find(|(name, value)| *name != TOPICS && value.len() > VALUE_BYTES) {
+        return Err(format!("{name} has {} bytes, and the limit is {VALUE_BYTES}", value.len()));
+    }
+    let headers = given.keys().filter(|name| name.starts_with(HEADERS)).count();
+    if headers > MAX_HEADERS {
+        return Err(format!("the subscription has {headers} headers, and the limit is {MAX_HEADERS}"));
+    }
+    let bytes: usize = given.iter().map(|(name, value)| name.len() + value.len()).sum();
+    if bytes > TOTAL_BYTES {
+        return Err(format!("the settings have {bytes} bytes together, and the limit is {TOTAL_BYTES}"));
+    }
+    Ok(())
+}
+
+fn check_topics(topics: &[String]) -> Result<(), String> {
+    match topics.len() {
+        0 => Err("topics is missing: name at least one topic".to_owned()),
+        1..=MAX_TOPICS => topics.iter().try_for_each(|topic| check_topic(TOPICS, topic)),
+        count => Err(format!("topics has {count} names, and the limit is {MAX_TOPICS}: use several subscriptions")),
+    }
+}
+
+fn check_topic(setting: &str, topic: &str) -> Result<(), String> {
+    check_topic_name(topic).map_err(|(_, why)| format!("{setting}: {why}"))?;
+    if is_internal(topic) {
+        return Err(format!("{setting}: {topic} is an internal topic: name another one"));
+    }
+    Ok(())
+}
+
+fn number(given: &Settings, name: &str, range: RangeInclusive<i64>) -> Result<i64, String> {
+    let text = value_of(given, name).unwrap_or_default();
+    let number = text.parse().ok().filter(|number| range.contains(number));
+    number.ok_or_else(|| format!("{name}={text:.100}: write a whole number from {} to {}", range.start(), range.end()))
+}
+
+fn size(given: &Settings, name: &str, range: RangeInclusive<i64>) -> Result<usize, String> {
+    number(given, name, range).map(|number| usize::try_from(number).expect("the range has only sizes"))
+}
+
+fn word<T: Copy>(given: &Settings, name: &str, words: &[(&str, T)]) -> Result<T, String> {
+    let text = value_of(given, name).unwrap_or_default();
+    words.iter().find(|(word, _)| *word == text).map(|(_, meaning)| *meaning).ok_or_else(|| {
+        let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
+        format!("{name}={text:.100}: write {}", words.join(" or "))
+    })
+}
