@@ -27,6 +27,9 @@ use highwater_protocol::message::leave_group_request::MemberIdentity;
 use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use highwater_protocol::message::metadata_request::MetadataRequestTopic;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use highwater_protocol::message::alter_share_group_offsets_request::{AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic};
+use highwater_protocol::message::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
+use highwater_protocol::message::describe_share_group_offsets_request::{DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic};
 use highwater_protocol::message::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use highwater_protocol::message::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
@@ -332,6 +335,33 @@ fn groups<A: Ask>() -> Vec<Question<A>> {
         question(ApiKey::ConsumerGroupDescribe, &[DESCRIBE_GROUP], |to, at| {
             to.ask(&ConsumerGroupDescribeRequest { group_ids: vec![at.group.clone()], ..Default::default() });
         }),
+        question(ApiKey::ShareGroupHeartbeat, &[READ_GROUP, DESCRIBE_TOPIC], |to, at| {
+            to.ask(&ShareGroupHeartbeatRequest {
+                group_id: at.group.clone(),
+                member_id: "nobody".to_owned(),
+                member_epoch: 5,
+                subscribed_topic_names: Some(vec![at.topic.clone()]),
+                ..Default::default()
+            });
+        }),
+        question(ApiKey::ShareGroupDescribe, &[DESCRIBE_GROUP], |to, at| {
+            to.ask(&ShareGroupDescribeRequest { group_ids: vec![at.group.clone()], ..Default::default() });
+        }),
+        question(ApiKey::DescribeShareGroupOffsets, &[DESCRIBE_GROUP, DESCRIBE_TOPIC], |to, at| {
+            let topics = vec![DescribeShareGroupOffsetsRequestTopic { topic_name: at.topic.clone(), partitions: vec![0] }];
+            let group = DescribeShareGroupOffsetsRequestGroup { group_id: share_group(at), topics: Some(topics) };
+            to.ask(&DescribeShareGroupOffsetsRequest { groups: vec![group] });
+        }),
+        question(ApiKey::AlterShareGroupOffsets, &[READ_GROUP, READ_TOPIC], |to, at| {
+            let partitions = vec![AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset: 0 }];
+            let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name: at.topic.clone(), partitions }];
+            to.ask(&AlterShareGroupOffsetsRequest { group_id: share_group(at), topics });
+        }),
+        // The previous question has created the group.
+        question(ApiKey::DeleteShareGroupOffsets, &[need!(GROUP, Delete Group), READ_TOPIC], |to, at| {
+            let topics = vec![DeleteShareGroupOffsetsRequestTopic { topic_name: at.topic.clone() }];
+            to.ask(&DeleteShareGroupOffsetsRequest { group_id: share_group(at), topics });
+        }),
         question(ApiKey::OffsetDelete, &[need!(GROUP, Delete Group), READ_TOPIC], |to, at| {
             let partitions = vec![OffsetDeleteRequestPartition { partition_index: 0 }];
             let topics = vec![OffsetDeleteRequestTopic { name: at.topic.clone(), partitions }];
@@ -606,6 +636,10 @@ fn committed(at: &Place) -> OffsetFetchRequest {
 }
 
 /// A heartbeat of an unknown member.
+fn share_group(at: &Place) -> String {
+    format!("{}-share", at.group)
+}
+
 fn consumer_heartbeat(at: &Place) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest {
         group_id: at.group.clone(),

@@ -7,7 +7,7 @@ mod access;
 mod api_versions;
 pub(crate) mod cluster;
 mod configs;
-mod groups;
+pub(crate) mod groups;
 pub(crate) mod leaders;
 mod records;
 pub(crate) mod request;

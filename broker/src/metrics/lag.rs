@@ -3,69 +3,40 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
-use highwater_core::controller::image::Image;
-use highwater_core::group::{GroupReport, Reply, ReportedOffset, Request};
-use highwater_node::{Lag, PartitionOffset};
+use highwater_core::group::{GroupReport, Reply, Request};
+use highwater_node::Lag;
 
+use crate::api::groups::lag::{Lags, offset_position, queue_positions};
 use crate::base::actions::Actions;
-use crate::base::limits::LAG_WAIT;
 use crate::base::page::Page;
 use crate::shell::Shell;
 
 /// Offsets and lag of all groups whose coordinators run on this node.
 pub(crate) struct GroupLags {
     reports: Vec<GroupReport>,
-    /// Lag in partitions that have no replica on this node.
-    remote: BTreeMap<PartitionOffset, Lag>,
+    lags: Lags,
 }
 
 impl GroupLags {
     pub(crate) async fn collect(shell: &Arc<Shell>) -> Self {
         let reports = group_reports(shell).await;
-        let offsets: Vec<_> = reports.iter().flat_map(|group| &group.offsets).collect();
-        let elsewhere = fetch_remote_lags(shell, offsets).await;
-        Self { reports, remote: elsewhere }
-    }
-
-    fn lag(&self, shell: &Shell, image: &Image, offset: &ReportedOffset) -> Option<Lag> {
-        let topic = image.topic(&offset.topic)?.id;
-        let here = shell.node.lag(topic, offset.partition, offset.committed);
-        here.or_else(|| self.remote.get(&position(image, offset)?).copied())
+        let offsets = reports.iter().flat_map(|group| &group.offsets).map(offset_position);
+        let queues = reports.iter().flat_map(|group| &group.queues).flat_map(queue_positions);
+        let positions = offsets.chain(queues).collect();
+        let lags = Lags::fetch(shell, positions).await;
+        Self { reports, lags }
     }
 }
 
 /// Returns the lag of each offset, whichever node coordinates its group.
 #[cfg(feature = "console")]
-pub(crate) async fn measure(shell: &Arc<Shell>, offsets: Vec<ReportedOffset>) -> Vec<Option<Lag>> {
-    let lags = GroupLags { reports: Vec::new(), remote: fetch_remote_lags(shell, offsets.iter().collect()).await };
+pub(crate) async fn measure(shell: &Arc<Shell>, offsets: Vec<highwater_core::group::ReportedOffset>) -> Vec<Option<Lag>> {
+    let positions = offsets.iter().map(offset_position).collect();
+    let lags = Lags::fetch(shell, positions).await;
     let (shell, image) = (Arc::clone(shell), shell.image());
     // The age of a record may have to be read from the disk.
-    let measure = move || offsets.iter().map(|offset| lags.lag(&shell, &image, offset)).collect();
+    let measure = move || offsets.iter().map(|offset| lags.of(&shell, &image, offset_position(offset))).collect();
     tokio::task::spawn_blocking(measure).await.unwrap_or_default()
-}
-
-fn position(image: &Image, offset: &ReportedOffset) -> Option<PartitionOffset> {
-    let topic_id = image.topic(&offset.topic)?.id.as_bytes().to_vec();
-    Some(PartitionOffset { topic_id, partition: offset.partition, offset: offset.committed })
-}
-
-/// Asks other nodes for the lag in partitions that have no replica here. Ignores nodes that do not answer in time.
-async fn fetch_remote_lags(shell: &Arc<Shell>, offsets: Vec<&ReportedOffset>) -> BTreeMap<PartitionOffset, Lag> {
-    let image = shell.image();
-    let is_here = |offset: &ReportedOffset| {
-        let topic = image.topic(&offset.topic);
-        let partition = topic.and_then(|topic| shell.node.partition(topic.id, offset.partition));
-        partition.is_some_and(|partition| partition.committed().is_some())
-    };
-    let elsewhere = offsets.into_iter().filter(|offset| !is_here(offset));
-    let mut actions = Actions::default();
-    let replies =
-        shell.node.request_lags(elsewhere.filter_map(|offset| position(&image, offset)).collect(), &mut actions);
-    actions.run(&shell.notifiers);
-    let answers = join_all(replies.into_iter().map(|reply| tokio::time::timeout(LAG_WAIT, reply))).await;
-    let measured = answers.into_iter().flatten().flatten().flat_map(|lags| lags.lags);
-    measured.filter_map(|one| Some((one.position?, Lag { records: one.records, since: one.since }))).collect()
 }
 
 /// Returns the groups of all coordinators on this node that serve.
@@ -115,15 +86,17 @@ pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
     }
     let (mut behind, mut sums) = (Vec::new(), BTreeMap::new());
     for group in reports {
-        for offset in &group.offsets {
-            let labels =
-                format!("consumergroup=\"{}\",topic=\"{}\"", escape_label(&group.id), escape_label(&offset.topic));
-            let lag = groups.lag(shell, &image, offset);
+        let offsets = group.offsets.iter().map(offset_position).map(|at| (at, groups.lags.of(shell, &image, at)));
+        // The start of a queue counts as its committed offset.
+        let queues = group.queues.iter().filter(|queue| queue.start >= 0).map(|queue| {
+            ((queue.topic.as_str(), queue.partition, queue.start), groups.lags.of_queue(shell, &image, queue))
+        });
+        for ((topic, partition, committed), lag) in offsets.chain(queues) {
+            let labels = format!("consumergroup=\"{}\",topic=\"{}\"", escape_label(&group.id), escape_label(topic));
             let sum: &mut (i64, Option<i64>) = sums.entry(labels.clone()).or_insert((0, Some(0)));
-            sum.0 += offset.committed;
+            sum.0 = sum.0.saturating_add(committed);
             sum.1 = sum.1.zip(lag).map(|(sum, lag)| sum + lag.records);
-            let labels = format!("{labels},partition=\"{}\"", offset.partition);
-            behind.push(PartitionLag { labels, committed: offset.committed, lag });
+            behind.push(PartitionLag { labels: format!("{labels},partition=\"{partition}\""), committed, lag });
         }
     }
     let mut each = |name: &str, help: &str, value: &dyn Fn(&PartitionLag) -> Option<String>| {

@@ -16,6 +16,17 @@ pub(super) struct Command {
     pub(super) changes: Vec<Change>,
 }
 
+/// A snapshot: the changes that lead to an image, and its position.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Snapshot {
+    #[prost(message, repeated, tag = "1")]
+    pub(super) changes: Vec<Change>,
+    #[prost(int32, tag = "2")]
+    pub(super) term: i32,
+    #[prost(int64, tag = "3")]
+    pub(super) index: i64,
+}
+
 /// One change.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Change {

@@ -99,8 +99,12 @@ impl Image {
 
     /// Returns the level of `share.version` in force: 0 without queues, 1 with them, 2 with dead letters too.
     pub fn share_version(&self) -> i16 {
-        let has_formats = self.features.get(FORMATS).is_some_and(|level| *level >= QUEUES_LEVEL);
-        self.features.get(SHARE).copied().filter(|_| has_formats).unwrap_or(0)
+        self.features.get(SHARE).copied().filter(|_| self.has_queue_formats()).unwrap_or(0)
+    }
+
+    /// Whether all brokers can store share groups and subscriptions.
+    pub(super) fn has_queue_formats(&self) -> bool {
+        self.features.get(FORMATS).is_some_and(|level| *level >= QUEUES_LEVEL)
     }
 }
 

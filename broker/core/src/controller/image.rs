@@ -155,6 +155,15 @@ impl ReplicaId {
     }
 }
 
+/// The entry of the controller's log that made an image. Of two committed images, the newer one has the greater position.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub struct ImagePosition {
+    /// The entry's term.
+    pub term: i32,
+    /// The entry's index.
+    pub index: i64,
+}
+
 /// The image: the state of the controller, as of one entry.
 ///
 /// Each entry makes a new image. Whatever clients can pile up is in persistent maps, so that it costs only its own size.
@@ -168,6 +177,9 @@ pub struct Image {
     pub features: BTreeMap<String, i16>,
     /// Increases with each change of a feature level.
     pub features_epoch: i64,
+    /// Tells a coordinator whether something that the image lacks was deleted, or is yet to come. It stays 0 below the
+    /// feature level of queues, because the snapshots of older releases do not have it.
+    pub position: ImagePosition,
     pub(super) next_producer_id: i64,
     pub(super) next_replica: u32,
     /// The controller's own Raft group, once a broker has registered.

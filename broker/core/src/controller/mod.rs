@@ -45,8 +45,8 @@ use highwater_protocol::message::{
 use prost::Message;
 use uuid::Uuid;
 
-use self::change::{Change, Command};
-use self::image::{Image, LogEnd, Partition};
+use self::change::{Change, Command, Snapshot};
+use self::image::{Image, ImagePosition, LogEnd, Partition};
 use self::operations::Operation;
 use self::placement::Placement;
 use self::registration::Registration;
@@ -326,12 +326,15 @@ impl Machine for ControllerMachine {
         None
     }
 
-    fn fold(&mut self, _: EntryId, entry: Entry<'_>) -> Option<Arc<Image>> {
+    fn fold(&mut self, at: EntryId, entry: Entry<'_>) -> Option<Arc<Image>> {
         let Entry::Command(bytes) = entry else { return None };
         let command = Command::decode(bytes).expect("our own command decodes once its CRC is checked");
         let image = Arc::make_mut(&mut self.image);
         for change in command.changes {
             image.fold(change);
+        }
+        if image.has_queue_formats() {
+            image.position = ImagePosition { term: at.term.0, index: at.index.0.cast_signed() };
         }
         Some(self.view())
     }
@@ -341,14 +344,16 @@ impl Machine for ControllerMachine {
     }
 
     fn save(&self, out: &mut Vec<u8>) {
-        Command { changes: self.image.as_changes() }.encode(out).expect("writing to a vector cannot fail");
+        let ImagePosition { term, index } = self.image.position;
+        Snapshot { changes: self.image.as_changes(), term, index }.encode(out).expect("writing to a vector cannot fail");
     }
 
     fn load(bytes: &[u8]) -> Result<Self, CorruptSnapshot> {
-        let command = Command::decode(bytes)
+        let Snapshot { changes, term, index } = Snapshot::decode(bytes)
             .map_err(|error| CorruptSnapshot { machine: "controller", reason: error.to_string() })?;
         let mut image = Image::default();
-        for change in command.changes {
+        image.position = ImagePosition { term, index };
+        for change in changes {
             image.fold(change);
         }
         Ok(Self { image: Arc::new(image), ..Self::default() })

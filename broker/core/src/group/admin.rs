@@ -25,6 +25,7 @@ impl GroupMachine {
             Some(Group::Consumer(..)) => {
                 format!("Group {group_id} is a consumer group: use ConsumerGroupDescribe.")
             }
+            Some(Group::Share(_)) => format!("Group {group_id} is a share group: use ShareGroupDescribe."),
             None => format!("Group {group_id} does not exist."),
         };
         DescribedGroup {
@@ -48,14 +49,17 @@ impl GroupMachine {
         }
     }
 
-    pub(super) fn report(&self, image: &Image) -> Vec<GroupReport> {
+    pub(super) fn report(&self, at: &LeaderContext<'_>) -> Vec<GroupReport> {
+        let image = &at.cluster.image;
         let report = |(id, group): (&String, &Group)| GroupReport {
             id: id.clone(),
             members: match group {
                 Group::Classic(group) => group.members().count(),
                 Group::Consumer(group, _) => group.members.len(),
+                Group::Share(group) => group.members.len(),
             },
             offsets: self.offsets.report(id, image),
+            queues: self.report_queues(id, image, at.wall),
         };
         self.groups.iter().map(report).collect()
     }
@@ -68,7 +72,7 @@ impl GroupMachine {
     ) -> OffsetFetchResponseGroup {
         let verdict = match self.groups.get(&request.group_id) {
             Some(Group::Consumer(group, _)) => group.check_fetch(request.member_id.as_deref(), request.member_epoch),
-            Some(Group::Classic(_)) | None => Ok(()),
+            Some(Group::Classic(_) | Group::Share(_)) | None => Ok(()),
         };
         match verdict {
             Ok(()) if requires_stable && self.pending.has_group(&request.group_id) => {
@@ -113,6 +117,7 @@ impl GroupMachine {
             let (protocol_type, group_state, group_type) = match group {
                 Group::Classic(group) => (group.protocol_type().unwrap_or_default(), group.state().name(), "classic"),
                 Group::Consumer(group, _) => (CONSUMER, group.state().name(), "consumer"),
+                Group::Share(group) => ("share", group.state(), "share"),
             };
             ListedGroup {
                 group_id: id.clone(),
@@ -129,8 +134,10 @@ impl GroupMachine {
             .collect()
     }
 
-    pub(super) fn delete(&mut self, id: &str, max_bytes: usize, out: &mut Decision) -> ErrorCode {
+    pub(super) fn delete(&mut self, id: &str, at: &LeaderContext<'_>, out: &mut Decision) -> ErrorCode {
         let is_empty = match self.groups.get(id) {
+            Some(Group::Share(_)) => return self.delete_share_group(id, &at.cluster.image, out),
+            None if at.cluster.image.subscription(id).is_some() => false,
             None => return ErrorCode::GroupIdNotFound,
             Some(Group::Classic(group)) => group.state() == ClassicState::Empty,
             Some(Group::Consumer(group, _)) => group.is_empty(),
@@ -140,7 +147,7 @@ impl GroupMachine {
         }
         // The marker of an open transaction must not bring the group back.
         let pending = self.pending.keys(id).map(|key| Change::offset(&key, None));
-        match records::within_limit(self.offsets.delete_group(id).chain(pending), max_bytes) {
+        match records::within_limit(self.offsets.delete_group(id).chain(pending), at.config.max_message_bytes) {
             None => return ErrorCode::MessageTooLarge,
             Some(changes) => out.changes = changes,
         }
@@ -152,6 +159,7 @@ impl GroupMachine {
     pub(super) fn delete_group(&mut self, id: &str, out: &mut Decision) {
         match self.groups.get(id) {
             Some(Group::Consumer(group, _)) => out.changes.extend(group.tombstones()),
+            Some(Group::Share(_)) => unreachable!("a share group has no offsets, and never expires"),
             Some(Group::Classic(_)) | None => {
                 self.groups.remove(id);
                 self.schedule(id);
@@ -177,7 +185,7 @@ impl GroupMachine {
         let rejection = |code: ErrorCode| OffsetDeleteResponse { error_code: code.number(), ..Default::default() };
         let id = &request.group_id;
         let subscribed = match self.groups.get(id) {
-            None => return rejection(ErrorCode::GroupIdNotFound),
+            None | Some(Group::Share(_)) => return rejection(ErrorCode::GroupIdNotFound),
             Some(Group::Consumer(group, _)) => Some(group.subscribed_topics()),
             Some(Group::Classic(group)) if group.state() == ClassicState::Empty => Some(BTreeSet::new()),
             Some(Group::Classic(group)) if !group.has_consumers() => return rejection(ErrorCode::NonEmptyGroup),

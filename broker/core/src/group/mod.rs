@@ -5,6 +5,8 @@
 //! ([`classic`]) is soft state of the leader: which members join, which requests wait, and until when. A new leader starts
 //! from the records, as Kafka does.
 //!
+//! Share groups and their queues are replicated state as well ([`share`]).
+//!
 //! Every request of a member is dispatched here, once, by the type of its group. A group has one type at a time, and can
 //! change it while it has members ([`migrate`]).
 //!
@@ -21,6 +23,7 @@ mod pending_offsets;
 mod place;
 pub(crate) mod records;
 mod request;
+mod share;
 pub(crate) mod time;
 mod transactional;
 
@@ -47,12 +50,17 @@ use self::offsets::Offsets;
 use self::pending_offsets::{PendingOffsets, SavedPendingOffset};
 pub use self::place::{OFFSETS_TOPIC, partition_of};
 use self::records::{Change, DecodedRecord};
-pub use self::request::{GroupReport, Reply, ReportedOffset, Request};
+pub use self::request::{GroupReport, Reply, ReportedOffset, ReportedQueue, Request};
+pub use self::share::ShareHeartbeat;
+use self::share::{Queues, ShareGroup, ShareSoftState, Sweeps};
 use self::time::Deadlines;
 pub use self::transactional::OffsetsTransaction;
 use self::transactional::TransactionalCommit;
 use crate::config::group::{ConsumerSettings, GroupConfig};
+use crate::config::share::ShareSettings;
 use crate::controller::image::{Image, ResourceType, Topic};
+use crate::effect::Effect;
+use crate::queue::QueueId;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::txn::partition::{SavedTransaction, Transactions};
 use crate::txn::verification::Verifications;
@@ -75,6 +83,8 @@ struct Decision {
     /// The producer whose transaction the changes are part of.
     producer: Option<ProducerIdAndEpoch>,
     replies: Vec<(Token, Reply)>,
+    /// The queues that the changes reset or delete.
+    replaced: Vec<QueueId>,
 }
 
 impl Decision {
@@ -97,6 +107,11 @@ impl Context<'_> {
     fn consumer(&self, group: &str) -> ConsumerSettings {
         self.config.consumer.for_group(self.image.settings(ResourceType::Group, group))
     }
+
+    /// Returns the settings in force for a share group.
+    fn share(&self, group: &str) -> ShareSettings {
+        self.config.share.for_group(self.image.settings(ResourceType::Group, group))
+    }
 }
 
 /// A group, by the type of its protocol.
@@ -105,6 +120,8 @@ enum Group {
     Classic(ClassicGroup),
     /// Replicated state, which only `fold` changes, with soft state of the leader.
     Consumer(ConsumerGroup, ConsumerSoftState),
+    /// Replicated state. [`SoftState::shares`] has the rest.
+    Share(ShareGroup),
 }
 
 /// The new soft state of a group that changes its type. It is put in place when the entry with the change is folded. If
@@ -118,11 +135,12 @@ enum TypeChange {
 #[derive(Default)]
 pub struct GroupMachine {
     next_offset: Offset,
-    /// All consumer groups and, on the leader, all classic groups. Those include groups that only have offsets.
+    /// All consumer and share groups and, on the leader, all classic groups. Those include groups that only have offsets.
     groups: BTreeMap<String, Group>,
     /// The last completed generation of each classic group.
     generations: BTreeMap<String, GroupMetadataValue>,
     offsets: Offsets,
+    queues: Queues,
     transactions: Transactions,
     pending: PendingOffsets,
     verifications: Verifications<TransactionalCommit>,
@@ -140,6 +158,9 @@ struct SoftState {
     image: Arc<Image>,
     /// Deleted topics whose offsets still exist.
     deleted_topics: BTreeSet<(String, Uuid)>,
+    /// The share groups that have members.
+    shares: BTreeMap<String, ShareSoftState>,
+    sweeps: Sweeps,
 }
 
 impl Machine for GroupMachine {
@@ -171,6 +192,28 @@ impl Machine for GroupMachine {
             Request::DescribeConsumer(group) => {
                 decision.reply(token, Reply::DescribeConsumer(self.describe_consumer(group, at)));
             }
+            Request::ShareHeartbeat(heartbeat) => {
+                let response = self.share_heartbeat(&heartbeat, at, &mut decision);
+                decision.reply(token, Reply::ShareHeartbeat(response));
+            }
+            Request::DescribeShare(group) => {
+                decision.reply(token, Reply::DescribeShare(self.describe_share(group, &at.cluster.image)));
+            }
+            Request::StoreQueues(requests) => {
+                let answers = self.store_queues(requests, at, &mut decision);
+                decision.reply(token, Reply::QueuesStored(answers));
+            }
+            Request::DescribeQueues(group) => {
+                decision.reply(token, Reply::DescribeQueues(self.report_queues(&group, &at.cluster.image, at.wall)));
+            }
+            Request::ResetQueues(request) => {
+                let response = self.reset_queues(&request, at, &mut decision);
+                decision.reply(token, Reply::ResetQueues(response));
+            }
+            Request::DeleteQueues(request) => {
+                let response = self.delete_queues(&request, &at.cluster.image, &mut decision);
+                decision.reply(token, Reply::DeleteQueues(response));
+            }
             Request::CommitOffsets { request, version, transaction: Some(transaction) } => {
                 let commit = TransactionalCommit { request, version, transaction };
                 self.commit_in_transaction(at, commit, token, &mut decision, out);
@@ -186,7 +229,7 @@ impl Machine for GroupMachine {
                 decision.reply(token, if out.append.is_some() { Reply::MarkerWritten } else { Reply::Noted });
             }
             Request::CommitOffsets { request, version, transaction: None } => {
-                let verdict = self.check_commit(&request, version, at.now);
+                let verdict = self.check_commit(&request, version, at);
                 let (topics, changes) = offsets::commit(&request, verdict, at);
                 decision.changes = changes;
                 let response = OffsetCommitResponse { topics, ..OffsetCommitResponse::default() };
@@ -199,10 +242,10 @@ impl Machine for GroupMachine {
             Request::Describe(group) => decision.reply(token, Reply::Describe(self.describe(group))),
             Request::List(request) => decision.reply(token, Reply::List(self.list(&request))),
             Request::Report => {
-                decision.reply(token, Reply::Report(self.report(&at.cluster.image)));
+                decision.reply(token, Reply::Report(self.report(at)));
             }
             Request::Delete(group) => {
-                let code = self.delete(&group, at.config.max_message_bytes, &mut decision);
+                let code = self.delete(&group, at, &mut decision);
                 decision.reply(token, Reply::Delete(code));
             }
             Request::DeleteOffsets(request) => {
@@ -233,6 +276,9 @@ impl Machine for GroupMachine {
         if decision.changes.is_empty() {
             self.delete_offsets_of_deleted_topics(&mut decision);
         }
+        if decision.changes.is_empty() && self.soft.sweeps.deadline().is_some_and(|due| due <= at.now) {
+            self.sweep(at, &mut decision);
+        }
         if decision.changes.is_empty() && self.soft.next_offset_expiry.is_some_and(|due| due <= at.now) {
             self.expire_offsets(at, &mut decision);
             // If more offsets expire than one entry takes, the machine stays due.
@@ -246,9 +292,17 @@ impl Machine for GroupMachine {
     fn elected(&mut self, at: &LeaderContext<'_>, _: &mut Outcome<Reply>) {
         self.deposed();
         for (id, group) in &mut self.groups {
-            if let Group::Consumer(group, soft) = group {
-                *soft = ConsumerSoftState::of(group, context(at));
-                self.soft.deadlines.set(id, soft.deadline());
+            match group {
+                Group::Consumer(group, soft) => {
+                    *soft = ConsumerSoftState::of(group, context(at));
+                    self.soft.deadlines.set(id, soft.deadline());
+                }
+                Group::Share(group) if !group.members.is_empty() => {
+                    let soft = ShareSoftState::of(id, group, context(at));
+                    self.soft.deadlines.set(id, soft.deadline());
+                    self.soft.shares.insert(id.clone(), soft);
+                }
+                Group::Classic(_) | Group::Share(_) => {}
             }
         }
         for (id, record) in &self.generations {
@@ -261,6 +315,7 @@ impl Machine for GroupMachine {
         }
         self.soft.next_offset_expiry = Some(at.now.after_ms(at.cluster.group_config.offsets_check_interval_ms));
         self.soft.image = Arc::clone(&at.cluster.image);
+        self.resume_sweeps(&at.cluster.image);
     }
 
     fn deposed(&mut self) {
@@ -272,6 +327,7 @@ impl Machine for GroupMachine {
                 *soft = ConsumerSoftState::default();
                 true
             }
+            Group::Share(_) => true,
         });
     }
 
@@ -279,7 +335,7 @@ impl Machine for GroupMachine {
         let groups = self.soft.deadlines.first().map(|(due, _)| *due);
         let deleted_topics = (!self.soft.deleted_topics.is_empty()).then_some(Monotonic(0));
         let offset_expiry = self.soft.next_offset_expiry.filter(|_| !self.groups.is_empty());
-        groups.into_iter().chain(deleted_topics).chain(offset_expiry).chain(self.verifications.deadline()).min()
+        [groups, deleted_topics, offset_expiry, self.verifications.deadline(), self.soft.sweeps.deadline()].into_iter().flatten().min()
     }
 
     fn fold(&mut self, _: EntryId, entry: Entry<'_>) -> Option<View> {
@@ -316,8 +372,10 @@ impl Machine for GroupMachine {
     fn save(&self, out: &mut Vec<u8>) {
         let generations = self.generations.iter().map(|(id, value)| Change::group(id, Some(value)));
         let consumers = self.groups.values().filter_map(Group::as_consumer).flat_map(ConsumerGroup::records);
+        let shares = self.groups.iter().filter_map(|(id, group)| Some(group.as_share()?.records(id))).flatten();
+        let shares = shares.chain(self.queues.records());
         let saved = |Change { key, value }| SavedRecord { key: key.into(), value: value.unwrap_or_default().into() };
-        let records = generations.chain(consumers).chain(self.offsets.all()).map(saved).collect();
+        let records = generations.chain(consumers).chain(shares).chain(self.offsets.all()).map(saved).collect();
         let snapshot = Snapshot {
             next_offset: self.next_offset.0,
             records,
@@ -364,8 +422,15 @@ struct SavedRecord {
 impl Group {
     fn as_consumer(&self) -> Option<&ConsumerGroup> {
         match self {
-            Self::Classic(_) => None,
+            Self::Classic(_) | Self::Share(_) => None,
             Self::Consumer(group, _) => Some(group),
+        }
+    }
+
+    fn as_share(&self) -> Option<&ShareGroup> {
+        match self {
+            Self::Classic(_) | Self::Consumer(..) => None,
+            Self::Share(group) => Some(group),
         }
     }
 
@@ -373,6 +438,7 @@ impl Group {
         match self {
             Self::Classic(group) => group.deadline(),
             Self::Consumer(_, soft) => soft.deadline(),
+            Self::Share(_) => None,
         }
     }
 }
@@ -383,6 +449,9 @@ impl GroupMachine {
         let (id, member) = (join.request.group_id.clone(), &join.request.member_id);
         if let Err(code) = classic::check_join(&join.request, &at.cluster.group_config) {
             return reject_join(member, code, token, out);
+        }
+        if self.is_share(&id, &at.cluster.image) {
+            return reject_join(member, ErrorCode::InconsistentGroupProtocol, token, out);
         }
         match self.groups.get_mut(&id) {
             Some(Group::Classic(group)) => group.join(join, token, context(at), out),
@@ -421,7 +490,7 @@ impl GroupMachine {
     fn sync(&mut self, request: SyncGroupRequest, token: Token, at: &LeaderContext<'_>, out: &mut Decision) {
         let id = request.group_id.clone();
         match self.groups.get_mut(&id) {
-            None => reject_sync(ErrorCode::UnknownMemberId, token, out),
+            None | Some(Group::Share(_)) => reject_sync(ErrorCode::UnknownMemberId, token, out),
             Some(Group::Classic(group)) => group.sync(request, token, context(at), out),
             Some(Group::Consumer(group, soft)) => match consumer::sync(group, soft, &request, context(at)) {
                 Ok(response) => out.reply(token, Reply::Sync(response)),
@@ -434,7 +503,7 @@ impl GroupMachine {
     fn heartbeat(&mut self, request: &HeartbeatRequest, at: &LeaderContext<'_>) -> ErrorCode {
         let HeartbeatRequest { group_id, generation_id, member_id, group_instance_id, .. } = request;
         match self.groups.get_mut(group_id) {
-            None => ErrorCode::UnknownMemberId,
+            None | Some(Group::Share(_)) => ErrorCode::UnknownMemberId,
             // A longer session needs no earlier deadline.
             Some(Group::Classic(group)) => {
                 group.heartbeat(member_id, group_instance_id.as_deref(), *generation_id, at.now)
@@ -451,7 +520,7 @@ impl GroupMachine {
         let (mut members, mut leaving) = (Vec::new(), BTreeSet::new());
         for member in &request.members {
             let code = match self.groups.get_mut(&request.group_id) {
-                None => ErrorCode::UnknownMemberId,
+                None | Some(Group::Share(_)) => ErrorCode::UnknownMemberId,
                 Some(Group::Classic(group)) => {
                     group.leave(&member.member_id, member.group_instance_id.as_deref(), context(at), out)
                 }
@@ -506,6 +575,10 @@ impl GroupMachine {
     ) -> Result<ConsumerGroupHeartbeatResponse, Rejection> {
         consumer::check_assignor(&heartbeat.request, &at.cluster.group_config.consumer.assignors)?;
         let id = &heartbeat.request.group_id;
+        if self.is_share(id, &at.cluster.image) {
+            let message = format!("Group {id} is a share group or a subscription: use another group id.");
+            return Err(Rejection::new(ErrorCode::GroupIdNotFound, message));
+        }
         let mut changes = Vec::new();
         let classic = match self.groups.get_mut(id) {
             Some(Group::Consumer(group, soft)) => {
@@ -517,7 +590,7 @@ impl GroupMachine {
                 return Ok(response);
             }
             Some(Group::Classic(classic)) => Some(classic),
-            None => None,
+            None | Some(Group::Share(_)) => None,
         };
         let is_joining = heartbeat.request.member_epoch == 0;
         changes.extend(self.generations.contains_key(id).then(|| Change::group(id, None)));
@@ -553,6 +626,7 @@ impl GroupMachine {
         let message = match self.groups.get(id) {
             Some(Group::Consumer(group, _)) => return Ok(group),
             Some(Group::Classic(_)) => format!("Group {id} is a classic group: use DescribeGroups."),
+            Some(Group::Share(_)) => format!("Group {id} is a share group: use ShareGroupDescribe."),
             None => format!("Group {id} does not exist."),
         };
         Err(Rejection::new(ErrorCode::GroupIdNotFound, message))
@@ -569,12 +643,14 @@ impl GroupMachine {
         }
     }
 
-    fn check_commit(&mut self, request: &OffsetCommitRequest, version: i16, now: Monotonic) -> Result<(), ErrorCode> {
+    fn check_commit(&mut self, request: &OffsetCommitRequest, version: i16, at: &LeaderContext<'_>) -> Result<(), ErrorCode> {
         let OffsetCommitRequest { group_id, member_id, group_instance_id, .. } = request;
         let generation = request.generation_id_or_member_epoch;
         match self.groups.get_mut(group_id) {
-            Some(Group::Classic(group)) => group.check_commit(member_id, group_instance_id.as_deref(), generation, now),
+            Some(Group::Classic(group)) => group.check_commit(member_id, group_instance_id.as_deref(), generation, at.now),
             Some(Group::Consumer(group, _)) => group.check_commit(request, version),
+            Some(Group::Share(_)) => Err(ErrorCode::GroupIdNotFound),
+            None if at.cluster.image.subscription(group_id).is_some() => Err(ErrorCode::GroupIdNotFound),
             None if generation < 0 => {
                 self.groups.insert(group_id.clone(), Group::Classic(ClassicGroup::simple(group_id)));
                 Ok(())
@@ -586,8 +662,9 @@ impl GroupMachine {
 
     /// Removes members whose deadline has passed, and does whatever else is due in a group.
     fn expire_group(&mut self, id: &str, at: &LeaderContext<'_>, out: &mut Decision) {
+        self.expire_share_members(id, at, out);
         match self.groups.get_mut(id) {
-            None => {}
+            None | Some(Group::Share(_)) => {}
             Some(Group::Classic(group)) => group.expire(context(at), out),
             Some(Group::Consumer(group, soft)) => {
                 let expired = soft.expired_members(group, at.now);
@@ -632,6 +709,7 @@ impl GroupMachine {
                     group.fold(record);
                 }
             }
+            DecodedRecord::Share(id, record) => self.fold_share(id, record),
             DecodedRecord::Other => {}
         }
     }
@@ -666,10 +744,13 @@ impl GroupMachine {
         if out.append.is_some() {
             wait = Wait::NewEntry;
         }
+        if !decision.replaced.is_empty() {
+            out.effects.push((Until::Committed(wait), Effect::QueuesReplaced(decision.replaced)));
+        }
         out.replies.extend(decision.replies.into_iter().map(|(token, reply)| (token, Until::Committed(wait), reply)));
     }
 
-    /// Notes deleted topics, and which consumer groups are affected by changed topics.
+    /// Notes deleted topics, and which groups are affected by changed topics and subscriptions.
     fn update_cluster(&mut self, image: &Arc<Image>) {
         if Arc::ptr_eq(&self.soft.image, image) {
             return;
@@ -697,7 +778,9 @@ impl GroupMachine {
             soft.is_hash_current &= !changed.iter().any(|name| group.is_subscribed(name));
             soft.note_deleted(group, &deleted_ids);
         }
+        self.soft.shares.values_mut().for_each(|soft| soft.is_hash_current &= changed.is_empty());
         self.soft.deleted_topics.extend(deleted.into_iter().map(|topic| (topic.name.clone(), topic.id)));
+        self.note_deletions(image);
     }
 
     /// Schedules a consumer group after a change to the deadlines of one member. If the group is already due before that
@@ -714,7 +797,8 @@ impl GroupMachine {
     }
 
     fn schedule(&mut self, id: &str) {
-        self.soft.deadlines.set(id, self.groups.get(id).and_then(Group::deadline));
+        let share = self.soft.shares.get(id).and_then(ShareSoftState::deadline);
+        self.soft.deadlines.set(id, share.into_iter().chain(self.groups.get(id).and_then(Group::deadline)).min());
     }
 }
 

@@ -60,7 +60,7 @@ impl GroupMachine {
                 return;
             }
             let (since, is_unused) = match self.groups.get(&id) {
-                None => continue,
+                None | Some(Group::Share(_)) => continue,
                 Some(Group::Classic(group)) => (RetentionStart::of(group), group.is_unused()),
                 Some(Group::Consumer(group, _)) => {
                     (Some(RetentionStart::Unsubscribed(group.subscribed_topics())), group.is_empty())

@@ -1,4 +1,4 @@
-//! The records of the group machine's log, in Apache Kafka's formats.
+//! The records of the group machine's log, in Apache Kafka's formats except for those of share groups.
 
 use bytes::{Bytes, BytesMut};
 use highwater_protocol::coordinator_record::{
@@ -12,6 +12,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Record, records};
 
 use super::consumer::ConsumerRecord;
+use super::share::ShareRecord;
 use crate::txn::ProducerIdAndEpoch;
 
 /// Group records are written in this version, because older readers know it.
@@ -36,6 +37,8 @@ pub(super) enum DecodedRecord {
     Group(String, Option<GroupMetadataValue>),
     /// A record of the consumer group with this id.
     Consumer(String, ConsumerRecord),
+    /// A record of the share group with this id.
+    Share(String, ShareRecord),
     /// A record of an unknown kind, or one that is not needed.
     Other,
 }
@@ -67,7 +70,9 @@ impl Change {
                 DecodedRecord::Group(self.decoded_key::<GroupMetadataKey>().group, self.decoded_value())
             }
             Some(kind) => ConsumerRecord::decode(kind, self)
-                .map_or(DecodedRecord::Other, |(group, record)| DecodedRecord::Consumer(group, record)),
+                .map(|(group, record)| DecodedRecord::Consumer(group, record))
+                .or_else(|| ShareRecord::decode(kind, self).map(|(group, record)| DecodedRecord::Share(group, record)))
+                .unwrap_or(DecodedRecord::Other),
             None => DecodedRecord::Other,
         }
     }

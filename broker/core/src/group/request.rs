@@ -7,15 +7,18 @@ use highwater_protocol::message::describe_groups_response::DescribedGroup;
 use highwater_protocol::message::list_groups_response::ListedGroup;
 use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_protocol::message::offset_fetch_response::OffsetFetchResponseGroup;
+use highwater_protocol::message::share_group_describe_response::DescribedGroup as DescribedShareGroup;
 use highwater_protocol::message::{
-    ConsumerGroupHeartbeatResponse, HeartbeatRequest, HeartbeatResponse, JoinGroupResponse, LeaveGroupRequest,
+ AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, ShareGroupHeartbeatResponse,    ConsumerGroupHeartbeatResponse, HeartbeatRequest, HeartbeatResponse, JoinGroupResponse, LeaveGroupRequest,
     LeaveGroupResponse, ListGroupsRequest, OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest,
     OffsetDeleteResponse, SyncGroupRequest, SyncGroupResponse,
 };
 
 use super::classic::Join;
 use super::consumer::ConsumerHeartbeat;
+use super::share::ShareHeartbeat;
 use super::transactional::OffsetsTransaction;
+use crate::queue::{StoreAnswer, StoreRequest};
 use crate::txn::{OpenTransaction, ProducerIdAndEpoch, VerificationId, WriteMarker};
 
 /// A request to the coordinator of a group. Topics have their name, and their id if it is known.
@@ -32,6 +35,18 @@ pub enum Request {
     ConsumerHeartbeat(ConsumerHeartbeat),
     /// ConsumerGroupDescribe, for the group of this id.
     DescribeConsumer(String),
+    /// ShareGroupHeartbeat: a member joins, stays or leaves.
+    ShareHeartbeat(ShareHeartbeat),
+    /// ShareGroupDescribe, for the group of this id.
+    DescribeShare(String),
+    /// The leaders of partitions load or save queues.
+    StoreQueues(Vec<StoreRequest>),
+    /// DescribeShareGroupOffsets, for all topics of the group of this id.
+    DescribeQueues(String),
+    /// AlterShareGroupOffsets.
+    ResetQueues(AlterShareGroupOffsetsRequest),
+    /// DeleteShareGroupOffsets.
+    DeleteQueues(DeleteShareGroupOffsetsRequest),
     /// OffsetCommit.
     CommitOffsets {
         /// Contains only topics that exist.
@@ -90,6 +105,18 @@ pub enum Reply {
     ConsumerHeartbeat(ConsumerGroupHeartbeatResponse),
     /// To a ConsumerGroupDescribe.
     DescribeConsumer(DescribedConsumerGroup),
+    /// To a ShareGroupHeartbeat.
+    ShareHeartbeat(ShareGroupHeartbeatResponse),
+    /// To a ShareGroupDescribe.
+    DescribeShare(DescribedShareGroup),
+    /// One answer for each load or save, in their order.
+    QueuesStored(Vec<StoreAnswer>),
+    /// All partitions of the group's topics, ordered by name and number.
+    DescribeQueues(Vec<ReportedQueue>),
+    /// To an AlterShareGroupOffsets.
+    ResetQueues(AlterShareGroupOffsetsResponse),
+    /// To a DeleteShareGroupOffsets.
+    DeleteQueues(DeleteShareGroupOffsetsResponse),
     /// To an OffsetCommit.
     CommitOffsets(OffsetCommitResponse),
     /// To an OffsetFetch.
@@ -121,6 +148,25 @@ pub struct GroupReport {
     pub members: usize,
     /// Committed offsets.
     pub offsets: Vec<ReportedOffset>,
+    /// The queues of a share group.
+    pub queues: Vec<ReportedQueue>,
+}
+
+/// How far a share group has come in a partition, as of the last save.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ReportedQueue {
+    /// Topic name.
+    pub topic: String,
+    /// Partition number.
+    pub partition: i32,
+    /// The first offset that is unfinished and due, or -1 if the queue has not begun.
+    pub start: i64,
+    /// The offset from which no record was handed out, or -1 if the queue has not begun.
+    pub end: i64,
+    /// Number of records below `end` that are unfinished and due.
+    pub waiting: i64,
+    /// Term of the leader whose log these offsets belong to, or 0 if that is unknown.
+    pub leader_epoch: i32,
 }
 
 /// A committed offset.

@@ -8,6 +8,7 @@ use highwater_protocol::message::{OffsetCommitRequest, OffsetCommitResponse};
 
 use super::classic::ClassicGroup;
 use super::{Decision, Group, GroupMachine, Reply, offsets};
+use crate::controller::image::Image;
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
 use crate::txn::verification::Waiting;
 use crate::txn::{ProducerIdAndEpoch, VerificationId, WriteMarker};
@@ -47,7 +48,7 @@ impl GroupMachine {
     ) {
         let OffsetsTransaction { transactional_id, producer, adds } = commit.transaction.clone();
         let is_open = self.transactions.is_open(producer) && !self.verifications.has(producer);
-        if is_open || self.check_transactional_commit(&commit).is_err() {
+        if is_open || self.check_transactional_commit(&commit, &at.cluster.image).is_err() {
             return self.append_pending(at, &commit, token, decision);
         }
         let until = at.now.after_ms(VERIFICATION_TIMEOUT_MS);
@@ -64,7 +65,7 @@ impl GroupMachine {
         token: Token,
         decision: &mut Decision,
     ) {
-        let verdict = self.check_transactional_commit(commit);
+        let verdict = self.check_transactional_commit(commit, &at.cluster.image);
         if verdict.is_ok() {
             let id = &commit.request.group_id;
             self.groups.entry(id.clone()).or_insert_with(|| Group::Classic(ClassicGroup::simple(id)));
@@ -78,7 +79,7 @@ impl GroupMachine {
     }
 
     /// Checks the producer's epoch, and the member, which may say nothing about itself. A rebalance does not matter.
-    fn check_transactional_commit(&self, commit: &TransactionalCommit) -> Result<(), ErrorCode> {
+    fn check_transactional_commit(&self, commit: &TransactionalCommit, image: &Image) -> Result<(), ErrorCode> {
         let TransactionalCommit { request, version, transaction } = commit;
         let OffsetCommitRequest { group_id, member_id, group_instance_id, .. } = request;
         let generation = request.generation_id_or_member_epoch;
@@ -91,6 +92,8 @@ impl GroupMachine {
         }
         let is_anonymous = generation < 0 && member_id.is_empty() && group_instance_id.is_none();
         match self.groups.get(group_id) {
+            Some(Group::Share(_)) => Err(ErrorCode::GroupIdNotFound),
+            None if image.subscription(group_id).is_some() => Err(ErrorCode::GroupIdNotFound),
             _ if is_anonymous => Ok(()),
             Some(Group::Classic(group)) => {
                 group.check_transactional_commit(member_id, group_instance_id.as_deref(), generation)

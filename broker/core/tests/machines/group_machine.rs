@@ -652,6 +652,12 @@ fn reply_text(reply: &Reply, image: &Image) -> String {
             });
             all.collect::<Vec<_>>().join(", ")
         }
+        Reply::ShareHeartbeat(_)
+        | Reply::DescribeShare(_)
+        | Reply::QueuesStored(_)
+        | Reply::DescribeQueues(_)
+        | Reply::ResetQueues(_)
+        | Reply::DeleteQueues(_) => format!("{reply:?}"),
         Reply::ClusterUpdated => "cluster updated".to_owned(),
     }
 }

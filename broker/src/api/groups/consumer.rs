@@ -2,8 +2,6 @@
 //! heartbeat added ids that members choose themselves, and regular expressions; version 1 of the description the
 //! members' types.
 
-use std::collections::BTreeSet;
-
 use highwater_core::group::{ConsumerHeartbeat, Reply, Request};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -13,7 +11,7 @@ use highwater_protocol::message::{
     ConsumerGroupHeartbeatResponse,
 };
 
-use super::{check_group, coordinator_reply, submit};
+use super::{check_group, coordinator_reply, distinct, submit};
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
@@ -74,11 +72,7 @@ pub(crate) fn describe(
 ) -> Answer {
     let image = context.shell.image();
     let _asks_for_each = context.rights(&image);
-    let mut seen = BTreeSet::new();
-    let waiting: Vec<_> = request
-        .group_ids
-        .into_iter()
-        .filter(|group| seen.insert(group.clone()))
+    let waiting: Vec<_> = distinct(request.group_ids, String::clone)
         .map(|group| {
             let look = Request::DescribeConsumer(group.clone());
             let waiting =

@@ -32,6 +32,8 @@ const BATCHED: i16 = 4;
 const GROUP: i8 = 0;
 /// Key type of transactional ids.
 const TRANSACTION: i8 = 1;
+/// Key type with which the brokers of Kafka find the coordinator that stores a queue.
+const SHARE: i8 = 2;
 /// How long a request waits until the topic that it created has leaders.
 const CREATE_WAIT: Duration = Duration::from_secs(5);
 
@@ -170,7 +172,10 @@ fn look_up_coordinator(rights: &Rights<'_>, key_type: i8, key: &str) -> Result<C
                 return Err((ErrorCode::InvalidRequest, "a transactional id must not be empty".to_owned()));
             }
         }
-        2 => return Err((ErrorCode::InvalidRequest, "this broker does not support share groups yet".to_owned())),
+        SHARE => {
+            let message = "there are no share coordinators: a group's coordinator stores its queues, so use key type 0";
+            return Err((ErrorCode::InvalidRequest, message.to_owned()));
+        }
         other => return Err((ErrorCode::InvalidRequest, format!("unknown coordinator type {other}"))),
     }
     let name = coordinator_topic(image, key_type).unwrap_or(OFFSETS_TOPIC);

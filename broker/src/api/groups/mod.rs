@@ -4,9 +4,13 @@ pub(super) mod admin;
 pub(super) mod classic;
 pub(super) mod consumer;
 pub(super) mod coordinator;
+pub(crate) mod lag;
 pub(super) mod offsets;
 mod resets;
+pub(super) mod share;
+pub(super) mod share_offsets;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use highwater_core::group::{OFFSETS_TOPIC, Reply, Request};
@@ -70,4 +74,10 @@ pub(super) async fn coordinator_reply<R>(waiting: Result<highwater_node::Reply<R
 fn check_group(context: &RequestContext, operation: Operation, group_id: &str) -> Result<(), ErrorCode> {
     context.require(operation, Resource::Group(group_id))?;
     if group_id.is_empty() { Err(ErrorCode::InvalidGroupId) } else { Ok(()) }
+}
+
+/// Returns the groups of a request without those that it repeats.
+fn distinct<T>(groups: Vec<T>, id: impl Fn(&T) -> String) -> impl Iterator<Item = T> {
+    let mut seen = BTreeSet::new();
+    groups.into_iter().filter(move |group| seen.insert(id(group)))
 }

@@ -50,7 +50,7 @@ use super::records::Change;
 use crate::controller::image::Image;
 
 /// The epoch of a group whose records have none, as in Kafka.
-const FIRST_EPOCH: i32 = 1;
+pub(super) const FIRST_EPOCH: i32 = 1;
 /// Length limit of an error message. It may contain text from a client, which can be as long as a string of the protocol.
 const MESSAGE_BYTES: usize = 1024;
 
@@ -392,7 +392,7 @@ impl ConsumerState {
 }
 
 /// Returns a hash of topics, which changes when one of them is created, deleted or gets more partitions. 64-bit FNV-1a.
-fn metadata_hash<'a>(topics: impl Iterator<Item = &'a String>, image: &Image) -> i64 {
+pub(super) fn metadata_hash<'a>(topics: impl Iterator<Item = &'a String>, image: &Image) -> i64 {
     let known: Vec<_> = topics.filter_map(|name| image.topic(name)).collect();
     if known.is_empty() {
         return 0;

@@ -1,0 +1,255 @@
+//! Requests of administrators: describe and delete share groups, and describe, reset and delete their queues.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_protocol::coordinator_record::ShareMemberValue;
+use highwater_protocol::coordinator_record::share_member_value::AssignedTopic;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Timestamp;
+use highwater_protocol::message::alter_share_group_offsets_response::{
+    AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
+};
+use highwater_protocol::message::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
+use highwater_protocol::message::share_group_describe_response::{Assignment, DescribedGroup, Member, TopicPartitions};
+use highwater_protocol::message::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
+    DeleteShareGroupOffsetsResponse,
+};
+use uuid::Uuid;
+
+use super::queues::{GroupQueues, Queue, topic_record};
+use super::records::PartitionId;
+use super::{ShareGroup, check_id};
+use crate::controller::image::{Image, Topic};
+use crate::group::consumer::Rejection;
+use crate::group::records::{Change, within_limit};
+use crate::group::{Decision, GroupMachine, ReportedQueue};
+use crate::machine::LeaderContext;
+use crate::queue::{Origin, QueueId, StoredQueue};
+
+/// The start offset of a queue that has not begun.
+const NOT_BEGUN: i64 = -1;
+
+impl GroupMachine {
+    pub(in crate::group) fn describe_share(&self, group_id: String, image: &Image) -> DescribedGroup {
+        match self.share_group(&group_id).and_then(|group| group.ok_or_else(|| missing(&group_id))) {
+            Ok(group) => DescribedGroup {
+                group_state: group.state().to_owned(),
+                group_epoch: group.value.epoch,
+                assignment_epoch: group.value.assignment_epoch,
+                assignor_name: "simple".to_owned(),
+                members: group.members.iter().map(|(id, member)| describe_member(id, member, image)).collect(),
+                group_id,
+                ..DescribedGroup::default()
+            },
+            Err(rejection) => DescribedGroup {
+                error_code: rejection.code.number(),
+                error_message: Some(rejection.message),
+                group_id,
+                ..DescribedGroup::default()
+            },
+        }
+    }
+
+    /// Returns the state of every partition of the topics that a group uses.
+    pub(in crate::group) fn report_queues(&self, id: &str, image: &Image, wall: Timestamp) -> Vec<ReportedQueue> {
+        let queues = self.queues_of(id);
+        let mut topics: Vec<&Topic> = queues.topics().filter_map(|id| Some(&**image.topic_by_id(id)?)).collect();
+        topics.sort_unstable_by_key(|topic| &topic.name);
+        let reports = topics.into_iter().flat_map(|topic| {
+            topic.partitions.iter().map(move |partition| report_queue(queues, topic, partition.index, wall))
+        });
+        reports.collect()
+    }
+
+    /// Deletes a share group that nobody uses.
+    pub(in crate::group) fn delete_share_group(&mut self, id: &str, image: &Image, out: &mut Decision) -> ErrorCode {
+        let is_unused = |group: &ShareGroup| match group.has_subscription() {
+            true => group.is_left_behind(id, image),
+            false => group.members.is_empty(),
+        };
+        if !self.share_group(id).ok().flatten().is_some_and(is_unused) {
+            return ErrorCode::NonEmptyGroup;
+        }
+        self.remove_share_group(id, out);
+        self.soft.sweeps.add(id);
+        ErrorCode::None
+    }
+
+    /// Writes the tombstone of a group without members, which turns its queues into leftovers.
+    pub(super) fn remove_share_group(&self, id: &str, out: &mut Decision) {
+        let queues = self.queues_of(id);
+        out.changes.push(Change::share_group(id, None));
+        out.replaced.extend(queues.topics().flat_map(|topic_id| queues.partitions(topic_id)).map(|at| queue_id(id, at)));
+    }
+
+    /// AlterShareGroupOffsets: gives queues a new generation that begins at an offset.
+    pub(in crate::group) fn reset_queues(
+        &mut self,
+        request: &AlterShareGroupOffsetsRequest,
+        at: &LeaderContext<'_>,
+        out: &mut Decision,
+    ) -> AlterShareGroupOffsetsResponse {
+        let image = &at.cluster.image;
+        let (mut responses, mut starts) = (Vec::new(), BTreeMap::new());
+        for topic in &request.topics {
+            let topic_id = image.topic(&topic.topic_name).map_or(Uuid::nil(), |topic| topic.id);
+            let mut partitions = Vec::new();
+            for partition in &topic.partitions {
+                let (partition_index, start) = (partition.partition_index, partition.start_offset);
+                let verdict = check_reset(image, &topic.topic_name, partition_index, start);
+                if verdict.is_ok() {
+                    starts.insert((topic_id, partition_index), start);
+                }
+                let (error_code, error_message) = error_fields(verdict);
+                partitions.push(AlterShareGroupOffsetsResponsePartition { partition_index, error_code, error_message });
+            }
+            let topic_name = topic.topic_name.clone();
+            responses.push(AlterShareGroupOffsetsResponseTopic { topic_name, topic_id, partitions });
+        }
+
+        let verdict = self.write_resets(&request.group_id, &starts, at, out);
+        if verdict.is_err() {
+            responses.clear();
+        }
+        let (error_code, error_message) = error_fields(verdict);
+        AlterShareGroupOffsetsResponse { error_code, error_message, responses, ..Default::default() }
+    }
+
+    fn write_resets(
+        &mut self,
+        id: &str,
+        starts: &BTreeMap<PartitionId, i64>,
+        at: &LeaderContext<'_>,
+        out: &mut Decision,
+    ) -> Result<(), Rejection> {
+        let (image, generation) = (&at.cluster.image, self.next_generation(at));
+        let mut changes = Vec::new();
+        if self.idle_share_group(id, image)?.is_none() && !starts.is_empty() {
+            check_id(id)?;
+            changes.extend(ShareGroup::new(id, Origin::Members, generation, image).records(id));
+        }
+
+        let queues = self.queues_of(id);
+        let topic_ids: BTreeSet<Uuid> = starts.keys().map(|(topic_id, _)| *topic_id).collect();
+        let topics = topic_ids.into_iter().filter(|id| queues.topic(*id).is_none()).filter_map(|id| image.topic_by_id(id));
+        changes.extend(topics.map(|topic| topic_record(id, topic, generation, image)));
+        let resets = starts.iter().map(|(partition, start)| {
+            Change::queue(id, *partition, Some(&Queue::new(generation, StoredQueue::at(*start)).value()))
+        });
+        out.changes = within_limit(changes.into_iter().chain(resets), at.config.max_message_bytes).ok_or_else(|| {
+            let message = format!("{} partitions do not fit into one entry: send several requests.", starts.len());
+            Rejection::new(ErrorCode::MessageTooLarge, message)
+        })?;
+
+        out.replaced.extend(starts.keys().filter(|at| queues.queue(**at).is_some()).map(|at| queue_id(id, *at)));
+        self.soft.sweeps.add(id);
+        Ok(())
+    }
+
+    /// DeleteShareGroupOffsets: makes a group forget topics.
+    pub(in crate::group) fn delete_queues(
+        &mut self,
+        request: &DeleteShareGroupOffsetsRequest,
+        image: &Image,
+        out: &mut Decision,
+    ) -> DeleteShareGroupOffsetsResponse {
+        let id = &request.group_id;
+        if let Err(rejection) = self.idle_share_group(id, image).and_then(|group| group.ok_or_else(|| missing(id))) {
+            let (error_code, error_message) = error_fields(Err(rejection));
+            return DeleteShareGroupOffsetsResponse { error_code, error_message, ..Default::default() };
+        }
+
+        let queues = self.queues_of(id);
+        let (mut responses, mut deleted) = (Vec::new(), BTreeSet::new());
+        for topic_name in request.topics.iter().map(|topic| topic.topic_name.clone()) {
+            let topic_id = image.topic(&topic_name).map_or(Uuid::nil(), |topic| topic.id);
+            let verdict = if queues.topic(topic_id).is_some() {
+                deleted.insert(topic_id);
+                Ok(())
+            } else {
+                let message = format!("Group {id} has no offsets in topic {topic_name}.");
+                Err(Rejection::new(ErrorCode::UnknownTopicOrPartition, message))
+            };
+            let (error_code, error_message) = error_fields(verdict);
+            responses.push(DeleteShareGroupOffsetsResponseTopic { topic_name, topic_id, error_code, error_message });
+        }
+        for topic_id in deleted {
+            out.changes.push(Change::share_topic(id, topic_id, None));
+            out.replaced.extend(queues.partitions(topic_id).map(|partition| queue_id(id, partition)));
+        }
+        self.soft.sweeps.add(id);
+        DeleteShareGroupOffsetsResponse { responses, ..Default::default() }
+    }
+
+    /// Finds a share group whose queues may be replaced, because it has no members and no running subscription.
+    fn idle_share_group(&self, id: &str, image: &Image) -> Result<Option<&ShareGroup>, Rejection> {
+        let group = self.share_group(id)?;
+        let subscription = image.subscription(id).filter(|_| group.is_none_or(ShareGroup::has_subscription));
+        let (code, message) = if group.is_some_and(|group| group.differs_from(id, image)) {
+            (ErrorCode::CoordinatorLoadInProgress, format!("Subscription {id} has just changed: try again."))
+        } else if subscription.is_some_and(|subscription| !subscription.is_paused) {
+            (ErrorCode::NonEmptyGroup, format!("Subscription {id} is running: pause it first."))
+        } else if group.is_some_and(|group| !group.members.is_empty()) {
+            (ErrorCode::NonEmptyGroup, format!("Group {id} has members: stop them first."))
+        } else {
+            return Ok(group);
+        };
+        Err(Rejection::new(code, message))
+    }
+}
+
+fn check_reset(image: &Image, topic: &str, partition: i32, start: i64) -> Result<(), Rejection> {
+    if image.topic(topic).and_then(|topic| image.partition(topic.id, partition)).is_none() {
+        let message = format!("Partition {topic}-{partition} does not exist.");
+        return Err(Rejection::new(ErrorCode::UnknownTopicOrPartition, message));
+    }
+    if start < NOT_BEGUN {
+        let message = format!("The start offset is {start}: send an offset, or -1 for share.auto.offset.reset.");
+        return Err(Rejection::new(ErrorCode::InvalidRequest, message));
+    }
+    Ok(())
+}
+
+fn report_queue(queues: GroupQueues<'_>, topic: &Topic, partition: i32, wall: Timestamp) -> ReportedQueue {
+    let id = (topic.id, partition);
+    let (queue, first_state) = (queues.queue(id), queues.first_state(id));
+    let state = queue.map_or(&first_state, |queue| &queue.state);
+    let due = || queues.delayed(id).into_iter().flatten().filter(|(_, record)| record.not_before <= wall.0);
+    ReportedQueue {
+        topic: topic.name.clone(),
+        partition,
+        start: due().next().map_or(state.start(), |(offset, _)| state.start().min(*offset)),
+        end: state.end,
+        waiting: state.unfinished_records().saturating_add(i64::try_from(due().count()).unwrap_or(i64::MAX)),
+        leader_epoch: state.epoch.max(0),
+    }
+}
+
+fn describe_member(id: &str, member: &ShareMemberValue, image: &Image) -> Member {
+    let named = |AssignedTopic { topic_id, partitions }: &AssignedTopic| {
+        let topic_name = image.topic_by_id(*topic_id)?.name.clone();
+        Some(TopicPartitions { topic_id: *topic_id, topic_name, partitions: partitions.clone() })
+    };
+    Member {
+        member_id: id.to_owned(),
+        rack_id: member.rack_id.clone(),
+        member_epoch: member.epoch,
+        client_id: member.client_id.clone(),
+        client_host: member.client_host.clone(),
+        subscribed_topic_names: member.subscribed_topic_names.clone(),
+        assignment: Assignment { topic_partitions: member.assignment.iter().filter_map(named).collect() },
+    }
+}
+
+fn queue_id(group: &str, (topic_id, partition): PartitionId) -> QueueId {
+    QueueId { group: group.to_owned(), topic_id, partition }
+}
+
+fn missing(id: &str) -> Rejection {
+    Rejection::new(ErrorCode::GroupIdNotFound, format!("Group {id} does not exist."))
+}
+
+fn error_fields(verdict: Result<(), Rejection>) -> (i16, Option<String>) {
+    verdict.map_or_else(|rejection| (rejection.code.number(), Some(rejection.message)), |()| (0, None))
+}

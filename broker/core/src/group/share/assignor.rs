@@ -1,0 +1,109 @@
+//! The `simple` assignor: every partition gets the same number of members, and as few as possible change.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use uuid::Uuid;
+
+use super::records::PartitionId;
+use crate::group::consumer::Partitions;
+
+/// A member, as the assignor sees it.
+pub(super) struct Subscriber {
+    /// The topics that it subscribes to, with their numbers of partitions.
+    pub(super) topics: BTreeMap<Uuid, i32>,
+    /// The partitions that it should keep, if it can.
+    pub(super) assigned: Partitions,
+}
+
+/// Returns the partitions of each member, in the same order. If the members' subscriptions differ, each topic is
+/// distributed on its own.
+pub(super) fn assign(members: &[Subscriber]) -> Vec<Partitions> {
+    let mut target = vec![Partitions::new(); members.len()];
+    let Some(first) = members.first() else { return target };
+    if members.iter().all(|member| member.topics == first.topics) {
+        distribute(&first.topics, members.iter().zip(&mut target).collect());
+        return target;
+    }
+
+    let topics: BTreeMap<Uuid, i32> = members.iter().flat_map(|member| member.topics.clone()).collect();
+    for (topic_id, count) in topics {
+        let subscribers = members.iter().zip(&mut target).filter(|(member, _)| member.topics.contains_key(&topic_id));
+        distribute(&[(topic_id, count)].into(), subscribers.collect());
+    }
+    target
+}
+
+/// Distributes the partitions of topics among members that subscribe to all of them.
+fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&Subscriber, &mut Partitions)>) {
+    let partitions: Vec<PartitionId> =
+        topics.iter().flat_map(|(topic_id, count)| (0..*count).map(|index| (*topic_id, index))).collect();
+    if partitions.is_empty() {
+        return;
+    }
+    let sharing = members.len().div_ceil(partitions.len());
+    let mut free: BTreeMap<PartitionId, usize> = partitions.iter().map(|partition| (*partition, sharing)).collect();
+    let (places, count) = (sharing * partitions.len(), members.len());
+    let mut room: Vec<usize> =
+        (0..count).map(|index| (places * (index + 1)).div_ceil(count) - (places * index).div_ceil(count)).collect();
+
+    for ((member, target), room) in members.iter_mut().zip(&mut room) {
+        for topic_id in topics.keys() {
+            for index in member.assigned.get(topic_id).into_iter().flatten() {
+                if let Some(free) = free.get_mut(&(*topic_id, *index)).filter(|free| **free > 0 && *room > 0) {
+                    target.entry(*topic_id).or_default().insert(*index);
+                    (*free, *room) = (*free - 1, *room - 1);
+                }
+            }
+        }
+    }
+
+    // The members take turns. A place stays free if all members with room have its partition already.
+    let mut turns: VecDeque<usize> = (0..count).filter(|member| room[*member] > 0).collect();
+    for ((topic_id, index), free) in free {
+        for _ in 0..free {
+            let lacks = |member: &usize| !members[*member].1.get(&topic_id).is_some_and(|own: &BTreeSet<i32>| own.contains(&index));
+            let Some(member) = turns.iter().position(lacks).and_then(|turn| turns.remove(turn)) else { break };
+            members[member].1.entry(topic_id).or_default().insert(index);
+            room[member] -= 1;
+            if room[member] > 0 {
+                turns.push_back(member);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn assign_again(before: &[Partitions], members: usize, partitions: i32) -> Vec<Partitions> {
+        let subscriber = |index: usize| Subscriber {
+            topics: [(Uuid::nil(), partitions)].into(),
+            assigned: before.get(index).cloned().unwrap_or_default(),
+        };
+        assign(&(0..members).map(subscriber).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn every_member_and_every_partition_is_used() {
+        for partitions in 1..=9 {
+            let mut target = Vec::new();
+            for members in (1..=20).chain((1..20).rev()) {
+                target = assign_again(&target, members, partitions);
+                let counts = || target.iter().map(|own| own.values().flatten().count());
+                let used: BTreeSet<&i32> = target.iter().flat_map(|own| own.values().flatten()).collect();
+                let (least, most) = (counts().min().unwrap_or(0), counts().max().unwrap_or(0));
+                assert!(least >= 1 && most - least <= 1, "{members} members: {target:?}");
+                assert!(used.into_iter().copied().eq(0..partitions), "{members} members: {target:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_assignment_that_fits_stays() {
+        for (members, partitions) in [(1, 4), (3, 7), (7, 3), (6, 6)] {
+            let first = assign_again(&[], members, partitions);
+            assert_eq!(assign_again(&first, members, partitions), first);
+        }
+    }
+}

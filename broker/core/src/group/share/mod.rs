@@ -1,0 +1,199 @@
+//! A share group (KIP-932): its members read the same partitions, and the partitions' leaders lock records for them.
+//!
+//! The coordinator tells members which partitions to read ([`heartbeat`]), and stores what the group has done with each
+//! partition ([`queues`]) for that partition's leader ([`store`]). Workers over HTTP and subscriptions use such a group
+//! without being members.
+//!
+//! Invariant: one record resets or deletes a queue, a topic or a group. The records that depend on it stop counting at once,
+//! and get their tombstones later ([`sweep`]).
+
+mod admin;
+mod assignor;
+mod heartbeat;
+mod queues;
+mod records;
+mod store;
+mod sweep;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_protocol::coordinator_record::{ShareGroupValue, ShareMemberValue};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Monotonic;
+use uuid::Uuid;
+
+pub use self::heartbeat::ShareHeartbeat;
+use self::queues::GroupQueues;
+pub(super) use self::queues::Queues;
+pub(super) use self::records::ShareRecord;
+pub(super) use self::sweep::Sweeps;
+use super::consumer::{FIRST_EPOCH, Partitions, Rejection};
+use super::records::Change;
+use super::{Group, GroupMachine};
+use crate::controller::image::{Image, ImagePosition};
+use crate::machine::LeaderContext;
+use crate::queue::{Generation, MAX_GROUP_ID_BYTES, Origin};
+
+/// The replicated state of a share group, without its queues.
+#[derive(Clone, Default)]
+pub(super) struct ShareGroup {
+    value: ShareGroupValue,
+    pub(super) members: BTreeMap<String, ShareMemberValue>,
+}
+
+/// What only the leader knows of a share group with members.
+#[derive(Default)]
+pub(super) struct ShareSoftState {
+    /// When the session of each member ends.
+    sessions: BTreeMap<String, Monotonic>,
+    /// The partitions that each member gets with its next heartbeat. A new leader computes them again.
+    target: Option<BTreeMap<String, Partitions>>,
+    /// Whether the group's hash was compared with the topics since they last changed.
+    pub(super) is_hash_current: bool,
+}
+
+impl ShareGroup {
+    /// Returns a group without members. It belongs to the subscription of its name, if there is one.
+    fn new(id: &str, origin: Origin, generation: Generation, image: &Image) -> Self {
+        let subscription = image.subscription(id);
+        let value = ShareGroupValue {
+            generation_term: generation.term,
+            generation_offset: generation.offset,
+            origin: subscription.map_or(origin, |_| Origin::Subscription).into(),
+            subscription_id: subscription.map_or(Uuid::nil(), |subscription| subscription.id),
+            image_term: image.position.term,
+            image_index: image.position.index,
+            epoch: FIRST_EPOCH,
+            metadata_hash: 0,
+            assignment_epoch: FIRST_EPOCH,
+            assignment_timestamp: 0,
+        };
+        Self { value, members: BTreeMap::new() }
+    }
+
+    /// Returns Kafka's name of its state.
+    pub(super) fn state(&self) -> &'static str {
+        if self.members.is_empty() { "Empty" } else { "Stable" }
+    }
+
+    /// Returns the records that lead to this state.
+    pub(super) fn records<'a>(&'a self, id: &'a str) -> impl Iterator<Item = Change> + 'a {
+        let members = self.members.iter().map(move |(member, value)| Change::share_member(id, member, Some(value)));
+        std::iter::once(Change::share_group(id, Some(&self.value))).chain(members)
+    }
+
+    /// Returns where the group was created.
+    fn generation(&self) -> Generation {
+        Generation { term: self.value.generation_term, offset: self.value.generation_offset }
+    }
+
+    fn has_subscription(&self) -> bool {
+        self.value.origin == i32::from(Origin::Subscription)
+    }
+
+    /// Whether the group belongs to another subscription than the image has. Either of them may be the newer one.
+    fn differs_from(&self, id: &str, image: &Image) -> bool {
+        let current = image.subscription(id).map(|subscription| subscription.id);
+        self.has_subscription() && current != Some(self.value.subscription_id)
+    }
+
+    /// Whether the group's subscription was deleted. Only an image that is as new as the one that had it can tell.
+    fn is_left_behind(&self, id: &str, image: &Image) -> bool {
+        let seen_at = ImagePosition { term: self.value.image_term, index: self.value.image_index };
+        self.differs_from(id, image) && image.position >= seen_at
+    }
+}
+
+impl ShareSoftState {
+    /// Returns the soft state of a new leader, which gives each member a whole session.
+    pub(super) fn of(id: &str, group: &ShareGroup, at: super::Context<'_>) -> Self {
+        let end = at.now.after_ms(at.share(id).session_timeout_ms);
+        Self { sessions: group.members.keys().map(|member| (member.clone(), end)).collect(), ..Self::default() }
+    }
+
+    pub(super) fn deadline(&self) -> Option<Monotonic> {
+        self.sessions.values().min().copied()
+    }
+
+    /// Returns the members whose sessions have ended.
+    fn expired(&self, now: Monotonic) -> BTreeSet<String> {
+        self.sessions.iter().filter(|(_, end)| **end <= now).map(|(member, _)| member.clone()).collect()
+    }
+}
+
+impl GroupMachine {
+    /// Whether an id is that of a share group, or of a subscription that will get one.
+    pub(super) fn is_share(&self, id: &str, image: &Image) -> bool {
+        match self.groups.get(id) {
+            Some(group) => matches!(group, Group::Share(_)),
+            None => image.subscription(id).is_some(),
+        }
+    }
+
+    /// Finds a share group. Fails if a group of another type has the id.
+    fn share_group(&self, id: &str) -> Result<Option<&ShareGroup>, Rejection> {
+        let kind = match self.groups.get(id) {
+            None => return Ok(None),
+            Some(Group::Share(group)) => return Ok(Some(group)),
+            Some(Group::Classic(_)) => "classic",
+            Some(Group::Consumer(..)) => "consumer",
+        };
+        let message = format!("Group {id} is a {kind} group, not a share group: use another id, or delete that group.");
+        Err(Rejection::new(ErrorCode::GroupIdNotFound, message))
+    }
+
+    /// Returns the queues of the share group with an id.
+    fn queues_of(&self, id: &str) -> GroupQueues<'_> {
+        self.queues.of(id, self.groups.get(id).and_then(Group::as_share))
+    }
+
+    /// Returns the generation of whatever the current decision creates or resets.
+    fn next_generation(&self, at: &LeaderContext<'_>) -> Generation {
+        Generation { term: at.epoch.0, offset: self.next_offset.0 }
+    }
+
+    pub(super) fn fold_share(&mut self, id: String, record: ShareRecord) {
+        match record {
+            ShareRecord::Queues(record) => self.queues.fold(id, record),
+            ShareRecord::Group(Some(value)) => self.share_group_to_fold(id).value = value,
+            ShareRecord::Member(member, Some(value)) => {
+                self.share_group_to_fold(id).members.insert(member, value);
+            }
+            ShareRecord::Group(None) => {
+                if matches!(self.groups.get(&id), Some(Group::Share(_))) {
+                    self.groups.remove(&id);
+                }
+            }
+            ShareRecord::Member(member, None) => {
+                if let Some(Group::Share(group)) = self.groups.get_mut(&id) {
+                    group.members.remove(&member);
+                }
+            }
+        }
+    }
+
+    /// Returns a group, which any of its records creates: after compaction, they come in any order.
+    fn share_group_to_fold(&mut self, id: String) -> &mut ShareGroup {
+        let group = self.groups.entry(id).or_insert_with(|| Group::Share(ShareGroup::default()));
+        if !matches!(group, Group::Share(_)) {
+            *group = Group::Share(ShareGroup::default());
+        }
+        let Group::Share(group) = group else { unreachable!("it has just become a share group") };
+        group
+    }
+}
+
+/// Checks the id of a group that is about to be created.
+fn check_id(id: &str) -> Result<(), Rejection> {
+    if (1..=MAX_GROUP_ID_BYTES).contains(&id.len()) {
+        return Ok(());
+    }
+    let message = format!("The group id has {} bytes: a share group needs 1 to {MAX_GROUP_ID_BYTES}.", id.len());
+    Err(Rejection::new(ErrorCode::InvalidRequest, message))
+}
+
+/// Rejects a client that uses the group of a subscription.
+fn taken_by_subscription(id: &str) -> Rejection {
+    let message = format!("Group {id} belongs to the subscription of that name: use another group id.");
+    Rejection::new(ErrorCode::GroupIdNotFound, message)
+}

@@ -1,0 +1,221 @@
+//! The stored queues of all share groups. They are replicated state.
+//!
+//! Every record has a generation. A topic counts if it is at least as new as its group, a queue if it is at least as new as
+//! its topic, and a delayed record if it has the generation of its queue. All others are leftovers.
+
+use std::collections::BTreeMap;
+
+use highwater_protocol::coordinator_record::queue_value::UnfinishedRange;
+use highwater_protocol::coordinator_record::{DelayedRecordValue, QueueValue, ShareTopicValue};
+use uuid::Uuid;
+
+use super::ShareGroup;
+use super::records::{PartitionId, QueueRecord};
+use crate::controller::image::{Image, ImagePosition, Topic};
+use crate::group::records::Change;
+use crate::queue::{Fence, Generation, StoredQueue, StoredRange};
+
+/// Length limit of the reason why a record failed. A longer one is cut.
+const REASON_BYTES: usize = 1024;
+/// The fence of a queue that no leader has loaded. It is lower than any leader's.
+const NO_FENCE: Fence = Fence { term: -1, sequence: 0 };
+
+/// The delayed records of one generation of a queue, by offset.
+pub(super) type Delayed = BTreeMap<i64, DelayedRecordValue>;
+
+/// A queue without its delayed records.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Queue {
+    pub(super) generation: Generation,
+    pub(super) fence: Fence,
+    pub(super) state: StoredQueue,
+}
+
+/// The records of each group id that has any.
+#[derive(Default)]
+pub(in crate::group) struct Queues(BTreeMap<String, GroupRecords>);
+
+#[derive(Default)]
+struct GroupRecords {
+    topics: BTreeMap<Uuid, ShareTopicValue>,
+    queues: BTreeMap<PartitionId, Queue>,
+    delayed: BTreeMap<(PartitionId, Generation), Delayed>,
+}
+
+/// The records of one group id, as seen by the group that has this id now.
+#[derive(Clone, Copy)]
+pub(super) struct GroupQueues<'a> {
+    records: &'a GroupRecords,
+    /// The group's generation, if there is a group.
+    generation: Option<Generation>,
+}
+
+impl Queue {
+    /// Returns a queue that no leader has loaded.
+    pub(super) fn new(generation: Generation, state: StoredQueue) -> Self {
+        Self { generation, fence: NO_FENCE, state }
+    }
+
+    pub(super) fn value(&self) -> QueueValue {
+        let range = |range: &StoredRange| UnfinishedRange {
+            first: range.first,
+            last: range.last,
+            attempts: range.attempts,
+            not_before: range.not_before,
+            dead_reason: range.dead.as_ref().map(|text| text[..text.floor_char_boundary(REASON_BYTES)].to_owned()),
+        };
+        QueueValue {
+            generation_term: self.generation.term,
+            generation_offset: self.generation.offset,
+            fence_term: self.fence.term,
+            fence_sequence: self.fence.sequence.cast_signed(),
+            end: self.state.end,
+            leader_epoch: self.state.epoch,
+            unfinished: self.state.unfinished.iter().map(range).collect(),
+        }
+    }
+
+    fn from_value(value: QueueValue) -> Self {
+        let range = |UnfinishedRange { first, last, attempts, not_before, dead_reason }| StoredRange {
+            first,
+            last,
+            attempts,
+            not_before,
+            dead: dead_reason,
+        };
+        let unfinished = value.unfinished.into_iter().map(range).collect();
+        Self {
+            generation: Generation { term: value.generation_term, offset: value.generation_offset },
+            fence: Fence { term: value.fence_term, sequence: value.fence_sequence.cast_unsigned() },
+            state: StoredQueue { end: value.end, epoch: value.leader_epoch, unfinished },
+        }
+    }
+}
+
+impl Queues {
+    pub(super) fn fold(&mut self, id: String, record: QueueRecord) {
+        let records = self.0.entry(id.clone()).or_default();
+        match record {
+            QueueRecord::Topic(topic_id, value) => set(&mut records.topics, topic_id, value),
+            QueueRecord::Queue(partition, value) => set(&mut records.queues, partition, value.map(Queue::from_value)),
+            QueueRecord::Delayed(partition, generation, offset, value) => {
+                let delayed = records.delayed.entry((partition, generation)).or_default();
+                set(delayed, offset, value);
+                if delayed.is_empty() {
+                    records.delayed.remove(&(partition, generation));
+                }
+            }
+        }
+        if records.topics.is_empty() && records.queues.is_empty() && records.delayed.is_empty() {
+            self.0.remove(&id);
+        }
+    }
+
+    /// Returns the group ids that have records, also if all of them are leftovers.
+    pub(super) fn ids(&self) -> impl Iterator<Item = &String> {
+        self.0.keys()
+    }
+
+    /// Returns all records, with the leftovers: those are still in the log, and need their tombstones.
+    pub(in crate::group) fn records(&self) -> impl Iterator<Item = Change> {
+        self.0.iter().flat_map(|(id, records)| {
+            let topics = records.topics.iter().map(|(topic, value)| Change::share_topic(id, *topic, Some(value)));
+            let queues = records.queues.iter().map(|(at, queue)| Change::queue(id, *at, Some(&queue.value())));
+            let delayed = records.delayed.iter().flat_map(move |(queue, delayed)| {
+                delayed.iter().map(move |(offset, value)| Change::delayed(id, *queue, *offset, Some(value)))
+            });
+            topics.chain(queues).chain(delayed)
+        })
+    }
+
+    /// Returns the queues of a group. If there is no such group, nothing counts.
+    pub(super) fn of(&self, id: &str, group: Option<&ShareGroup>) -> GroupQueues<'_> {
+        static NONE: GroupRecords =
+            GroupRecords { topics: BTreeMap::new(), queues: BTreeMap::new(), delayed: BTreeMap::new() };
+        GroupQueues { records: self.0.get(id).unwrap_or(&NONE), generation: group.map(ShareGroup::generation) }
+    }
+}
+
+impl<'a> GroupQueues<'a> {
+    /// Finds a topic that the group uses.
+    pub(super) fn topic(self, topic_id: Uuid) -> Option<&'a ShareTopicValue> {
+        let group = self.generation?;
+        self.records.topics.get(&topic_id).filter(|topic| generation_of(topic) >= group)
+    }
+
+    /// Returns the ids of the topics that the group uses.
+    pub(super) fn topics(self) -> impl Iterator<Item = Uuid> + 'a {
+        self.records.topics.keys().copied().filter(move |topic_id| self.topic(*topic_id).is_some())
+    }
+
+    pub(super) fn queue(self, partition: PartitionId) -> Option<&'a Queue> {
+        let topic = generation_of(self.topic(partition.0)?);
+        self.records.queues.get(&partition).filter(|queue| queue.generation >= topic)
+    }
+
+    /// Returns the partitions of a topic that have a queue.
+    pub(super) fn partitions(self, topic_id: Uuid) -> impl Iterator<Item = PartitionId> + 'a {
+        let stored = self.records.queues.range((topic_id, i32::MIN)..=(topic_id, i32::MAX));
+        stored.map(|(partition, _)| *partition).filter(move |partition| self.queue(*partition).is_some())
+    }
+
+    pub(super) fn delayed(self, partition: PartitionId) -> Option<&'a Delayed> {
+        self.records.delayed.get(&(partition, self.queue(partition)?.generation))
+    }
+
+    /// Returns the state of a partition that has no queue yet. One that was added after the group began to use its topic
+    /// begins at 0, or the group would skip its first records.
+    pub(super) fn first_state(self, (topic_id, partition): PartitionId) -> StoredQueue {
+        let is_added = self.topic(topic_id).is_some_and(|topic| partition >= topic.partitions);
+        if is_added { StoredQueue::at(0) } else { StoredQueue::not_begun() }
+    }
+
+    /// Returns the topics that were deleted. Only an image that is as new as the one that had a topic can tell.
+    pub(super) fn deleted_topics(self, image: &'a Image) -> impl Iterator<Item = Uuid> + 'a {
+        let is_deleted = move |(topic_id, topic): &(&Uuid, &ShareTopicValue)| {
+            let seen_at = ImagePosition { term: topic.image_term, index: topic.image_index };
+            image.topic_by_id(**topic_id).is_none() && image.position >= seen_at
+        };
+        self.records.topics.iter().filter(is_deleted).map(|(topic_id, _)| *topic_id)
+    }
+
+    /// Returns tombstones for the records that do not count.
+    pub(super) fn leftovers(self, id: &'a str) -> impl Iterator<Item = Change> + 'a {
+        let GroupRecords { topics, queues, delayed } = self.records;
+        let topics = topics.keys().filter(move |topic_id| self.topic(**topic_id).is_none());
+        let queues = queues.keys().filter(move |partition| self.queue(**partition).is_none());
+        let delayed = delayed.iter().filter(move |((partition, generation), _)| {
+            self.queue(*partition).is_none_or(|queue| queue.generation != *generation)
+        });
+
+        let topics = topics.map(move |topic_id| Change::share_topic(id, *topic_id, None));
+        let queues = queues.map(move |partition| Change::queue(id, *partition, None));
+        let delayed = delayed.flat_map(move |(queue, delayed)| {
+            delayed.keys().map(move |offset| Change::delayed(id, *queue, *offset, None))
+        });
+        topics.chain(queues).chain(delayed)
+    }
+}
+
+/// Returns the record with which a group begins to use a topic.
+pub(super) fn topic_record(id: &str, topic: &Topic, generation: Generation, image: &Image) -> Change {
+    let value = ShareTopicValue {
+        generation_term: generation.term,
+        generation_offset: generation.offset,
+        partitions: i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX),
+        image_term: image.position.term,
+        image_index: image.position.index,
+    };
+    Change::share_topic(id, topic.id, Some(&value))
+}
+
+fn generation_of(topic: &ShareTopicValue) -> Generation {
+    Generation { term: topic.generation_term, offset: topic.generation_offset }
+}
+
+fn set<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, value: Option<V>) {
+    match value {
+        Some(value) => map.insert(key, value),
+        None => map.remove(&key),
+    };
+}

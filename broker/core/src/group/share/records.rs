@@ -1,0 +1,97 @@
+//! The records of share groups and their queues.
+
+use highwater_protocol::coordinator_record::{
+    DelayedRecordKey, DelayedRecordValue, Key, QueueKey, QueueValue, ShareGroupKey, ShareGroupValue, ShareMemberKey,
+    ShareMemberValue, ShareTopicKey, ShareTopicValue,
+};
+use uuid::Uuid;
+
+use crate::group::records::Change;
+use crate::queue::Generation;
+
+/// The only version of all these values.
+const VERSION: i16 = 0;
+
+/// A topic id and a partition number.
+pub(super) type PartitionId = (Uuid, i32);
+
+/// A record of one share group. Without a value, it is a tombstone.
+pub(in crate::group) enum ShareRecord {
+    Group(Option<ShareGroupValue>),
+    Member(String, Option<ShareMemberValue>),
+    Queues(QueueRecord),
+}
+
+/// A record about the queues of one share group.
+pub(in crate::group) enum QueueRecord {
+    Topic(Uuid, Option<ShareTopicValue>),
+    Queue(PartitionId, Option<QueueValue>),
+    Delayed(PartitionId, Generation, i64, Option<DelayedRecordValue>),
+}
+
+impl ShareRecord {
+    /// Returns a record with the id of its group, if it is of one of these kinds.
+    pub(in crate::group) fn decode(kind: i16, change: &Change) -> Option<(String, Self)> {
+        Some(match kind {
+            ShareGroupKey::KIND => {
+                (change.decoded_key::<ShareGroupKey>().group_id, Self::Group(change.decoded_value()))
+            }
+            ShareMemberKey::KIND => {
+                let ShareMemberKey { group_id, member_id } = change.decoded_key();
+                (group_id, Self::Member(member_id, change.decoded_value()))
+            }
+            ShareTopicKey::KIND => {
+                let ShareTopicKey { group_id, topic_id } = change.decoded_key();
+                (group_id, Self::Queues(QueueRecord::Topic(topic_id, change.decoded_value())))
+            }
+            QueueKey::KIND => {
+                let QueueKey { group_id, topic_id, partition } = change.decoded_key();
+                (group_id, Self::Queues(QueueRecord::Queue((topic_id, partition), change.decoded_value())))
+            }
+            DelayedRecordKey::KIND => {
+                let key: DelayedRecordKey = change.decoded_key();
+                let generation = Generation { term: key.generation_term, offset: key.generation_offset };
+                let partition = (key.topic_id, key.partition);
+                let record = QueueRecord::Delayed(partition, generation, key.offset, change.decoded_value());
+                (key.group_id, Self::Queues(record))
+            }
+            _ => return None,
+        })
+    }
+}
+
+impl Change {
+    pub(super) fn share_group(group: &str, value: Option<&ShareGroupValue>) -> Self {
+        Self::new(&ShareGroupKey { group_id: group.to_owned() }, value.zip(Some(VERSION)))
+    }
+
+    pub(super) fn share_member(group: &str, member: &str, value: Option<&ShareMemberValue>) -> Self {
+        let key = ShareMemberKey { group_id: group.to_owned(), member_id: member.to_owned() };
+        Self::new(&key, value.zip(Some(VERSION)))
+    }
+
+    pub(super) fn share_topic(group: &str, topic_id: Uuid, value: Option<&ShareTopicValue>) -> Self {
+        Self::new(&ShareTopicKey { group_id: group.to_owned(), topic_id }, value.zip(Some(VERSION)))
+    }
+
+    pub(super) fn queue(group: &str, (topic_id, partition): PartitionId, value: Option<&QueueValue>) -> Self {
+        Self::new(&QueueKey { group_id: group.to_owned(), topic_id, partition }, value.zip(Some(VERSION)))
+    }
+
+    pub(super) fn delayed(
+        group: &str,
+        ((topic_id, partition), generation): (PartitionId, Generation),
+        offset: i64,
+        value: Option<&DelayedRecordValue>,
+    ) -> Self {
+        let key = DelayedRecordKey {
+            group_id: group.to_owned(),
+            topic_id,
+            partition,
+            generation_term: generation.term,
+            generation_offset: generation.offset,
+            offset,
+        };
+        Self::new(&key, value.zip(Some(VERSION)))
+    }
+}

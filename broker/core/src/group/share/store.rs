@@ -1,0 +1,204 @@
+//! Loads and saves of queues, by the leaders of their partitions (queue rules 1, 2 and 6).
+
+use std::collections::BTreeMap;
+
+use highwater_protocol::coordinator_record::DelayedRecordValue;
+use highwater_protocol::error_code::ErrorCode;
+use uuid::Uuid;
+
+use super::queues::{GroupQueues, Queue, topic_record};
+use super::{ShareGroup, check_id, taken_by_subscription};
+use crate::controller::image::Image;
+use crate::group::consumer::Rejection;
+use crate::group::records::Change;
+use crate::group::{Decision, GroupMachine};
+use crate::machine::LeaderContext;
+use crate::queue::{
+    DelayedRecord, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation, StoreRequest,
+    StoreResult,
+};
+
+/// Once an entry and its answers have this many ranges and delayed records, the other leaders have to ask again.
+const MAX_ITEMS: usize = 200_000;
+
+/// The changes of one decision. Later requests of that decision see them.
+struct Draft<'a> {
+    machine: &'a GroupMachine,
+    image: &'a Image,
+    /// The generation of whatever is created.
+    generation: Generation,
+    groups: BTreeMap<String, ShareGroup>,
+    topics: BTreeMap<(String, Uuid), Change>,
+    queues: BTreeMap<QueueId, ChangedQueue>,
+    items: usize,
+}
+
+struct ChangedQueue {
+    queue: Queue,
+    /// The delayed records that change, by offset. `None` removes one.
+    delayed: BTreeMap<i64, Option<DelayedRecordValue>>,
+}
+
+impl GroupMachine {
+    /// Decides loads, saves and checks in their order, with one entry for all.
+    pub(in crate::group) fn store_queues(
+        &self,
+        requests: Vec<StoreRequest>,
+        at: &LeaderContext<'_>,
+        out: &mut Decision,
+    ) -> Vec<StoreAnswer> {
+        let mut draft = Draft {
+            machine: self,
+            image: &at.cluster.image,
+            generation: self.next_generation(at),
+            groups: BTreeMap::new(),
+            topics: BTreeMap::new(),
+            queues: BTreeMap::new(),
+            items: 0,
+        };
+        let answers = requests.into_iter().map(|request| StoreAnswer { result: draft.decide(request) }).collect();
+        draft.write(&mut out.changes);
+        answers
+    }
+}
+
+impl<'a> Draft<'a> {
+    /// Returns `None` if the leader has to ask again.
+    fn decide(&mut self, StoreRequest { id, fence, operation }: StoreRequest) -> Option<StoreResult> {
+        if self.items >= MAX_ITEMS {
+            return None;
+        }
+        match operation {
+            StoreOperation::Load(origin) => match self.find_or_create_group(&id, Origin::try_from(origin).ok()?) {
+                Ok(group_origin) => Some(self.load(id, fence, group_origin?)),
+                Err(rejection) => Some(StoreResult::NoGroup(rejection.message)),
+            },
+            StoreOperation::Save(save) => Some(self.save(id, fence, save)),
+            StoreOperation::Check(generation) => {
+                Some(self.check(&id, generation, fence).err().unwrap_or(StoreResult::Saved(())))
+            }
+        }
+    }
+
+    /// Returns the origin of the queue's group, or `None` if this node's image may be older than that of the sender.
+    fn find_or_create_group(&mut self, queue: &QueueId, caller: Origin) -> Result<Option<i32>, Rejection> {
+        let id = &queue.group;
+        let no_group = |message: String| Rejection::new(ErrorCode::GroupIdNotFound, message);
+        if self.image.share_version() == 0 || self.image.partition(queue.topic_id, queue.partition).is_none() {
+            return Ok(None);
+        }
+        let group = self.machine.share_group(id)?.or_else(|| self.groups.get(id));
+        let is_subscription = group.map_or_else(|| self.image.subscription(id).is_some(), ShareGroup::has_subscription);
+        match (group, caller) {
+            // Either the group is about to be removed, or the image is about to change.
+            (Some(group), _) if group.differs_from(id, self.image) => Ok(None),
+            (_, Origin::Members | Origin::Http) if is_subscription => Err(taken_by_subscription(id)),
+            (Some(_), Origin::Subscription) if !is_subscription => Err(no_group(format!(
+                "Group {id} has other consumers: delete it, or create the subscription under another name."
+            ))),
+            (None, Origin::Subscription) if !is_subscription => {
+                Err(no_group(format!("Subscription {id} does not exist.")))
+            }
+            (Some(group), _) => Ok(Some(group.value.origin)),
+            (None, Origin::Members) => Err(no_group(format!("Group {id} does not exist: join it first."))),
+            (None, _) => {
+                check_id(id)?;
+                self.groups.insert(id.clone(), ShareGroup::new(id, caller, self.generation, self.image));
+                Ok(Some(caller.into()))
+            }
+        }
+    }
+
+    fn load(&mut self, id: QueueId, fence: Fence, origin: i32) -> StoreResult {
+        let (stored, partition) = (self.stored(&id.group), (id.topic_id, id.partition));
+        let mut queue =
+            self.queue(&id).cloned().unwrap_or_else(|| Queue::new(self.generation, stored.first_state(partition)));
+        if fence < queue.fence {
+            return StoreResult::Fenced(());
+        }
+        if let Some(topic) = self.image.topic_by_id(id.topic_id).filter(|topic| stored.topic(topic.id).is_none()) {
+            let record = topic_record(&id.group, topic, self.generation, self.image);
+            self.topics.insert((id.group.clone(), topic.id), record);
+        }
+
+        let delayed = self.delayed(&id);
+        self.items += delayed.len();
+        let loaded = Loaded { generation: queue.generation, origin, queue: queue.state.clone(), delayed };
+        queue.fence = fence;
+        self.set(id, queue);
+        StoreResult::Loaded(loaded)
+    }
+
+    fn save(&mut self, id: QueueId, fence: Fence, save: Save) -> StoreResult {
+        match self.check(&id, save.generation, fence) {
+            Err(rejection) => return rejection,
+            // The same message has come twice.
+            Ok(stored) if stored == fence => return StoreResult::Saved(()),
+            Ok(_) => {}
+        }
+
+        self.items += save.delayed.len() + save.undelayed.len();
+        let changed = self.set(id, Queue { generation: save.generation, fence, state: save.queue });
+        changed.delayed.extend(save.undelayed.into_iter().map(|offset| (offset, None)));
+        for DelayedRecord { offset, attempts, not_before } in save.delayed {
+            changed.delayed.insert(offset, Some(DelayedRecordValue { attempts, not_before }));
+        }
+        StoreResult::Saved(())
+    }
+
+    /// Checks that a save is allowed. Returns the stored fence.
+    fn check(&self, id: &QueueId, generation: Generation, fence: Fence) -> Result<Fence, StoreResult> {
+        let queue = self.queue(id).ok_or(StoreResult::Replaced(()))?;
+        if queue.generation != generation {
+            return Err(StoreResult::Replaced(()));
+        }
+        if fence < queue.fence {
+            return Err(StoreResult::Fenced(()));
+        }
+        Ok(queue.fence)
+    }
+
+    /// Returns the queues of a group before this decision.
+    fn stored(&self, id: &str) -> GroupQueues<'a> {
+        self.machine.queues_of(id)
+    }
+
+    fn queue(&self, id: &QueueId) -> Option<&Queue> {
+        let changed = self.queues.get(id).map(|changed| &changed.queue);
+        changed.or_else(|| self.stored(&id.group).queue((id.topic_id, id.partition)))
+    }
+
+    fn delayed(&self, id: &QueueId) -> Vec<DelayedRecord> {
+        let mut all = self.stored(&id.group).delayed((id.topic_id, id.partition)).cloned().unwrap_or_default();
+        for (offset, value) in self.queues.get(id).into_iter().flat_map(|changed| &changed.delayed) {
+            match value {
+                Some(value) => all.insert(*offset, value.clone()),
+                None => all.remove(offset),
+            };
+        }
+        let record = |(offset, DelayedRecordValue { attempts, not_before })| DelayedRecord { offset, attempts, not_before };
+        all.into_iter().map(record).collect()
+    }
+
+    fn set(&mut self, id: QueueId, queue: Queue) -> &mut ChangedQueue {
+        self.items += 1 + queue.state.unfinished.len();
+        let delayed = self.queues.remove(&id).map(|earlier| earlier.delayed).unwrap_or_default();
+        self.queues.entry(id).or_insert(ChangedQueue { queue, delayed })
+    }
+
+    fn write(self, out: &mut Vec<Change>) {
+        out.extend(self.groups.iter().flat_map(|(id, group)| group.records(id)));
+        out.extend(self.topics.into_values());
+        for (id, ChangedQueue { queue, delayed }) in &self.queues {
+            let partition = (id.topic_id, id.partition);
+            out.push(Change::queue(&id.group, partition, Some(&queue.value())));
+
+            let stored = self.machine.queues_of(&id.group).delayed(partition);
+            for (offset, value) in delayed {
+                if stored.and_then(|stored| stored.get(offset)) != value.as_ref() {
+                    out.push(Change::delayed(&id.group, (partition, queue.generation), *offset, value.as_ref()));
+                }
+            }
+        }
+    }
+}

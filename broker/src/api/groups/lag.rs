@@ -1,0 +1,67 @@
+//! The lag of committed offsets and of queues, in partitions on any node.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+use highwater_core::controller::image::Image;
+use highwater_core::group::{ReportedOffset, ReportedQueue};
+use highwater_node::{Lag, PartitionOffset};
+
+use crate::base::actions::Actions;
+use crate::base::limits::LAG_WAIT;
+use crate::shell::Shell;
+
+/// A topic name, a partition number and an offset.
+pub(crate) type Position<'a> = (&'a str, i32, i64);
+
+/// Measures lag. It holds the answers of other nodes about partitions that have no replica here.
+pub(crate) struct Lags(BTreeMap<PartitionOffset, Lag>);
+
+impl Lags {
+    /// Asks other nodes about the positions that this one cannot measure. Ignores nodes that do not answer in time.
+    pub(crate) async fn fetch(shell: &Shell, positions: Vec<Position<'_>>) -> Self {
+        let image = shell.image();
+        let is_here = |(topic, partition, _): &Position<'_>| {
+            let partition = image.topic(topic).and_then(|topic| shell.node.partition(topic.id, *partition));
+            partition.is_some_and(|partition| partition.committed().is_some())
+        };
+        let elsewhere = positions.into_iter().filter(|position| !is_here(position));
+        let mut actions = Actions::default();
+        let replies =
+            shell.node.request_lags(elsewhere.filter_map(|position| by_id(&image, position)).collect(), &mut actions);
+        actions.run(&shell.notifiers);
+        let answers = join_all(replies.into_iter().map(|reply| tokio::time::timeout(LAG_WAIT, reply))).await;
+        let measured = answers.into_iter().flatten().flatten().flat_map(|lags| lags.lags);
+        Self(measured.filter_map(|one| Some((one.position?, Lag { records: one.records, since: one.since }))).collect())
+    }
+
+    /// Returns the lag of a position that was given to [`Self::fetch`]. It may read from the disk.
+    pub(crate) fn of(&self, shell: &Shell, image: &Image, position: Position<'_>) -> Option<Lag> {
+        let (topic, partition, offset) = position;
+        let here = shell.node.lag(image.topic(topic)?.id, partition, offset);
+        here.or_else(|| self.0.get(&by_id(image, position)?).copied())
+    }
+
+    /// Returns the records that a queue has yet to finish, without those that are not due, and the age of its start.
+    pub(crate) fn of_queue(&self, shell: &Shell, image: &Image, queue: &ReportedQueue) -> Option<Lag> {
+        let mut lags = queue_positions(queue).map(|position| self.of(shell, image, position));
+        let from_start = lags.next()??;
+        let from_end = lags.next().unwrap_or(Some(from_start))?;
+        // Retention may have deleted records that the queue still lists.
+        Some(Lag { records: from_end.records.saturating_add(queue.waiting).min(from_start.records), ..from_start })
+    }
+}
+
+pub(crate) fn offset_position(offset: &ReportedOffset) -> Position<'_> {
+    (&offset.topic, offset.partition, offset.committed)
+}
+
+/// Returns the start of a queue that has begun, and its end if that differs.
+pub(crate) fn queue_positions(queue: &ReportedQueue) -> impl Iterator<Item = Position<'_>> {
+    let offsets = [(queue.start >= 0).then_some(queue.start), (queue.end != queue.start).then_some(queue.end)];
+    offsets.into_iter().flatten().map(|offset| (queue.topic.as_str(), queue.partition, offset))
+}
+
+fn by_id(image: &Image, (topic, partition, offset): Position<'_>) -> Option<PartitionOffset> {
+    Some(PartitionOffset { topic_id: image.topic(topic)?.id.as_bytes().to_vec(), partition, offset })
+}

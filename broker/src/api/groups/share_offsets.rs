@@ -1,0 +1,245 @@
+//! Where the queues of a share group start: DescribeShareGroupOffsets (key 90), AlterShareGroupOffsets (91) and
+//! DeleteShareGroupOffsets (92). Version 1 of the first added lag.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use highwater_core::controller::image::Image;
+use highwater_core::group::{Reply, ReportedQueue, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_share_group_offsets_request::AlterShareGroupOffsetsRequestTopic;
+use highwater_protocol::message::alter_share_group_offsets_response::{
+    AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
+};
+use highwater_protocol::message::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
+use highwater_protocol::message::describe_share_group_offsets_request::{
+    DescribeShareGroupOffsetsRequestGroup as RequestedGroup, DescribeShareGroupOffsetsRequestTopic as RequestedTopic,
+};
+use highwater_protocol::message::describe_share_group_offsets_response::{
+    DescribeShareGroupOffsetsResponseGroup as DescribedGroup,
+    DescribeShareGroupOffsetsResponsePartition as DescribedPartition,
+    DescribeShareGroupOffsetsResponseTopic as DescribedTopic,
+};
+use highwater_protocol::message::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
+    DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
+};
+use uuid::Uuid;
+
+use super::lag::{Lags, queue_positions};
+use super::share::{message_of, submit_share};
+use super::{coordinator_reply, distinct};
+use crate::api::request::changes::{Change, ChangeRequest, change, codes};
+use crate::api::request::rights::Rights;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::security::access::Resource;
+use crate::shell::Shell;
+
+/// First version with lag.
+const WITH_LAG: i16 = 1;
+/// The start offset and the lag of a queue that has not begun.
+const UNKNOWN: i64 = -1;
+
+/// The partitions of a group, by topic name and number.
+type Described = BTreeMap<String, BTreeMap<i32, DescribedPartition>>;
+
+pub(crate) fn describe(
+    context: &RequestContext,
+    request: DescribeShareGroupOffsetsRequest,
+    actions: &mut Actions,
+) -> Answer {
+    let image = context.shell.image();
+    let _asks_for_each = context.rights(&image);
+    let ask = |group: RequestedGroup| {
+        let describe = Request::DescribeQueues(group.group_id.clone());
+        (submit_share(context, Operation::Describe, &group.group_id, describe, actions), group)
+    };
+    let waiting: Vec<_> = distinct(request.groups, |group| group.group_id.clone()).map(ask).collect();
+    let owned_context = context.clone();
+    context.respond_later(async move {
+        let mut groups = Vec::new();
+        for (waiting, RequestedGroup { group_id, topics }) in waiting {
+            let mut group = DescribedGroup { group_id, ..DescribedGroup::default() };
+            match coordinator_reply(waiting).await {
+                Ok(Reply::DescribeQueues(queues)) => group.topics = describe_topics(&owned_context, topics, queues).await,
+                Ok(other) => unreachable!("unexpected reply to a request for queues: {other:?}"),
+                Err(code) => (group.error_code, group.error_message) = (code.number(), message_of(code)),
+            }
+            groups.push(group);
+        }
+        DescribeShareGroupOffsetsResponse { groups, ..DescribeShareGroupOffsetsResponse::default() }
+    })
+}
+
+/// Describes the requested partitions, or else all that the client may see.
+async fn describe_topics(
+    context: &RequestContext,
+    requested: Option<Vec<RequestedTopic>>,
+    mut queues: Vec<ReportedQueue>,
+) -> Vec<DescribedTopic> {
+    let image = context.shell.image();
+    let rights = context.rights(&image);
+    if let Some(requested) = &requested {
+        let mut names: Vec<&String> = requested.iter().map(|topic| &topic.topic_name).collect();
+        names.sort_unstable();
+        queues.retain(|queue| names.binary_search(&&queue.topic).is_ok());
+    }
+    queues.retain(|queue| rights.may(Operation::Describe, Resource::Topic(&queue.topic)));
+    let described = describe_queues(&context.shell, queues, context.version >= WITH_LAG).await;
+
+    let Some(requested) = requested else {
+        let topic = |(topic_name, partitions): (String, BTreeMap<i32, DescribedPartition>)| DescribedTopic {
+            topic_id: id_of(&image, &topic_name),
+            topic_name,
+            partitions: partitions.into_values().collect(),
+        };
+        return described.into_iter().map(topic).collect();
+    };
+    requested.into_iter().map(|topic| describe_requested(&rights, topic, &described)).collect()
+}
+
+fn describe_requested(rights: &Rights<'_>, topic: RequestedTopic, described: &Described) -> DescribedTopic {
+    let RequestedTopic { topic_name, partitions } = topic;
+    let denial = rights.require(Operation::Describe, Resource::Topic(&topic_name)).err();
+    let partition = |partition_index| {
+        let found = described.get(&topic_name).and_then(|partitions| partitions.get(&partition_index));
+        found.cloned().unwrap_or(DescribedPartition {
+            partition_index,
+            start_offset: UNKNOWN,
+            error_code: denial.map_or(0, ErrorCode::number),
+            ..DescribedPartition::default()
+        })
+    };
+    DescribedTopic {
+        partitions: partitions.into_iter().map(partition).collect(),
+        topic_id: if denial.is_none() { id_of(rights.image, &topic_name) } else { Uuid::nil() },
+        topic_name,
+    }
+}
+
+async fn describe_queues(shell: &Arc<Shell>, queues: Vec<ReportedQueue>, with_lag: bool) -> Described {
+    let positions = queues.iter().filter(|_| with_lag).flat_map(queue_positions).collect();
+    let lags = Lags::fetch(shell, positions).await;
+    let (shell, image) = (Arc::clone(shell), shell.image());
+    let describe = move || {
+        let mut described = Described::new();
+        for queue in queues {
+            let lag = with_lag.then(|| lags.of_queue(&shell, &image, &queue)).flatten();
+            let partition = DescribedPartition {
+                partition_index: queue.partition,
+                start_offset: queue.start,
+                leader_epoch: queue.leader_epoch,
+                lag: lag.map_or(UNKNOWN, |lag| lag.records),
+                ..DescribedPartition::default()
+            };
+            described.entry(queue.topic).or_default().insert(queue.partition, partition);
+        }
+        described
+    };
+    // Batch headers may have to be read from the disk.
+    tokio::task::spawn_blocking(describe).await.expect("measuring lag must not panic")
+}
+
+fn id_of(image: &Image, topic: &str) -> Uuid {
+    image.topic(topic).map_or(Uuid::nil(), |topic| topic.id)
+}
+
+pub(crate) fn alter(context: &RequestContext, mut request: AlterShareGroupOffsetsRequest, actions: &mut Actions) -> Answer {
+    let rejection = |topic: AlterShareGroupOffsetsRequestTopic| {
+        let partitions = topic.partitions.iter().map(|partition| AlterShareGroupOffsetsResponsePartition {
+            partition_index: partition.partition_index,
+            error_code: ErrorCode::TopicAuthorizationFailed.number(),
+            error_message: None,
+        });
+        let partitions = partitions.collect();
+        AlterShareGroupOffsetsResponseTopic { topic_name: topic.topic_name, topic_id: Uuid::nil(), partitions }
+    };
+    let denied = request.topics.extract_if(.., |topic| !may_read(context, &topic.topic_name));
+    let denied: Vec<_> = denied.map(rejection).collect();
+    let group = request.group_id.clone();
+    let waiting = submit_share(context, Operation::Read, &group, Request::ResetQueues(request), actions);
+    context.respond_later(async move {
+        let mut response = match coordinator_reply(waiting).await {
+            Ok(Reply::ResetQueues(response)) => response,
+            Ok(other) => unreachable!("unexpected reply to a reset of queues: {other:?}"),
+            Err(code) => AlterShareGroupOffsetsResponse {
+                error_code: code.number(),
+                error_message: message_of(code),
+                ..AlterShareGroupOffsetsResponse::default()
+            },
+        };
+        if response.error_code == 0 {
+            response.responses.extend(denied);
+        }
+        response
+    })
+}
+
+pub(crate) fn delete(context: &RequestContext, mut request: DeleteShareGroupOffsetsRequest, actions: &mut Actions) -> Answer {
+    let denied = request.topics.extract_if(.., |topic| !may_read(context, &topic.topic_name));
+    let denied = denied.map(|topic| DeleteShareGroupOffsetsResponseTopic {
+        topic_name: topic.topic_name,
+        error_code: ErrorCode::TopicAuthorizationFailed.number(),
+        ..DeleteShareGroupOffsetsResponseTopic::default()
+    });
+    let denied: Vec<_> = denied.collect();
+    let group = request.group_id.clone();
+    let waiting = submit_share(context, Operation::Delete, &group, Request::DeleteQueues(request), actions);
+    context.respond_later(async move {
+        let mut response = match coordinator_reply(waiting).await {
+            Ok(Reply::DeleteQueues(response)) => response,
+            Ok(other) => unreachable!("unexpected reply to a deletion of queues: {other:?}"),
+            Err(code) => DeleteShareGroupOffsetsResponse {
+                error_code: code.number(),
+                error_message: message_of(code),
+                ..DeleteShareGroupOffsetsResponse::default()
+            },
+        };
+        if response.error_code == 0 {
+            response.responses.extend(denied);
+        }
+        response
+    })
+}
+
+fn may_read(context: &RequestContext, topic: &str) -> bool {
+    context.require(Operation::Read, Resource::Topic(topic)).is_ok()
+}
+
+impl ChangeRequest for AlterShareGroupOffsetsRequest {
+    /// One change for the partitions of a topic that have the same outcome.
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| {
+            all.responses.iter().flat_map(|topic| {
+                topic.partitions.iter().map(|one| ((&topic.topic_name, one.partition_index), one.error_code))
+            })
+        });
+        let of_all = response.map(|response| response.error_code).filter(|code| *code != 0);
+        let mut by_outcome: BTreeMap<(&String, Option<i16>), Vec<String>> = BTreeMap::new();
+        for topic in &self.topics {
+            for partition in &topic.partitions {
+                let index = partition.partition_index;
+                let code = of_all.or_else(|| codes.get(&(&topic.topic_name, index)).copied());
+                by_outcome.entry((&topic.topic_name, code)).or_default().push(format!("{index}:{}", partition.start_offset));
+            }
+        }
+        let reset = |((topic, code), starts): ((&String, Option<i16>), Vec<String>)| {
+            change(format!("group:{}", self.group_id), format!("set offsets of {topic} to {}", starts.join(" ")), code)
+        };
+        by_outcome.into_iter().map(reset).collect()
+    }
+}
+
+impl ChangeRequest for DeleteShareGroupOffsetsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let codes = codes(response, |all| all.responses.iter().map(|topic| (&topic.topic_name, topic.error_code)));
+        let of_all = response.map(|response| response.error_code).filter(|code| *code != 0);
+        let deleted = self.topics.iter().map(|topic| &topic.topic_name).map(|name| {
+            let code = of_all.or_else(|| codes.get(name).copied());
+            change(format!("group:{}", self.group_id), format!("delete the offsets of {name}"), code)
+        });
+        deleted.collect()
+    }
+}
