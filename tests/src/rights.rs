@@ -13,6 +13,9 @@ use highwater_protocol::message::add_partitions_to_txn_request::{
 };
 use highwater_protocol::message::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use highwater_protocol::message::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use highwater_protocol::message::alter_share_group_offsets_request::{
+    AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+};
 use highwater_protocol::message::alter_user_scram_credentials_request::ScramCredentialDeletion;
 use highwater_protocol::message::consumer_group_heartbeat_request::TopicPartitions;
 use highwater_protocol::message::create_acls_request::AclCreation;
@@ -20,16 +23,17 @@ use highwater_protocol::message::create_partitions_request::CreatePartitionsTopi
 use highwater_protocol::message::create_topics_request::CreatableTopic;
 use highwater_protocol::message::delete_acls_request::DeleteAclsFilter;
 use highwater_protocol::message::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use highwater_protocol::message::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
 use highwater_protocol::message::delete_topics_request::DeleteTopicState;
 use highwater_protocol::message::describe_configs_request::DescribeConfigsResource;
+use highwater_protocol::message::describe_share_group_offsets_request::{
+    DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
+};
 use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
 use highwater_protocol::message::leave_group_request::MemberIdentity;
 use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use highwater_protocol::message::metadata_request::MetadataRequestTopic;
 use highwater_protocol::message::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
-use highwater_protocol::message::alter_share_group_offsets_request::{AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic};
-use highwater_protocol::message::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
-use highwater_protocol::message::describe_share_group_offsets_request::{DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic};
 use highwater_protocol::message::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use highwater_protocol::message::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
@@ -348,7 +352,8 @@ fn groups<A: Ask>() -> Vec<Question<A>> {
             to.ask(&ShareGroupDescribeRequest { group_ids: vec![at.group.clone()], ..Default::default() });
         }),
         question(ApiKey::DescribeShareGroupOffsets, &[DESCRIBE_GROUP, DESCRIBE_TOPIC], |to, at| {
-            let topics = vec![DescribeShareGroupOffsetsRequestTopic { topic_name: at.topic.clone(), partitions: vec![0] }];
+            let topics =
+                vec![DescribeShareGroupOffsetsRequestTopic { topic_name: at.topic.clone(), partitions: vec![0] }];
             let group = DescribeShareGroupOffsetsRequestGroup { group_id: share_group(at), topics: Some(topics) };
             to.ask(&DescribeShareGroupOffsetsRequest { groups: vec![group] });
         }),

@@ -30,7 +30,10 @@ impl GroupLags {
 
 /// Returns the lag of each offset, whichever node coordinates its group.
 #[cfg(feature = "console")]
-pub(crate) async fn measure(shell: &Arc<Shell>, offsets: Vec<highwater_core::group::ReportedOffset>) -> Vec<Option<Lag>> {
+pub(crate) async fn measure(
+    shell: &Arc<Shell>,
+    offsets: Vec<highwater_core::group::ReportedOffset>,
+) -> Vec<Option<Lag>> {
     let positions = offsets.iter().map(offset_position).collect();
     let lags = Lags::fetch(shell, positions).await;
     let (shell, image) = (Arc::clone(shell), shell.image());

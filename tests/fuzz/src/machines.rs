@@ -211,8 +211,10 @@ fn controller_requests(bytes: &[u8]) {
             }),
             1 => decoded::<DeleteTopicsRequest>(body).map(controller::Request::DeleteTopics),
             2 => decoded::<CreatePartitionsRequest>(body).map(controller::Request::CreatePartitions),
-            3 => decoded::<AlterConfigsRequest>(body).map(controller::Request::AlterConfigs),
-            4 => decoded::<IncrementalAlterConfigsRequest>(body).map(controller::Request::IncrementalAlterConfigs),
+            3 => decoded::<AlterConfigsRequest>(body)
+                .map(|request| controller::Request::AlterConfigs(request, Arc::default())),
+            4 => decoded::<IncrementalAlterConfigsRequest>(body)
+                .map(|request| controller::Request::IncrementalAlterConfigs(request, Arc::default())),
             5 => {
                 leader.middle = Some((leader.log.len(), saved(&leader.machine)));
                 None

@@ -12,10 +12,7 @@ use highwater_tests::wire::Wire;
 use tempfile::TempDir;
 
 /// The keys that `highwater-protocol` knows and the broker does not serve.
-const NOT_SERVED: &[ApiKey] = &[
-    ApiKey::ShareFetch,
-    ApiKey::ShareAcknowledge,
-];
+const NOT_SERVED: &[ApiKey] = &[ApiKey::ShareFetch, ApiKey::ShareAcknowledge];
 
 /// Returns the keys that the broker must advertise. `protocol/tests/proofs/coverage.rs` checks their versions against
 /// Kafka's.
@@ -48,11 +45,17 @@ fn the_keys_and_versions_are_those_of_kafka() {
         assert_eq!(found, served, "in version {version}");
         let supported = answer.supported_features.iter().map(|of| (of.name.as_str(), of.min_version, of.max_version));
         // Level 0 was not read by older clients (KAFKA-17011).
-        let expected = vec![("group.version", 0, 1), ("highwater.version", 1, 6), ("share.version", 0, 2), ("transaction.version", 0, 2)];
+        let expected = vec![
+            ("group.version", 0, 1),
+            ("highwater.version", 1, 6),
+            ("share.version", 0, 2),
+            ("transaction.version", 0, 2),
+        ];
         let expected = if version >= 4 { expected } else { Vec::new() };
         assert_eq!(supported.collect::<Vec<_>>(), expected, "in version {version}");
         let finalized = answer.finalized_features.iter().map(|of| (of.name.as_str(), of.max_version_level));
-        let expected = vec![("group.version", 1), ("highwater.version", 6), ("share.version", 2), ("transaction.version", 2)];
+        let expected =
+            vec![("group.version", 1), ("highwater.version", 6), ("share.version", 2), ("transaction.version", 2)];
         let expected = if version >= 3 { expected } else { Vec::new() };
         assert_eq!(finalized.collect::<Vec<_>>(), expected, "in version {version}");
     }

@@ -153,12 +153,14 @@ pub fn check_topic(settings: &Settings) -> Result<(), String> {
     Ok(())
 }
 
-/// The valid compression levels.
+/// The lowest and the highest value of a setting that has both.
 fn range(name: &str) -> Option<(i64, i64)> {
     Some(match name {
         "compression.gzip.level" => (-1, 9),
         "compression.lz4.level" => (1, 17),
         "compression.zstd.level" => (-131_072, 22),
+        // Every save of a queue holds its whole window.
+        "group.share.partition.max.record.locks" | "group.share.max.partition.max.record.locks" => (1, 10_000),
         _ => return None,
     })
 }
@@ -175,6 +177,10 @@ fn minimum(name: &str) -> Option<i64> {
         "max.message.bytes" | "message.max.bytes" | "segment.jitter.ms" | "flush.ms" | "index.interval.bytes" => 0,
         "delete.retention.ms" | "min.compaction.lag.ms" | "file.delete.delay.ms" => 0,
         "message.timestamp.before.max.ms" | "message.timestamp.after.max.ms" => 0,
+        "share.retry.backoff.ms" | "share.record.max.age.ms" => 0,
+        "group.share.max.size" | "group.share.max.share.sessions" => 1,
+        "group.share.session.timeout.ms" | "group.share.heartbeat.interval.ms" => 1,
+        "group.share.record.lock.duration.ms" | "group.share.delivery.count.limit" => 1,
         "local.retention.ms" | "local.retention.bytes" => -2,
         _ => return None,
     })
@@ -186,6 +192,7 @@ fn allowed(name: &str) -> Option<&'static [&'static str]> {
         "cluster.balance" => &["manual", "auto"],
         "compression.type" => &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"],
         "message.timestamp.type" | "log.message.timestamp.type" => &["CreateTime", "LogAppendTime"],
+        "errors.deadletterqueue.on.failure" => &["retry", "drop"],
         "flush.mode" | "log.flush.mode" => &["fsync", "os"],
         "replica.selector.class" => &[
             "org.apache.kafka.common.replica.RackAwareReplicaSelector",

@@ -121,9 +121,9 @@ impl TopicConfig {
         self.cleanup_policy.contains("delete")
     }
 
-    /// Whether the topic is compacted.
+    /// Whether the topic is compacted. One with delayed delivery never is, even if a node starts with that default.
     pub fn compacts(&self) -> bool {
-        self.cleanup_policy.contains("compact")
+        self.cleanup_policy.contains("compact") && !self.delays_delivery
     }
 
     /// Whether timestamps are limited more strictly than by default. The default only rejects clocks that are an hour

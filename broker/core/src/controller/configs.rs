@@ -19,6 +19,8 @@ use super::room::Room;
 use super::topics::{check_topic_name, duplicates};
 use super::{Rejection, Reply, error_fields};
 use crate::config::address_limits::{ADDRESS_LIMITS, address_limits};
+use crate::config::describe::{BrokerSettings, broker_value};
+use crate::config::share::parse_duration_ms;
 use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, table};
 
 /// Length limit of a value.
@@ -32,6 +34,9 @@ const MAX_SETTINGS: usize = 1000;
 
 /// An admin client keeps the connection to its bootstrap server while it opens the next one.
 const LEAST_CONNECTIONS: i64 = 2;
+
+const DELAY: &str = "delivery.delay.enable";
+const DEFAULT_POLICY: &str = "log.cleanup.policy";
 
 const SET: i8 = 0;
 const DELETE: i8 = 1;
@@ -93,7 +98,7 @@ impl Rooms {
 }
 
 /// AlterConfigs: removes all settings that the request does not name.
-pub(super) fn alter(image: &Image, request: &AlterConfigsRequest) -> (Vec<Change>, Reply) {
+pub(super) fn alter(image: &Image, request: &AlterConfigsRequest, fixed: &Settings) -> (Vec<Change>, Reply) {
     let repeated = duplicates(request.resources.iter().map(|one| (one.resource_type, one.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
@@ -106,7 +111,7 @@ pub(super) fn alter(image: &Image, request: &AlterConfigsRequest) -> (Vec<Change
             operations: resource.configs.iter().map(|config| set(&config.name, config.value.as_deref())).collect(),
         };
         let is_repeated = repeated.contains(&(wanted.kind, wanted.resource));
-        let verdict = config_changes(image, &wanted, is_repeated, &mut rooms, |_| Settings::new());
+        let verdict = config_changes((image, fixed), &wanted, is_repeated, &mut rooms, |_| Settings::new());
         let mut response = AlterConfigsResourceResponse {
             resource_type: resource.resource_type,
             resource_name: resource.resource_name.clone(),
@@ -119,7 +124,11 @@ pub(super) fn alter(image: &Image, request: &AlterConfigsRequest) -> (Vec<Change
 }
 
 /// IncrementalAlterConfigs: changes only the settings that the request names.
-pub(super) fn incremental_alter(image: &Image, request: &IncrementalAlterConfigsRequest) -> (Vec<Change>, Reply) {
+pub(super) fn incremental_alter(
+    image: &Image,
+    request: &IncrementalAlterConfigsRequest,
+    fixed: &Settings,
+) -> (Vec<Change>, Reply) {
     let repeated = duplicates(request.resources.iter().map(|one| (one.resource_type, one.resource_name.as_str())));
     let mut changes = Vec::new();
     let mut responses = Vec::new();
@@ -136,7 +145,7 @@ pub(super) fn incremental_alter(image: &Image, request: &IncrementalAlterConfigs
                 .collect(),
         };
         let is_repeated = repeated.contains(&(wanted.kind, wanted.resource));
-        let verdict = config_changes(image, &wanted, is_repeated, &mut rooms, Settings::clone);
+        let verdict = config_changes((image, fixed), &wanted, is_repeated, &mut rooms, Settings::clone);
         let mut response = IncrementalResponse {
             resource_type: resource.resource_type,
             resource_name: resource.resource_name.clone(),
@@ -166,7 +175,7 @@ fn collect_changes(
 
 /// Returns the changes for one resource. `before` makes the settings to start from out of those in force.
 fn config_changes(
-    image: &Image,
+    (image, fixed): (&Image, &Settings),
     wanted: &ResourceUpdate<'_>,
     is_repeated: bool,
     rooms: &mut Rooms,
@@ -196,7 +205,12 @@ fn config_changes(
     let now = image.settings(kind, wanted.resource);
     let mut after = before(now);
     for one in &wanted.operations {
-        match new_value(kind, now, one)? {
+        let value = new_value(kind, now, one)?;
+        if let Some(value) = value.as_ref().filter(|_| kind == ResourceType::Group) {
+            check_group_value(one.name, value, &image.broker_settings(-1, fixed))
+                .map_err(|reason| (ErrorCode::InvalidConfig, reason))?;
+        }
+        match value {
             Some(value) => after.insert(one.name.to_owned(), value),
             None => after.remove(one.name),
         };
@@ -204,6 +218,10 @@ fn config_changes(
     if kind == ResourceType::Topic {
         check_topic(&after).map_err(|reason| (ErrorCode::InvalidConfig, reason))?;
         check_protection(image, &after)?;
+        check_delay(image, &after, fixed)?;
+    }
+    if kind == ResourceType::Broker && now.get(DEFAULT_POLICY) != after.get(DEFAULT_POLICY) {
+        check_default_policy(image, &after)?;
     }
     check_existence(image, kind, wanted.resource)?;
     rooms.take(kind, wanted.resource, now, &after)?;
@@ -288,14 +306,6 @@ fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), R
     let code = if kind == ResourceType::Broker { ErrorCode::InvalidRequest } else { ErrorCode::InvalidConfig };
     check(def, value).map_err(|reason| (code, reason))?;
     match (kind, def.name) {
-        (ResourceType::Group, "share.auto.offset.reset")
-            if !matches!(value, "earliest" | "latest") && !value.starts_with("by_duration:") =>
-        {
-            Err((
-                ErrorCode::InvalidConfig,
-                format!("{value} is not one of earliest, latest and by_duration:<duration>"),
-            ))
-        }
         (ResourceType::Broker, name @ ("max.connections" | "max.connections.per.ip"))
             if value.trim().parse().is_ok_and(|limit: i64| limit < LEAST_CONNECTIONS) =>
         {
@@ -313,7 +323,6 @@ fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), R
                 format!("{ADDRESS_LIMITS} must allow {LEAST_CONNECTIONS} connections from a loopback address, {why}"),
             ))
         }
-        (ResourceType::Group, name) => check_group_value(name, value),
         (ResourceType::ClientMetrics, "interval.ms")
             if !value.trim().parse::<i64>().is_ok_and(|ms| (100..=3_600_000).contains(&ms)) =>
         {
@@ -331,23 +340,99 @@ fn check_value(kind: ResourceType, def: &ConfigDef, value: &str) -> Result<(), R
     }
 }
 
-/// Checks a group's value against the broker's limits: `group.consumer.min.session.timeout.ms` and
+/// Rejects delayed delivery in a topic that some broker would compact: a newer record of the same key would silently
+/// remove a delayed one.
+pub(super) fn check_delay(image: &Image, topic: &Settings, fixed: &Settings) -> Result<(), Rejection> {
+    let compacts_on = |node_id: &i32| {
+        let own = topic.get("cleanup.policy").map(String::as_str);
+        own.or_else(|| image.broker_settings(*node_id, fixed).get(DEFAULT_POLICY)).is_some_and(compacts)
+    };
+    if !delays(topic) || !image.brokers.keys().any(compacts_on) {
+        return Ok(());
+    }
+    let why = "compaction could remove a record before it is due";
+    Err((ErrorCode::InvalidConfig, format!("{DELAY}=true needs cleanup.policy=delete, because {why}")))
+}
+
+/// Rejects a default that would compact a topic with delayed delivery.
+fn check_default_policy(image: &Image, broker: &Settings) -> Result<(), Rejection> {
+    if !broker.get(DEFAULT_POLICY).is_some_and(|policy| compacts(policy)) {
+        return Ok(());
+    }
+    let is_affected = |name: &&str| {
+        let topic = image.settings(ResourceType::Topic, name);
+        delays(topic) && !topic.contains_key("cleanup.policy")
+    };
+    match image.configured_resources(ResourceType::Topic).find(is_affected) {
+        None => Ok(()),
+        Some(name) => Err((
+            ErrorCode::InvalidRequest,
+            format!("topic {name} has {DELAY}=true, and cannot be compacted: set its cleanup.policy to delete first"),
+        )),
+    }
+}
+
+fn delays(topic: &Settings) -> bool {
+    topic.get(DELAY).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+}
+
+fn compacts(policy: &str) -> bool {
+    policy.split(',').any(|word| word.trim() == "compact")
+}
+
+/// Checks a group's value against the broker's settings: `group.consumer.min.session.timeout.ms` and
 /// `group.consumer.max.session.timeout.ms` limit `consumer.session.timeout.ms`.
-fn check_group_value(name: &str, value: &str) -> Result<(), Rejection> {
+fn check_group_value(name: &str, value: &str, broker: &BrokerSettings<'_>) -> Result<(), String> {
+    match name {
+        "share.auto.offset.reset" => return check_offset_reset(value),
+        "errors.deadletterqueue.topic.name" => return check_letter_topic(value.trim(), broker),
+        _ => {}
+    }
     let Some((family, rest)) = name.split_once('.') else { return Ok(()) };
     let bound = |which: &str| -> Option<i64> {
         let rest = rest.strip_prefix("num.").unwrap_or(rest);
-        find(table::BROKER, &format!("group.{family}.{which}.{rest}"))?.default?.parse().ok()
+        broker_value(&format!("group.{family}.{which}.{rest}"), broker).trim().parse().ok()
     };
     let (low, high) = (bound("min").unwrap_or(i64::MIN), bound("max").unwrap_or(i64::MAX));
     match value.trim().parse::<i64>() {
         Ok(number) if number < low || number > high => {
             let bounds =
                 if low == i64::MIN { format!("at most {high}") } else { format!("in the range {low} to {high}") };
-            Err((ErrorCode::InvalidConfig, format!("{name} must be {bounds}")))
+            Err(format!("{name} must be {bounds}"))
         }
         _ => Ok(()),
     }
+}
+
+fn check_offset_reset(value: &str) -> Result<(), String> {
+    match value.trim().strip_prefix("by_duration:") {
+        None if matches!(value.trim(), "earliest" | "latest") => Ok(()),
+        None => Err(format!("{value} is not one of earliest, latest and by_duration:<duration>")),
+        Some(duration) if parse_duration_ms(duration).is_some() => Ok(()),
+        Some(_) => {
+            Err(format!("{value} has no duration of ISO 8601: write it like by_duration:PT1H30M or by_duration:P2D"))
+        }
+    }
+}
+
+/// Checks the name of a group's topic for dead letters. An empty one turns them off.
+fn check_letter_topic(name: &str, broker: &BrokerSettings<'_>) -> Result<(), String> {
+    if name.is_empty() {
+        return Ok(());
+    }
+    check_topic_name(name).map_err(|(_, reason)| reason)?;
+    if name.starts_with("__") {
+        return Err(format!("{name} cannot take dead letters: names that begin with __ are for internal topics"));
+    }
+    let setting = "errors.deadletterqueue.topic.name.prefix";
+    let prefix = broker_value(setting, broker);
+    if !name.starts_with(prefix.trim()) {
+        return Err(format!(
+            "{name} cannot take dead letters: its name must begin with \"{}\" ({setting})",
+            prefix.trim()
+        ));
+    }
+    Ok(())
 }
 
 /// Whether it is a client attribute with a pattern.

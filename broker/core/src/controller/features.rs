@@ -112,8 +112,14 @@ impl Image {
 pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Change>, Reply) {
     let mut response = UpdateFeaturesResponse { error_message: None, ..UpdateFeaturesResponse::default() };
     let mut levels = image.features.clone();
+    let mut formats = request.feature_updates.iter().filter(|update| update.feature == FORMATS);
+    let has_queue_formats = image.has_queue_formats() || formats.any(|update| update.max_version_level >= QUEUES_LEVEL);
     for update in &request.feature_updates {
-        if let Err(reason) = check_update(image, &levels, update) {
+        let mut verdict = check_update(image, &levels, update);
+        if verdict.is_ok() && update.feature == SHARE && update.max_version_level > 0 && !has_queue_formats {
+            verdict = Err(format!("It needs {FORMATS} {QUEUES_LEVEL}: run `highwater cluster upgrade finish`."));
+        }
+        if let Err(reason) = verdict {
             let (name, level) = (&update.feature, update.max_version_level);
             let message = format!(
                 "The update failed for all features since the following feature had an error: Invalid update version {level} for feature {name}. {reason}"

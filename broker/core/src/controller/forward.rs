@@ -308,8 +308,8 @@ pub fn encode(request: &Request) -> Vec<u8> {
             topic_names: request.topic_names.clone(),
         }),
         Request::CreatePartitions(request) => RequestKind::CreatePartitions(written(request)),
-        Request::AlterConfigs(request) => RequestKind::AlterConfigs(written(request)),
-        Request::IncrementalAlterConfigs(request) => RequestKind::IncrementalAlterConfigs(written(request)),
+        Request::AlterConfigs(request, _) => RequestKind::AlterConfigs(written(request)),
+        Request::IncrementalAlterConfigs(request, _) => RequestKind::IncrementalAlterConfigs(written(request)),
         Request::AllocateProducerIds => RequestKind::AllocateProducerIds(()),
         Request::AlterPartitionReassignments(request) => RequestKind::AlterPartitionReassignments(written(request)),
         Request::UnregisterBroker(request) => RequestKind::UnregisterBroker(written(request)),
@@ -386,8 +386,10 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
             Request::DeleteTopics(request)
         }
         RequestKind::CreatePartitions(bytes) => Request::CreatePartitions(read(&bytes)?),
-        RequestKind::AlterConfigs(bytes) => Request::AlterConfigs(read(&bytes)?),
-        RequestKind::IncrementalAlterConfigs(bytes) => Request::IncrementalAlterConfigs(read(&bytes)?),
+        RequestKind::AlterConfigs(bytes) => Request::AlterConfigs(read(&bytes)?, Arc::clone(fixed)),
+        RequestKind::IncrementalAlterConfigs(bytes) => {
+            Request::IncrementalAlterConfigs(read(&bytes)?, Arc::clone(fixed))
+        }
         RequestKind::AllocateProducerIds(()) => Request::AllocateProducerIds,
         RequestKind::AlterPartitionReassignments(bytes) => Request::AlterPartitionReassignments(read(&bytes)?),
         RequestKind::UnregisterBroker(bytes) => Request::UnregisterBroker(read(&bytes)?),
@@ -624,8 +626,8 @@ mod tests {
             Request::CreateTransactionsTopic { id: Uuid::from_u128(1), fixed: Arc::clone(fixed) },
             Request::DeleteTopics(DeleteTopicsRequest { topic_names: old.topic_names, ..sample(chance) }),
             Request::CreatePartitions(sample(chance)),
-            Request::AlterConfigs(sample(chance)),
-            Request::IncrementalAlterConfigs(sample(chance)),
+            Request::AlterConfigs(sample(chance), Arc::clone(fixed)),
+            Request::IncrementalAlterConfigs(sample(chance), Arc::clone(fixed)),
             Request::AllocateProducerIds,
             Request::AlterPartitionReassignments(sample(chance)),
             Request::UnregisterBroker(sample(chance)),

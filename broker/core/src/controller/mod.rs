@@ -151,10 +151,10 @@ pub enum Request {
     DeleteTopics(DeleteTopicsRequest),
     /// CreatePartitions.
     CreatePartitions(CreatePartitionsRequest),
-    /// AlterConfigs.
-    AlterConfigs(AlterConfigsRequest),
-    /// IncrementalAlterConfigs.
-    IncrementalAlterConfigs(IncrementalAlterConfigsRequest),
+    /// AlterConfigs, with the settings that the broker's process was started with.
+    AlterConfigs(AlterConfigsRequest, Arc<Settings>),
+    /// IncrementalAlterConfigs, with the same.
+    IncrementalAlterConfigs(IncrementalAlterConfigsRequest, Arc<Settings>),
     /// AlterPartitionReassignments.
     AlterPartitionReassignments(AlterPartitionReassignmentsRequest),
     /// UnregisterBroker.
@@ -287,8 +287,8 @@ impl Machine for ControllerMachine {
             }
             Request::DeleteTopics(request) => deletion::delete(image, &request),
             Request::CreatePartitions(request) => create_partitions::create(image, &request, placement()),
-            Request::AlterConfigs(request) => configs::alter(image, &request),
-            Request::IncrementalAlterConfigs(request) => configs::incremental_alter(image, &request),
+            Request::AlterConfigs(request, fixed) => configs::alter(image, &request, &fixed),
+            Request::IncrementalAlterConfigs(request, fixed) => configs::incremental_alter(image, &request, &fixed),
             Request::AlterPartitionReassignments(request) => reassignment::alter(image, &request),
             Request::UnregisterBroker(request) => unregistration::unregister(image, &request),
             Request::UpdateFeatures(request) => features::update(image, &request),
@@ -345,7 +345,9 @@ impl Machine for ControllerMachine {
 
     fn save(&self, out: &mut Vec<u8>) {
         let ImagePosition { term, index } = self.image.position;
-        Snapshot { changes: self.image.as_changes(), term, index }.encode(out).expect("writing to a vector cannot fail");
+        Snapshot { changes: self.image.as_changes(), term, index }
+            .encode(out)
+            .expect("writing to a vector cannot fail");
     }
 
     fn load(bytes: &[u8]) -> Result<Self, CorruptSnapshot> {

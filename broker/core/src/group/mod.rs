@@ -60,8 +60,8 @@ use crate::config::group::{ConsumerSettings, GroupConfig};
 use crate::config::share::ShareSettings;
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::effect::Effect;
-use crate::queue::QueueId;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use crate::queue::QueueId;
 use crate::txn::partition::{SavedTransaction, Transactions};
 use crate::txn::verification::Verifications;
 use crate::txn::{OpenTransaction, ProducerIdAndEpoch};
@@ -335,7 +335,10 @@ impl Machine for GroupMachine {
         let groups = self.soft.deadlines.first().map(|(due, _)| *due);
         let deleted_topics = (!self.soft.deleted_topics.is_empty()).then_some(Monotonic(0));
         let offset_expiry = self.soft.next_offset_expiry.filter(|_| !self.groups.is_empty());
-        [groups, deleted_topics, offset_expiry, self.verifications.deadline(), self.soft.sweeps.deadline()].into_iter().flatten().min()
+        [groups, deleted_topics, offset_expiry, self.verifications.deadline(), self.soft.sweeps.deadline()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     fn fold(&mut self, _: EntryId, entry: Entry<'_>) -> Option<View> {
@@ -643,11 +646,18 @@ impl GroupMachine {
         }
     }
 
-    fn check_commit(&mut self, request: &OffsetCommitRequest, version: i16, at: &LeaderContext<'_>) -> Result<(), ErrorCode> {
+    fn check_commit(
+        &mut self,
+        request: &OffsetCommitRequest,
+        version: i16,
+        at: &LeaderContext<'_>,
+    ) -> Result<(), ErrorCode> {
         let OffsetCommitRequest { group_id, member_id, group_instance_id, .. } = request;
         let generation = request.generation_id_or_member_epoch;
         match self.groups.get_mut(group_id) {
-            Some(Group::Classic(group)) => group.check_commit(member_id, group_instance_id.as_deref(), generation, at.now),
+            Some(Group::Classic(group)) => {
+                group.check_commit(member_id, group_instance_id.as_deref(), generation, at.now)
+            }
             Some(Group::Consumer(group, _)) => group.check_commit(request, version),
             Some(Group::Share(_)) => Err(ErrorCode::GroupIdNotFound),
             None if at.cluster.image.subscription(group_id).is_some() => Err(ErrorCode::GroupIdNotFound),

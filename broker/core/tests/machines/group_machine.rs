@@ -1,5 +1,8 @@
 //! The group machine, by transcripts. After each entry, a snapshot is saved and loaded, and must have the same state.
 
+mod saves;
+mod share;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -58,6 +61,12 @@ struct TestGroup {
     loses_entries: bool,
     /// The last verification of each producer.
     verifications: BTreeMap<ProducerIdAndEpoch, VerificationId>,
+    /// The last entry of the controller.
+    controller_index: Index,
+    /// Earlier images, by their names in the transcript.
+    images: BTreeMap<String, Arc<Image>>,
+    /// The image that the machine sees, if that is not the newest.
+    old_image: Option<Arc<Image>>,
 }
 
 impl TestGroup {
@@ -73,6 +82,9 @@ impl TestGroup {
             ids: 0,
             loses_entries: false,
             verifications: BTreeMap::new(),
+            controller_index: Index::default(),
+            images: BTreeMap::new(),
+            old_image: None,
         };
         let broker = Registration { node_id: 1, cluster_id: Uuid::from_u128(7), ..Registration::default() };
         bench.control(controller::Request::RegisterBroker(broker));
@@ -86,13 +98,15 @@ impl TestGroup {
         let mut out = Outcome::default();
         self.controller.decide(&at, request, Token(0), &mut out);
         if let Some(Append::Command(bytes)) = out.append {
-            self.controller.fold(EntryId::default(), Entry::Command(&bytes));
+            self.controller_index = self.controller_index.next();
+            self.controller
+                .fold(EntryId { index: self.controller_index, term: LeaderEpoch(1) }, Entry::Command(&bytes));
         }
     }
 
     fn ask(&mut self, act: impl FnOnce(&mut GroupMachine, &LeaderContext<'_>, &mut Outcome<Reply>)) -> (String, bool) {
         let config = TopicConfig::default();
-        let cluster = Cluster::new(self.controller.view(), 1, &self.fixed);
+        let cluster = Cluster::new(self.old_image.clone().unwrap_or_else(|| self.controller.view()), 1, &self.fixed);
         let at = leading(self.now, self.term, self.last, &config, &cluster);
         let mut out = Outcome::default();
         act(&mut self.machine, &at, &mut out);
@@ -160,6 +174,12 @@ impl TestGroup {
             }
         }
         for (until, effect) in outcome.effects {
+            if let Effect::QueuesReplaced(queues) = effect {
+                assert_eq!(until, Until::Committed(Wait::NewEntry), "a leader must not load the old queue again");
+                writeln!(printed, "replaces {}", share::replaced_text(&queues, &self.controller.view()))
+                    .expect("prints");
+                continue;
+            }
             assert_eq!(until, Until::Appended(Wait::LastFolded), "a verification changes nothing");
             let Effect::Verify(verify) = effect else { panic!("only verifications: {effect:?}") };
             let wish = if verify.adds { "to add this partition" } else { "whether it knows this partition" };
@@ -554,7 +574,7 @@ impl Script for TestGroup {
                     configs: settings.map(config).collect(),
                 };
                 let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
-                self.control(controller::Request::IncrementalAlterConfigs(request));
+                self.control(controller::Request::IncrementalAlterConfigs(request, Arc::new(self.fixed.clone())));
                 String::new()
             }
             "config" => {
@@ -562,7 +582,7 @@ impl Script for TestGroup {
                 self.fixed.extend(settings.map(|(name, value)| (name.to_owned(), value.to_owned())));
                 String::new()
             }
-            other => panic!("no command {other}"),
+            _ => self.run_share(command),
         }
     }
 }
@@ -657,7 +677,7 @@ fn reply_text(reply: &Reply, image: &Image) -> String {
         | Reply::QueuesStored(_)
         | Reply::DescribeQueues(_)
         | Reply::ResetQueues(_)
-        | Reply::DeleteQueues(_) => format!("{reply:?}"),
+        | Reply::DeleteQueues(_) => share::reply_text(reply, image),
         Reply::ClusterUpdated => "cluster updated".to_owned(),
     }
 }

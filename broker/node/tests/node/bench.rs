@@ -293,7 +293,7 @@ impl Bench {
             }],
             validate_only: false,
         };
-        let reply = self.control(controller::Request::IncrementalAlterConfigs(request));
+        let reply = self.control(controller::Request::IncrementalAlterConfigs(request, Arc::default()));
         let controller::Reply::IncrementalAlterConfigs(response) = reply else { panic!("response to another request") };
         assert_eq!(response.responses[0].error_code, 0, "{:?}", response.responses[0].error_message);
     }

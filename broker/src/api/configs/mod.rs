@@ -218,7 +218,8 @@ macro_rules! change_settings {
             }
             let resources = request.resources.iter();
             let named: Vec<_> = resources.map(|one| (one.resource_type, one.resource_name.clone())).collect();
-            let reply = shell.ask_controller(Request::$variant(request), limits::CONTROLLER_WAIT, actions);
+            let request = Request::$variant(request, std::sync::Arc::clone(shell.node.static_config()));
+            let reply = shell.ask_controller(request, limits::CONTROLLER_WAIT, actions);
             let owned_context = context.clone();
             context.respond_later(async move {
                 let mut response = match reply.await {

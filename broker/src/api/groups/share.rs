@@ -18,7 +18,11 @@ use crate::security::access::Resource;
 const SHARE_GROUPS_OFF: &str =
     "share groups need share.version 1: upgrade all nodes, then run `highwater cluster upgrade finish`";
 
-pub(crate) fn heartbeat(context: &RequestContext, request: ShareGroupHeartbeatRequest, actions: &mut Actions) -> Answer {
+pub(crate) fn heartbeat(
+    context: &RequestContext,
+    request: ShareGroupHeartbeatRequest,
+    actions: &mut Actions,
+) -> Answer {
     let group = request.group_id.clone();
     if let Err(code) = check_heartbeat(context, &request) {
         return context.respond(&heartbeat_failed(code));

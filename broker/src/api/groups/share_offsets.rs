@@ -63,7 +63,9 @@ pub(crate) fn describe(
         for (waiting, RequestedGroup { group_id, topics }) in waiting {
             let mut group = DescribedGroup { group_id, ..DescribedGroup::default() };
             match coordinator_reply(waiting).await {
-                Ok(Reply::DescribeQueues(queues)) => group.topics = describe_topics(&owned_context, topics, queues).await,
+                Ok(Reply::DescribeQueues(queues)) => {
+                    group.topics = describe_topics(&owned_context, topics, queues).await
+                }
                 Ok(other) => unreachable!("unexpected reply to a request for queues: {other:?}"),
                 Err(code) => (group.error_code, group.error_message) = (code.number(), message_of(code)),
             }
@@ -146,7 +148,11 @@ fn id_of(image: &Image, topic: &str) -> Uuid {
     image.topic(topic).map_or(Uuid::nil(), |topic| topic.id)
 }
 
-pub(crate) fn alter(context: &RequestContext, mut request: AlterShareGroupOffsetsRequest, actions: &mut Actions) -> Answer {
+pub(crate) fn alter(
+    context: &RequestContext,
+    mut request: AlterShareGroupOffsetsRequest,
+    actions: &mut Actions,
+) -> Answer {
     let rejection = |topic: AlterShareGroupOffsetsRequestTopic| {
         let partitions = topic.partitions.iter().map(|partition| AlterShareGroupOffsetsResponsePartition {
             partition_index: partition.partition_index,
@@ -177,7 +183,11 @@ pub(crate) fn alter(context: &RequestContext, mut request: AlterShareGroupOffset
     })
 }
 
-pub(crate) fn delete(context: &RequestContext, mut request: DeleteShareGroupOffsetsRequest, actions: &mut Actions) -> Answer {
+pub(crate) fn delete(
+    context: &RequestContext,
+    mut request: DeleteShareGroupOffsetsRequest,
+    actions: &mut Actions,
+) -> Answer {
     let denied = request.topics.extract_if(.., |topic| !may_read(context, &topic.topic_name));
     let denied = denied.map(|topic| DeleteShareGroupOffsetsResponseTopic {
         topic_name: topic.topic_name,
@@ -222,7 +232,10 @@ impl ChangeRequest for AlterShareGroupOffsetsRequest {
             for partition in &topic.partitions {
                 let index = partition.partition_index;
                 let code = of_all.or_else(|| codes.get(&(&topic.topic_name, index)).copied());
-                by_outcome.entry((&topic.topic_name, code)).or_default().push(format!("{index}:{}", partition.start_offset));
+                by_outcome
+                    .entry((&topic.topic_name, code))
+                    .or_default()
+                    .push(format!("{index}:{}", partition.start_offset));
             }
         }
         let reset = |((topic, code), starts): ((&String, Option<i16>), Vec<String>)| {

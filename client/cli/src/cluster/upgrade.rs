@@ -14,12 +14,16 @@ use crate::{confirm, output};
 /// How long a broker may take to name its levels.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// What each level of `highwater.version` allows, from 2 on.
-const FEATURES: [&str; 4] = [
+const FEATURES: [&str; 5] = [
     "users, ACLs and quotas",
     "transactions",
     "adding, draining, removing and balancing nodes",
     "the check for old copies of data directories",
+    "share groups, queues and subscriptions",
 ];
+/// The features of Kafka that an upgrade raises too, with their names in JSON. They can be lowered again.
+const KAFKA_FEATURES: [(&str, &str); 2] =
+    [(TRANSACTION_VERSION, "transaction_version"), ("share.version", "share_version")];
 
 /// Commands for upgrades.
 #[derive(clap::Subcommand, Clone, Debug)]
@@ -49,15 +53,21 @@ struct Levels {
     brokers: Vec<(i32, Feature)>,
     /// The brokers that do not answer.
     silent: Vec<i32>,
-    /// The level of `transaction.version`.
-    transaction_level: i16,
-    /// Its highest level that all brokers support.
-    highest_transaction_level: i16,
+    kafka: [KafkaFeature; 2],
+}
+
+/// One of [`KAFKA_FEATURES`].
+struct KafkaFeature {
+    name: &'static str,
+    json_name: &'static str,
+    level: i16,
+    /// The highest level that all brokers support.
+    highest: i16,
 }
 
 impl Levels {
     async fn read(admin: &Admin) -> Result<Self, Failure> {
-        let (mut brokers, mut silent, mut transactions) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut brokers, mut silent, mut all_features) = (Vec::new(), Vec::new(), Vec::new());
         let cluster = admin.describe_cluster().await?;
         let ask = async |id| {
             let answer = tokio::time::timeout(ANSWER_TIMEOUT, admin.describe_broker_features(id)).await;
@@ -69,17 +79,22 @@ impl Levels {
                 silent.push(broker.id);
                 continue;
             };
-            transactions.push(features.get(TRANSACTION_VERSION).map_or((0, 0), |one| (one.level, one.highest)));
             let feature = features.remove(FORMATS).ok_or_else(|| {
                 Failure::error(format!("broker {} does not know {FORMATS}: this is no Highwater cluster", broker.id))
             })?;
             brokers.push((broker.id, feature));
+            all_features.push(features);
         }
         // A broker that has just started may not know the newest level yet.
         let level = brokers.iter().map(|(_, feature)| feature.level).max().unwrap_or(0);
-        let transaction_level = transactions.iter().map(|(level, _)| *level).max().unwrap_or(0);
-        let highest_transaction_level = transactions.iter().map(|(_, highest)| *highest).min().unwrap_or(0);
-        Ok(Self { level, brokers, silent, transaction_level, highest_transaction_level })
+        let kafka = KAFKA_FEATURES.map(|(name, json_name)| {
+            let known = || {
+                all_features.iter().map(|features| features.get(name).map_or((0, 0), |one| (one.level, one.highest)))
+            };
+            let level = known().map(|(level, _)| level).max().unwrap_or(0);
+            KafkaFeature { name, json_name, level, highest: known().map(|(_, highest)| highest).min().unwrap_or(0) }
+        });
+        Ok(Self { level, brokers, silent, kafka })
     }
 
     /// The highest level that all brokers support.
@@ -114,7 +129,6 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
     let levels = Levels::read(&admin).await?;
     let (level, highest, obstacle) = (levels.level, levels.highest(), levels.obstacle());
-    let Levels { transaction_level, highest_transaction_level, .. } = levels;
     // Old releases cannot describe nodes, and the client asks one broker after the other.
     let mut nodes = Vec::new();
     for _ in &levels.brokers {
@@ -129,10 +143,13 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
             json!({ "id": id, "lowest": feature.lowest, "highest": feature.highest, "release": release(*id) })
         };
         let brokers: Vec<Value> = levels.brokers.iter().map(broker).collect();
-        return output::object(&json!({
+        let mut object = json!({
             "level": level, "highest": highest, "brokers": brokers, "silent": levels.silent, "obstacle": obstacle,
-            "transaction_version": { "level": transaction_level, "highest": highest_transaction_level },
-        }));
+        });
+        for feature in &levels.kafka {
+            object[feature.json_name] = json!({ "level": feature.level, "highest": feature.highest });
+        }
+        return output::object(&object);
     }
     let next = if let Some(obstacle) = obstacle {
         obstacle
@@ -140,8 +157,8 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
         let gained: Vec<&str> =
             (2..).zip(FEATURES).filter(|(at, _)| (level + 1..=highest).contains(at)).map(|(_, name)| name).collect();
         format!("all nodes support {highest}: run `highwater cluster upgrade finish` to allow {}", gained.join("; "))
-    } else if highest_transaction_level > transaction_level {
-        format!("run `highwater cluster upgrade finish` to raise {TRANSACTION_VERSION} to {highest_transaction_level}")
+    } else if let Some(feature) = levels.kafka.iter().find(|feature| feature.highest > feature.level) {
+        format!("run `highwater cluster upgrade finish` to raise {} to {}", feature.name, feature.highest)
     } else if usize::try_from(level).is_ok_and(|level| level <= FEATURES.len()) {
         "that is all that the nodes support; this command is from a newer release, which they would need for more"
             .to_owned()
@@ -149,7 +166,9 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
         "the upgrade is finished".to_owned()
     };
     output::line(&format!("{FORMATS} is at level {level}; {next}"))?;
-    output::line(&format!("{TRANSACTION_VERSION} is at level {transaction_level}"))?;
+    for feature in &levels.kafka {
+        output::line(&format!("{} is at level {}", feature.name, feature.level))?;
+    }
     let alive = levels.brokers.iter().map(|(id, feature)| {
         let unknown = if feature.highest < 4 { "older" } else { "-" };
         (
@@ -182,18 +201,15 @@ async fn finish(arguments: FinishArguments) -> Result<(), Failure> {
         confirm::destruction(&format!("raise {FORMATS} to {highest}"), arguments.yes)?;
         admin.set_feature(FORMATS, highest, false).await?;
     }
-    // This needs no confirmation: it can be lowered again.
-    let transactions = levels.highest_transaction_level;
-    if transactions > levels.transaction_level {
-        admin.set_feature(TRANSACTION_VERSION, transactions, false).await?;
+    let mut object = json!({ "level": highest, "was": levels.level });
+    let mut reached = vec![format!("{FORMATS} is at level {highest}")];
+    // These need no confirmation: they can be lowered again.
+    for feature in &levels.kafka {
+        if feature.highest > feature.level {
+            admin.set_feature(feature.name, feature.highest, false).await?;
+        }
+        object[feature.json_name] = json!({ "level": feature.highest, "was": feature.level });
+        reached.push(format!("{} at {}", feature.name, feature.highest));
     }
-    let object = json!({
-        "level": highest, "was": levels.level,
-        "transaction_version": { "level": transactions, "was": levels.transaction_level },
-    });
-    output::changed(
-        arguments.json,
-        &object,
-        &format!("{FORMATS} is at level {highest}, {TRANSACTION_VERSION} at {transactions}"),
-    )
+    output::changed(arguments.json, &object, &reached.join(", "))
 }

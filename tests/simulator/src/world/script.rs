@@ -100,7 +100,11 @@ impl World {
         let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
         let Some(host) = self.any() else { return Ok(()) };
         self.with(host, |node, clock, effects| {
-            drop(node.ask_controller(Request::IncrementalAlterConfigs(request), clock, effects));
+            drop(node.ask_controller(
+                Request::IncrementalAlterConfigs(request, node.static_config().clone()),
+                clock,
+                effects,
+            ));
         });
         self.live(1000)
     }

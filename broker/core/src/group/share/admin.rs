@@ -80,7 +80,8 @@ impl GroupMachine {
     pub(super) fn remove_share_group(&self, id: &str, out: &mut Decision) {
         let queues = self.queues_of(id);
         out.changes.push(Change::share_group(id, None));
-        out.replaced.extend(queues.topics().flat_map(|topic_id| queues.partitions(topic_id)).map(|at| queue_id(id, at)));
+        out.replaced
+            .extend(queues.topics().flat_map(|topic_id| queues.partitions(topic_id)).map(|at| queue_id(id, at)));
     }
 
     /// AlterShareGroupOffsets: gives queues a new generation that begins at an offset.
@@ -132,15 +133,17 @@ impl GroupMachine {
 
         let queues = self.queues_of(id);
         let topic_ids: BTreeSet<Uuid> = starts.keys().map(|(topic_id, _)| *topic_id).collect();
-        let topics = topic_ids.into_iter().filter(|id| queues.topic(*id).is_none()).filter_map(|id| image.topic_by_id(id));
+        let topics =
+            topic_ids.into_iter().filter(|id| queues.topic(*id).is_none()).filter_map(|id| image.topic_by_id(id));
         changes.extend(topics.map(|topic| topic_record(id, topic, generation, image)));
         let resets = starts.iter().map(|(partition, start)| {
             Change::queue(id, *partition, Some(&Queue::new(generation, StoredQueue::at(*start)).value()))
         });
-        out.changes = within_limit(changes.into_iter().chain(resets), at.config.max_message_bytes).ok_or_else(|| {
-            let message = format!("{} partitions do not fit into one entry: send several requests.", starts.len());
-            Rejection::new(ErrorCode::MessageTooLarge, message)
-        })?;
+        out.changes =
+            within_limit(changes.into_iter().chain(resets), at.config.max_message_bytes).ok_or_else(|| {
+                let message = format!("{} partitions do not fit into one entry: send several requests.", starts.len());
+                Rejection::new(ErrorCode::MessageTooLarge, message)
+            })?;
 
         out.replaced.extend(starts.keys().filter(|at| queues.queue(**at).is_some()).map(|at| queue_id(id, *at)));
         self.soft.sweeps.add(id);

@@ -61,7 +61,9 @@ fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&Subscriber, &mut 
     let mut turns: VecDeque<usize> = (0..count).filter(|member| room[*member] > 0).collect();
     for ((topic_id, index), free) in free {
         for _ in 0..free {
-            let lacks = |member: &usize| !members[*member].1.get(&topic_id).is_some_and(|own: &BTreeSet<i32>| own.contains(&index));
+            let lacks = |member: &usize| {
+                !members[*member].1.get(&topic_id).is_some_and(|own: &BTreeSet<i32>| own.contains(&index))
+            };
             let Some(member) = turns.iter().position(lacks).and_then(|turn| turns.remove(turn)) else { break };
             members[member].1.entry(topic_id).or_default().insert(index);
             room[member] -= 1;

@@ -162,9 +162,10 @@ impl GroupMachine {
 
         let max_size = at.config.share.max_size;
         match group.members.get(member_id) {
-            None if *epoch != LEAVE_EPOCH && group.members.len() >= max_size => {
-                reject(ErrorCode::GroupMaxSizeReached, format!("Group {id} is full: group.share.max.size is {max_size}."))
-            }
+            None if *epoch != LEAVE_EPOCH && group.members.len() >= max_size => reject(
+                ErrorCode::GroupMaxSizeReached,
+                format!("Group {id} is full: group.share.max.size is {max_size}."),
+            ),
             None if *epoch != 0 => {
                 reject(ErrorCode::UnknownMemberId, format!("Group {id} has no member {member_id}: join with epoch 0."))
             }
@@ -212,7 +213,9 @@ fn stay(
     let target = soft.target.as_ref().and_then(|target| target.get(member_id)).into_iter().flatten();
     // The target may be older than the member's subscription.
     let is_subscribed = |topic_id| {
-        at.image.topic_by_id(topic_id).is_some_and(|topic| member.subscribed_topic_names.binary_search(&topic.name).is_ok())
+        at.image
+            .topic_by_id(topic_id)
+            .is_some_and(|topic| member.subscribed_topic_names.binary_search(&topic.name).is_ok())
     };
     member.assignment = target
         .filter(|(topic_id, _)| is_subscribed(**topic_id))
@@ -295,7 +298,9 @@ fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), Rejection> {
     } else if request.member_epoch == 0 && request.subscribed_topic_names.as_ref().is_none_or(Vec::is_empty) {
         "A join (epoch 0) requires the names of the subscribed topics.".to_owned()
     } else if subscription_bytes > MAX_SUBSCRIPTION_BYTES {
-        format!("The topic names have {subscription_bytes} bytes, and the limit is {MAX_SUBSCRIPTION_BYTES}: subscribe to fewer.")
+        format!(
+            "The topic names have {subscription_bytes} bytes, and the limit is {MAX_SUBSCRIPTION_BYTES}: subscribe to fewer."
+        )
     } else {
         return check_id(&request.group_id);
     };

@@ -176,7 +176,8 @@ impl<'a> Draft<'a> {
                 None => all.remove(offset),
             };
         }
-        let record = |(offset, DelayedRecordValue { attempts, not_before })| DelayedRecord { offset, attempts, not_before };
+        let record =
+            |(offset, DelayedRecordValue { attempts, not_before })| DelayedRecord { offset, attempts, not_before };
         all.into_iter().map(record).collect()
     }
 

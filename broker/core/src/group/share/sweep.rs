@@ -52,8 +52,9 @@ impl GroupMachine {
     pub(in crate::group) fn sweep(&mut self, at: &LeaderContext<'_>, out: &mut Decision) {
         let image = &at.cluster.image;
         let mut ids = std::mem::take(&mut self.soft.sweeps.ids);
-        let is_left_behind =
-            |id: &&String| self.groups.get(*id).and_then(Group::as_share).is_some_and(|of| of.is_left_behind(id, image));
+        let is_left_behind = |id: &&String| {
+            self.groups.get(*id).and_then(Group::as_share).is_some_and(|of| of.is_left_behind(id, image))
+        };
         for id in ids.iter().filter(is_left_behind).take(MAX_CHANGES_PER_BATCH) {
             self.remove_share_group(id, out);
         }

@@ -316,14 +316,15 @@ impl Script for TestController {
             }
             "alter" => {
                 let resources = parts.iter().map(replaced).collect();
-                self.decide(Request::AlterConfigs(AlterConfigsRequest { resources, validate_only }))
+                self.decide(Request::AlterConfigs(
+                    AlterConfigsRequest { resources, validate_only },
+                    Arc::clone(&self.fixed),
+                ))
             }
             "incremental-alter" => {
                 let resources = parts.iter().map(changed).collect();
-                self.decide(Request::IncrementalAlterConfigs(IncrementalAlterConfigsRequest {
-                    resources,
-                    validate_only,
-                }))
+                let request = IncrementalAlterConfigsRequest { resources, validate_only };
+                self.decide(Request::IncrementalAlterConfigs(request, Arc::clone(&self.fixed)))
             }
             "producer-ids" => self.decide(Request::AllocateProducerIds),
             "image" => self.image_text(),
