@@ -1,9 +1,10 @@
 //! The settings in force for the queues of one group.
 
-use super::Origin;
+use super::{Origin, QueueId};
 use crate::cluster::Cluster;
 use crate::config::share::parse_duration_ms;
 use crate::controller::image::ResourceType;
+use crate::controller::subscriptions::{DeliverySettings, Subscription};
 
 /// How the queues of a group behave.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -55,8 +56,38 @@ pub struct LetterSettings {
 }
 
 impl QueueSettings {
-    /// Returns the settings of a group. `origin` is who created it.
-    pub fn of(cluster: &Cluster, group: &str, origin: Origin) -> Self {
+    /// Returns the settings of a queue. `origin` is who created its group.
+    pub fn of(cluster: &Cluster, id: &QueueId, origin: Origin) -> Self {
+        match origin {
+            Origin::Members | Origin::Http => Self::of_group(cluster, &id.group, origin),
+            Origin::Subscription => Self::of_subscription(cluster.image.subscription(&id.group), id),
+        }
+    }
+
+    /// The settings of the group do not count. Without a subscription that it can use, the queue gives up no record.
+    fn of_subscription(subscription: Option<&Subscription>, id: &QueueId) -> Self {
+        let settings = subscription.and_then(|subscription| subscription.settings.as_ref().ok());
+        let letter_topic = settings.and_then(|settings| settings.dead_letter.clone());
+        let letters = letter_topic.zip(subscription).map(|(topic, Subscription { owner, .. })| LetterSettings {
+            topic,
+            copies: true,
+            drops_on_failure: false,
+            owner: Some((owner.principal.clone(), owner.address)),
+        });
+        Self {
+            start: Start::Offset(subscription.map_or(0, |subscription| subscription.start(id.topic_id, id.partition))),
+            reads_committed: settings.is_none_or(|settings| settings.reads_committed),
+            lock_ms: 0,
+            attempt_limit: None,
+            window: settings.map_or(1, DeliverySettings::window),
+            may_renew: false,
+            backoff_ms: 0,
+            max_age_ms: settings.and_then(|settings| settings.max_age_ms).map(i64::unsigned_abs),
+            letters,
+        }
+    }
+
+    fn of_group(cluster: &Cluster, group: &str, origin: Origin) -> Self {
         let own = cluster.image.settings(ResourceType::Group, group);
         let text = |name: &str| own.get(name).map(|value| value.trim().to_ascii_lowercase());
         let flag = |name: &str| text(name).map(|value| value == "true");

@@ -32,7 +32,7 @@ pub struct Edit<'a> {
 
 /// A revision that is not stored yet. The starts of its new topics are still missing.
 pub struct Edited {
-    /// The subscription. It equals the stored one if nothing has changed.
+    /// The subscription.
     pub subscription: Subscription,
     /// The secret, if it is a new one that the client does not know.
     pub secret: Option<String>,
@@ -85,14 +85,17 @@ impl Edit<'_> {
         }
         new.given = given;
         new.owner = self.owner.clone();
-        new.revision += u64::from(new != *old);
+        new.revision += 1;
         Ok(Edited { subscription: new, secret, changed })
     }
 
     /// Returns the settings after the changes, and the secret if it had to be made.
     fn applied_to(&self, old: &Settings) -> Result<(Settings, Option<String>), String> {
         if self.settings.len() > REQUEST_SETTINGS {
-            return Err(format!("the request has {} settings, and the limit is {REQUEST_SETTINGS}", self.settings.len()));
+            return Err(format!(
+                "the request has {} settings, and the limit is {REQUEST_SETTINGS}",
+                self.settings.len()
+            ));
         }
         let mut changes = BTreeMap::new();
         for setting in self.settings {
@@ -124,7 +127,7 @@ impl Edit<'_> {
 impl Subscription {
     /// Returns the revision that is paused or not. The owner stays, because nothing else changes.
     pub fn with_paused(&self, is_paused: bool) -> Self {
-        Self { is_paused, revision: self.revision + u64::from(is_paused != self.is_paused), ..self.clone() }
+        Self { is_paused, revision: self.revision + 1, ..self.clone() }
     }
 }
 

@@ -19,7 +19,7 @@ use uuid::Uuid;
 pub use self::edit::{Edit, Edited};
 pub use self::endpoint::{SECRET_BYTES, SigningKey, without_query};
 pub use self::settings::{
-    DeliverySettings, Exhausted, Order, PayloadFormat, Retry, SettingValue, is_public_setting, START, URL,
+    DeliverySettings, Exhausted, Order, PayloadFormat, Retry, START, SettingValue, URL, is_public_setting,
 };
 pub(super) use self::stored::{DeletedSubscription, SubscriptionChange};
 use super::change::{Change, Kind};
@@ -125,7 +125,8 @@ pub fn check(image: &Image, new: &Subscription) -> Result<(), (ErrorCode, String
         Some(_) => Err((CONFLICT, format!("subscription {} was changed at the same time: try again", new.name))),
         None if new.revision > 1 => Err(not_found(&new.name)),
         None if image.subscriptions().count() >= SUBSCRIPTIONS => {
-            let message = format!("the cluster has {SUBSCRIPTIONS} subscriptions, which is the limit: delete one first");
+            let message =
+                format!("the cluster has {SUBSCRIPTIONS} subscriptions, which is the limit: delete one first");
             Err((ErrorCode::PolicyViolation, message))
         }
         None => Ok(()),
@@ -144,7 +145,8 @@ fn exists(name: &str) -> Rejection {
 /// A name goes into URLs, metrics and commands, like that of a topic.
 fn check_name(name: &str) -> Result<(), Rejection> {
     check_topic_name(name).map_err(|_| {
-        let message = format!("{name:.255} is no name for a subscription: use 1 to 249 letters, digits, '.', '_' and '-'");
+        let message =
+            format!("{name:.255} is no name for a subscription: use 1 to 249 letters, digits, '.', '_' and '-'");
         (ErrorCode::InvalidRequest, message)
     })
 }

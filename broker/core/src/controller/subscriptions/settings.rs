@@ -160,7 +160,8 @@ impl DeliverySettings {
         check_topics(&topics)?;
 
         let url = given.get(URL).ok_or("url is missing: name the endpoint, as in https://billing.example/orders")?;
-        let order = word(given, "order", &[("key", Order::Key), ("partition", Order::Partition), ("none", Order::None)])?;
+        let order =
+            word(given, "order", &[("key", Order::Key), ("partition", Order::Partition), ("none", Order::None)])?;
         let lanes = size(given, "lanes", 1..=64)?;
         let outcomes = [("dead_letter", Exhausted::DeadLetter), ("block", Exhausted::Block), ("drop", Exhausted::Drop)];
         let headers = given.iter().filter_map(|(name, value)| Some(parse_header(name.strip_prefix(HEADERS)?, value)));
@@ -174,7 +175,10 @@ impl DeliverySettings {
             lanes: if order == Order::Partition { 1 } else { lanes },
             timeout_ms: number(given, "timeout_ms", 1000..=900_000)?,
             retry: Retry::parse(given)?,
-            max_age_ms: given.get("max_age_ms").map(|_| number(given, "max_age_ms", 1000..=3650 * DAY_MS)).transpose()?,
+            max_age_ms: given
+                .get("max_age_ms")
+                .map(|_| number(given, "max_age_ms", 1000..=3650 * DAY_MS))
+                .transpose()?,
             exhausted: word(given, EXHAUSTED, &outcomes)?,
             dead_letter: given.get(DEAD_LETTER).cloned(),
             is_partial: word(given, "partial", &[("true", true), ("false", false)])?,
@@ -207,7 +211,9 @@ impl DeliverySettings {
         match (&self.dead_letter, self.exhausted) {
             (None, Exhausted::DeadLetter) => Err("exhausted=dead_letter: name a topic in dead_letter".to_owned()),
             (None, _) => Ok(()),
-            (Some(_), Exhausted::Drop) => Err("exhausted=drop writes no dead letters: remove it, or dead_letter".to_owned()),
+            (Some(_), Exhausted::Drop) => {
+                Err("exhausted=drop writes no dead letters: remove it, or dead_letter".to_owned())
+            }
             (Some(topic), _) if topics.contains(topic) => {
                 Err(format!("dead_letter={topic}: the subscription would get its own dead letters: name another topic"))
             }
@@ -217,7 +223,9 @@ impl DeliverySettings {
 
     fn check_format(&self) -> Result<(), String> {
         if self.format == PayloadFormat::CloudEvents && (self.is_partial || self.max_records > 1) {
-            return Err(format!("format=cloudevents sends one record in each request: remove partial and {MAX_RECORDS}"));
+            return Err(format!(
+                "format=cloudevents sends one record in each request: remove partial and {MAX_RECORDS}"
+            ));
         }
         Ok(())
     }
