@@ -15,8 +15,6 @@ use crate::controller::image::{Image, ImagePosition, Topic};
 use crate::group::records::Change;
 use crate::queue::{Fence, Generation, StoredQueue, StoredRange};
 
-/// Length limit of the reason why a record failed. A longer one is cut.
-const REASON_BYTES: usize = 1024;
 /// The fence of a queue that no leader has loaded. It is lower than any leader's.
 const NO_FENCE: Fence = Fence { term: -1, sequence: 0 };
 
@@ -62,7 +60,7 @@ impl Queue {
             last: range.last,
             attempts: range.attempts,
             not_before: range.not_before,
-            dead_reason: range.dead.as_ref().map(|text| text[..text.floor_char_boundary(REASON_BYTES)].to_owned()),
+            dead_reason: range.dead.clone(),
         };
         QueueValue {
             generation_term: self.generation.term,

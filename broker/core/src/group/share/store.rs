@@ -20,6 +20,8 @@ use crate::queue::{
 
 /// Once an entry and its answers have this many ranges and delayed records, the other leaders have to ask again.
 const MAX_ITEMS: usize = 200_000;
+/// Length limit of the reason why a record failed. A longer one is cut, because a string of a record has a limit, too.
+const REASON_BYTES: usize = 1024;
 
 /// The changes of one decision. Later requests of that decision see them.
 struct Draft<'a> {
@@ -129,7 +131,7 @@ impl<'a> Draft<'a> {
         StoreResult::Loaded(loaded)
     }
 
-    fn save(&mut self, id: QueueId, fence: Fence, save: Save) -> StoreResult {
+    fn save(&mut self, id: QueueId, fence: Fence, mut save: Save) -> StoreResult {
         match self.check(&id, save.generation, fence) {
             Err(rejection) => return rejection,
             // The same message has come twice.
@@ -137,6 +139,9 @@ impl<'a> Draft<'a> {
             Ok(_) => {}
         }
 
+        for reason in save.queue.unfinished.iter_mut().filter_map(|range| range.dead.as_mut()) {
+            reason.truncate(reason.floor_char_boundary(REASON_BYTES));
+        }
         self.items += save.delayed.len() + save.undelayed.len();
         let changed = self.set(id, Queue { generation: save.generation, fence, state: save.queue });
         changed.delayed.extend(save.undelayed.into_iter().map(|offset| (offset, None)));

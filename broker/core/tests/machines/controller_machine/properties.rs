@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_core::controller::image::{Image, ReplicaId};
 use highwater_core::controller::{ControllerMachine, Request};
 use highwater_core::machine::{Entry, Machine};
-use highwater_protocol::ids::EntryId;
+use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
 use proptest::prelude::*;
 use uuid::Uuid;
 
@@ -165,7 +165,7 @@ proptest! {
             if position == cut {
                 machine = ControllerMachine::load(&saved(&machine)).expect("loads");
             }
-            machine.fold(EntryId::default(), Entry::Command(bytes));
+            machine.fold(EntryId { index: Index(position as u64 + 1), term: LeaderEpoch(1) }, Entry::Command(bytes));
         }
         prop_assert_eq!(machine.view(), bench.machine.view());
         prop_assert_eq!(saved(&machine), saved(&bench.machine));
