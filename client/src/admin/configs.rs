@@ -1,5 +1,7 @@
 //! Settings of topics and brokers.
 
+use std::fmt::Display;
+
 use highwater_protocol::acl::Operation;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreateTopicsRequest};
 use highwater_protocol::message::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
@@ -48,7 +50,7 @@ impl ConfigResource {
     }
 }
 
-impl std::fmt::Display for ConfigResource {
+impl Display for ConfigResource {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Topic(name) => write!(formatter, "topic {name}"),
@@ -112,7 +114,7 @@ pub enum ConfigChange {
 }
 
 impl ConfigChange {
-    fn alterable(&self) -> AlterableConfig {
+    pub(super) fn alterable(&self) -> AlterableConfig {
         let (config_operation, name, value) = match self {
             Self::Set(name, value) => (0, name, Some(value.clone())),
             Self::Unset(name) => (1, name, None),
@@ -172,11 +174,11 @@ impl Admin {
         Ok(results.into_iter().zip(&resources).map(|(result, resource)| self.entries(resource, result?)).collect())
     }
 
-    fn entries(&self, resource: &ConfigResource, result: DescribeConfigsResult) -> Result<Vec<ConfigEntry>> {
+    pub(super) fn entries(&self, resource: &impl Display, result: DescribeConfigsResult) -> Result<Vec<ConfigEntry>> {
         check_code(result.error_code, || format!("settings of {resource}"), result.error_message.as_deref()).needs(
             &self.client,
             Operation::DescribeConfigs,
-            &resource.parts().1,
+            &result.resource_name,
         )?;
         let entry = |entry: highwater_protocol::message::describe_configs_response::DescribeConfigsResourceResult| {
             ConfigEntry {
@@ -269,9 +271,9 @@ impl Admin {
         Ok(results.map(|(result, name)| self.altered(&ConfigResource::Topic(name), &result?)).collect())
     }
 
-    fn altered(&self, resource: &ConfigResource, result: &AlterConfigsResourceResponse) -> Result<()> {
+    pub(super) fn altered(&self, resource: &impl Display, result: &AlterConfigsResourceResponse) -> Result<()> {
         check_code(result.error_code, || format!("changing settings of {resource}"), result.error_message.as_deref())
-            .needs(&self.client, Operation::AlterConfigs, &resource.parts().1)
+            .needs(&self.client, Operation::AlterConfigs, &result.resource_name)
     }
 
     /// Sets the level of a broker's log until it restarts, such as `DEBUG`. With `None`, Highwater returns to its configured level.
@@ -311,6 +313,7 @@ fn source(number: i8) -> &'static str {
         4 => "startup",
         5 => "default",
         6 => "broker logger",
+        8 => "group",
         _ => "unknown",
     }
 }

@@ -40,7 +40,7 @@ pub struct GroupListing {
     pub group: String,
     /// The state under Kafka's name: `Stable`, `Empty`, `PreparingRebalance`, …
     pub state: String,
-    /// The protocol: `classic` or `consumer`.
+    /// The protocol: `classic`, `consumer` or `share`.
     pub kind: String,
     /// The protocol type: `consumer`, `connect`, …; empty if the group never had a member.
     pub protocol_type: String,
@@ -63,11 +63,11 @@ pub struct GroupDescription {
     pub state: String,
     /// The protocol type: `consumer`, `connect`, …
     pub protocol_type: String,
-    /// The protocol: `classic` or `consumer`.
+    /// The protocol: `classic`, `consumer` or `share`.
     pub kind: String,
     /// The assignor, once the group is stable.
     pub protocol: String,
-    /// In the consumer protocol: the epoch of the group, and the epoch of its target assignment.
+    /// In the consumer protocol and in a share group: the epoch of the group, and the epoch of its target assignment.
     pub epochs: Option<(i32, i32)>,
     /// The coordinator's broker id.
     pub coordinator: i32,
@@ -161,7 +161,7 @@ impl Admin {
         Ok(groups)
     }
 
-    /// Returns a group of either protocol. Fails if it does not exist.
+    /// Returns a consumer group of either protocol, or a share group. Fails if it does not exist.
     ///
     /// ```no_run
     /// # use highwater_client::{admin::*, *};
@@ -171,16 +171,20 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn describe_group(&self, group: &str) -> Result<GroupDescription> {
+        // It is another type of group, or the broker does not support this type.
+        let is_other_type = |error: &Error| {
+            error.kind() == Kind::Protocol
+                || matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion))
+        };
         match self.describe_consumer_group(group).await {
-            // It is no group of the consumer protocol, or the broker does not support that protocol.
-            Err(error)
-                if error.kind() == Kind::Protocol
-                    || matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion)) =>
-            {
-                self.describe_classic_group(group).await
-            }
-            described => described,
+            Err(error) if is_other_type(&error) => {}
+            described => return described,
         }
+        let missing = match self.describe_classic_group(group).await {
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => error,
+            described => return described,
+        };
+        self.describe_share_group(group).await.map_err(|error| if is_other_type(&error) { missing } else { error })
     }
 
     async fn describe_consumer_group(&self, group: &str) -> Result<GroupDescription> {
@@ -367,7 +371,7 @@ impl Admin {
 
     /// Sends a request to a group's coordinator. Retries while it loads, moves or is down. `code` returns the
     /// response's error code.
-    async fn call_coordinator<R: Request + Clone + Sync>(
+    pub(super) async fn call_coordinator<R: Request + Clone + Sync>(
         &self,
         group: &str,
         request: &R,

@@ -1,0 +1,228 @@
+//! Share groups: their members, and where their queues start.
+
+use std::collections::BTreeMap;
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_share_group_offsets_request::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+};
+use highwater_protocol::message::delete_share_group_offsets_request::{
+    DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequestTopic,
+};
+use highwater_protocol::message::describe_share_group_offsets_request::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
+};
+use highwater_protocol::message::share_group_describe_response::Member;
+use highwater_protocol::message::{
+    AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsResponse,
+    ShareGroupDescribeRequest, ShareGroupDescribeResponse,
+};
+
+use super::topics::missing_result;
+use super::{Admin, CommittedOffset, GroupDescription, GroupListing, MemberDescription};
+use crate::denial::{Needs, denied_name};
+use crate::error::{Result, check_code};
+
+/// The type and the protocol type of a share group.
+const SHARE: &str = "share";
+
+/// How far a share group has come in a partition.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// let waiting: i64 = admin.share_group_offsets("thumbnails").await?.iter().filter_map(|one| one.lag).sum();
+/// # Ok(()) }
+/// ```
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub struct ShareGroupOffset {
+    /// The topic.
+    pub topic: String,
+    /// The partition.
+    pub partition: i32,
+    /// The first offset that is not finished; `None` until the group has fetched from the partition.
+    pub start: Option<i64>,
+    /// The number of records that are not finished; `None` if the broker does not know it.
+    pub lag: Option<i64>,
+}
+
+impl GroupListing {
+    /// Returns whether this is a share group.
+    pub fn is_share_group(&self) -> bool {
+        self.kind.eq_ignore_ascii_case(SHARE)
+    }
+}
+
+impl GroupDescription {
+    /// Returns whether this is a share group. If so, [`Admin::share_group_offsets`] has its offsets.
+    pub fn is_share_group(&self) -> bool {
+        self.kind == SHARE
+    }
+}
+
+impl Admin {
+    /// Returns a share group. Fails if it does not exist, or if it is another type of group.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// println!("{} workers", admin.describe_share_group("thumbnails").await?.members.len());
+    /// # Ok(()) }
+    /// ```
+    pub async fn describe_share_group(&self, group: &str) -> Result<GroupDescription> {
+        let request =
+            ShareGroupDescribeRequest { group_ids: vec![group.to_owned()], include_authorized_operations: false };
+        let code = |response: &ShareGroupDescribeResponse| response.groups.first().map(|one| one.error_code);
+        let (coordinator, mut response) = self.call_coordinator(group, &request, code).await?;
+        let found = response.groups.pop().ok_or_else(missing_result)?;
+        let result = (found.error_code, found.error_message.as_deref());
+        self.check_share_code(result, "describing", group, "", Operation::Describe)?;
+
+        Ok(GroupDescription {
+            group: found.group_id,
+            state: found.group_state,
+            protocol_type: SHARE.to_owned(),
+            kind: SHARE.to_owned(),
+            protocol: found.assignor_name,
+            epochs: Some((found.group_epoch, found.assignment_epoch)),
+            coordinator,
+            members: found.members.into_iter().map(member).collect(),
+        })
+    }
+
+    /// Returns start and lag of a share group in each partition, ordered by topic and partition.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// for one in admin.share_group_offsets("thumbnails").await? {
+    ///     println!("{}-{} starts at {:?}, with {:?} to do", one.topic, one.partition, one.start, one.lag);
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub async fn share_group_offsets(&self, group: &str) -> Result<Vec<ShareGroupOffset>> {
+        let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: group.to_owned(), topics: None }];
+        let code = |response: &DescribeShareGroupOffsetsResponse| response.groups.first().map(|one| one.error_code);
+        let (_, mut response) =
+            self.call_coordinator(group, &DescribeShareGroupOffsetsRequest { groups }, code).await?;
+        let found = response.groups.pop().ok_or_else(missing_result)?;
+        let action = "looking up the offsets of";
+        let result = (found.error_code, found.error_message.as_deref());
+        self.check_share_code(result, action, group, "", Operation::Describe)?;
+
+        let mut offsets = Vec::new();
+        for topic in found.topics {
+            for one in topic.partitions {
+                let result = (one.error_code, one.error_message.as_deref());
+                match self.check_share_code(result, action, group, &topic.topic_name, Operation::Describe) {
+                    // One partition without a leader does not hide the others.
+                    Err(error) if !error.is_retriable() => return Err(error),
+                    _ => offsets.push(ShareGroupOffset {
+                        topic: topic.topic_name.clone(),
+                        partition: one.partition_index,
+                        start: (one.start_offset >= 0).then_some(one.start_offset),
+                        lag: (one.lag >= 0 && one.error_code == 0).then_some(one.lag),
+                    }),
+                }
+            }
+        }
+        offsets.sort();
+        Ok(offsets)
+    }
+
+    /// Lets a share group start again at these offsets, and creates it if necessary. The group must have no members. It
+    /// forgets which records of these partitions are done, and how often the others were delivered.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// let start = CommittedOffset { topic: "photos".to_owned(), partition: 0, offset: 0 };
+    /// admin.alter_share_group_offsets("thumbnails", &[start]).await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn alter_share_group_offsets(&self, group: &str, offsets: &[CommittedOffset]) -> Result<()> {
+        let mut topics: BTreeMap<&str, Vec<AlterShareGroupOffsetsRequestPartition>> = BTreeMap::new();
+        for one in offsets {
+            let start =
+                AlterShareGroupOffsetsRequestPartition { partition_index: one.partition, start_offset: one.offset };
+            topics.entry(&one.topic).or_default().push(start);
+        }
+        let topics = topics
+            .into_iter()
+            .map(|(name, partitions)| AlterShareGroupOffsetsRequestTopic { topic_name: name.to_owned(), partitions });
+        let request = AlterShareGroupOffsetsRequest { group_id: group.to_owned(), topics: topics.collect() };
+        let code = |response: &AlterShareGroupOffsetsResponse| Some(response.error_code);
+        let (_, response) = self.call_coordinator(group, &request, code).await?;
+
+        let action = "setting the offsets of";
+        let result = (response.error_code, response.error_message.as_deref());
+        self.check_share_code(result, action, group, "", Operation::Read)?;
+        for topic in &response.responses {
+            for one in &topic.partitions {
+                let result = (one.error_code, one.error_message.as_deref());
+                self.check_share_code(result, action, group, &topic.topic_name, Operation::Read)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes a share group forget these topics, as if it had never read them. The group must have no members.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// admin.delete_share_group_offsets("thumbnails", &["photos".to_owned()]).await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn delete_share_group_offsets(&self, group: &str, topics: &[String]) -> Result<()> {
+        let topics = topics.iter().map(|name| DeleteShareGroupOffsetsRequestTopic { topic_name: name.clone() });
+        let request = DeleteShareGroupOffsetsRequest { group_id: group.to_owned(), topics: topics.collect() };
+        let code = |response: &DeleteShareGroupOffsetsResponse| Some(response.error_code);
+        let (_, response) = self.call_coordinator(group, &request, code).await?;
+
+        let action = "deleting offsets of";
+        let result = (response.error_code, response.error_message.as_deref());
+        self.check_share_code(result, action, group, "", Operation::Delete)?;
+        for topic in &response.responses {
+            let result = (topic.error_code, topic.error_message.as_deref());
+            self.check_share_code(result, action, group, &topic.topic_name, Operation::Read)?;
+        }
+        Ok(())
+    }
+
+    /// Turns the code and message for a group, or for one of its topics, into a result. `topic` is empty for the group.
+    fn check_share_code(
+        &self,
+        (code, message): (i16, Option<&str>),
+        action: &str,
+        group: &str,
+        topic: &str,
+        needed: Operation,
+    ) -> Result<()> {
+        let what = || match topic {
+            "" => format!("{action} share group {group}"),
+            topic => format!("{action} share group {group} in topic {topic}"),
+        };
+        let advice = (code == ErrorCode::NonEmptyGroup.number()).then_some("the group has members: stop them first");
+        let checked = check_code(code, what, message.filter(|message| !message.is_empty()).or(advice));
+        match denied_name(code, group, topic) {
+            // The broker does not say which topic of the group's members this client may not see.
+            "" => checked,
+            name => checked.needs(&self.client, needed, name),
+        }
+    }
+}
+
+fn member(member: Member) -> MemberDescription {
+    let topics = member.assignment.topic_partitions.into_iter();
+    MemberDescription {
+        member: member.member_id,
+        instance: None,
+        client: member.client_id,
+        host: member.client_host.trim_start_matches('/').to_owned(),
+        partitions: topics.map(|topic| (topic.topic_name, topic.partitions)).collect(),
+        target: None,
+    }
+}
