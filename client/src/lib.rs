@@ -1,8 +1,8 @@
 //! Producer, consumer and admin client for any cluster that speaks the Kafka protocol.
 //!
-//! Connect a [`Client`] once and clone it freely. [`Client::producer`], [`Client::consumer`] and [`Client::admin`]
-//! create the rest. No call blocks a thread, and dropping a value does no I/O, except that a dropped [`Transaction`]
-//! starts a task that aborts it.
+//! Connect a [`Client`] once and clone it freely. [`Client::producer`], [`Client::consumer`],
+//! [`Client::share_consumer`] and [`Client::admin`] create the rest. No call blocks a thread, and dropping a value does
+//! no I/O, except that a dropped [`Transaction`] starts a task that aborts it.
 
 #![forbid(unsafe_code)]
 
@@ -31,6 +31,7 @@ pub mod queue;
 mod record;
 mod renewal;
 mod sasl;
+mod share;
 mod statistics;
 #[doc(hidden)]
 pub mod suggestion;
@@ -58,6 +59,7 @@ pub use producer::{
 };
 pub use record::{ConsumerRecord, Record, RecordMeta, RecordRef};
 pub use sasl::{Mechanism, Sasl, ScramMechanism};
+pub use share::{AcquireMode, ShareConsumer, ShareConsumerBuilder, ShareRecord};
 pub use statistics::{Counters, Statistics};
 pub use tls::Tls;
 

@@ -58,7 +58,8 @@ fn first_version(key: ApiKey) -> Option<i16> {
         ApiKey::FindCoordinator | ApiKey::Heartbeat | ApiKey::LeaveGroup | ApiKey::SyncGroup => 2,
         ApiKey::InitProducerId | ApiKey::AddPartitionsToTxn | ApiKey::AddOffsetsToTxn => 1,
         ApiKey::EndTxn | ApiKey::TxnOffsetCommit => 1,
-        ApiKey::ConsumerGroupHeartbeat => 0,
+        ApiKey::ConsumerGroupHeartbeat | ApiKey::ShareGroupHeartbeat => 0,
+        ApiKey::ShareFetch | ApiKey::ShareAcknowledge => 0,
         _ => return None,
     })
 }

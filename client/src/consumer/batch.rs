@@ -135,7 +135,7 @@ impl ConsumerBatch {
     }
 
     /// Decompresses a batch, to at most `limit` bytes, and checks its records. Those before `first_offset` are left out.
-    pub(super) fn open(
+    pub(crate) fn open(
         (topic, partition): (&Arc<str>, i32),
         batch: &Batch,
         first_offset: i64,

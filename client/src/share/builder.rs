@@ -1,0 +1,190 @@
+//! Configures a share consumer.
+
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use uuid::Uuid;
+
+use super::ShareConsumer;
+use super::membership::Membership;
+use crate::cluster::Client;
+use crate::consumer::Fetch;
+use crate::error::{Error, Kind, Result};
+use crate::property;
+
+const KEYS: &[&str] = &[
+    "client.rack",
+    "fetch.max.bytes",
+    "fetch.max.wait.ms",
+    "fetch.min.bytes",
+    "max.poll.interval.ms",
+    "share.acquire.mode",
+];
+/// Default of `max.poll.interval.ms`.
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(300);
+
+/// How many records a fetch locks (`share.acquire.mode`).
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let builder = client.share_consumer("indexers").topic("clicks").acquire_mode(AcquireMode::BatchOptimized);
+/// # Ok(()) }
+/// ```
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum AcquireMode {
+    /// Whole batches, from each leader. This is faster for quick work. Records beyond the limit of a poll wait for the
+    /// next ones, while their locks run.
+    BatchOptimized = 0,
+    /// No more than the limit of the poll, from all leaders together.
+    #[default]
+    RecordLimit = 1,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Settings {
+    pub(super) group: String,
+    pub(super) member: String,
+    pub(super) rack: Option<String>,
+    pub(super) mode: AcquireMode,
+    pub(super) min_bytes: i32,
+    pub(super) max_bytes: i32,
+    pub(super) fetch_wait: Duration,
+    pub(super) max_decompressed_bytes: usize,
+    pub(super) max_poll_interval: Duration,
+}
+
+/// Configures a [`ShareConsumer`]. Where a new group begins, the isolation and the duration of locks are
+/// [settings of the group](crate::admin::Admin::alter_group_configs).
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # async fn example(client: Client) -> Result<()> {
+/// let builder = client.share_consumer("thumbnails").topic("photos").topic("scans");
+/// let consumer = builder.max_poll_interval(std::time::Duration::from_secs(60)).build().await?;
+/// # Ok(()) }
+/// ```
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct ShareConsumerBuilder {
+    client: Client,
+    topics: Vec<String>,
+    settings: Settings,
+}
+
+impl Client {
+    /// Configures a member of a share group.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let consumer = client.share_consumer("thumbnails").topic("photos").build().await?;
+    /// # Ok(()) }
+    /// ```
+    pub fn share_consumer(&self, group: impl Into<String>) -> ShareConsumerBuilder {
+        let fetch = Fetch::default();
+        let settings = Settings {
+            group: group.into(),
+            member: String::new(),
+            rack: None,
+            mode: AcquireMode::default(),
+            min_bytes: fetch.min_bytes,
+            max_bytes: fetch.max_bytes,
+            fetch_wait: fetch.max_wait,
+            max_decompressed_bytes: fetch.max_decompressed_bytes,
+            max_poll_interval: MAX_POLL_INTERVAL,
+        };
+        ShareConsumerBuilder { client: self.clone(), topics: Vec::new(), settings }
+    }
+}
+
+impl ShareConsumerBuilder {
+    /// Reads a topic. It need not exist yet.
+    pub fn topic(mut self, topic: impl Into<String>) -> Self {
+        self.topics.push(topic.into());
+        self
+    }
+
+    /// Sets how many records a fetch locks. The default is [`AcquireMode::RecordLimit`].
+    pub fn acquire_mode(mut self, mode: AcquireMode) -> Self {
+        self.settings.mode = mode;
+        self
+    }
+
+    /// Sets the longest time without a poll or commit. After that, others get this member's partitions until it polls again.
+    pub fn max_poll_interval(mut self, interval: Duration) -> Self {
+        self.settings.max_poll_interval = interval;
+        self
+    }
+
+    /// Returns the property names that [`ShareConsumerBuilder::set`] accepts.
+    ///
+    /// ```
+    /// # use highwater_client::*;
+    /// assert!(ShareConsumerBuilder::properties().contains(&"share.acquire.mode"));
+    /// ```
+    pub fn properties() -> &'static [&'static str] {
+        KEYS
+    }
+
+    /// Sets a property by Kafka's name.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let builder = client.share_consumer("thumbnails").set("fetch.max.wait.ms", "100")?;
+    /// # Ok(()) }
+    /// ```
+    pub fn set(mut self, key: &str, value: &str) -> Result<Self> {
+        let settings = &mut self.settings;
+        match key {
+            "client.rack" => settings.rack = Some(value.to_owned()).filter(|rack| !rack.is_empty()),
+            "fetch.max.bytes" => settings.max_bytes = property::number(key, value)?,
+            "fetch.max.wait.ms" => settings.fetch_wait = property::milliseconds(key, value)?,
+            "fetch.min.bytes" => settings.min_bytes = property::number(key, value)?,
+            "max.poll.interval.ms" => settings.max_poll_interval = property::milliseconds(key, value)?,
+            "share.acquire.mode" => {
+                settings.mode = match value.trim().to_ascii_lowercase().as_str() {
+                    "batch_optimized" => AcquireMode::BatchOptimized,
+                    "record_limit" => AcquireMode::RecordLimit,
+                    _ => return Err(property::invalid_value(key, value, "batch_optimized or record_limit")),
+                }
+            }
+            _ => return Err(property::unknown_property(key, KEYS)),
+        }
+        Ok(self)
+    }
+
+    /// Joins the group, and creates it if necessary. Fails if the group rejects the consumer.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # async fn example(client: Client) -> Result<()> {
+    /// let consumer = client.share_consumer("thumbnails").topic("photos").build().await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn build(self) -> Result<ShareConsumer> {
+        let Self { client, topics, mut settings } = self;
+        if settings.group.trim().is_empty() {
+            return Err(Error::new(Kind::Config, "the id of a share group must not be empty"));
+        }
+        property::limit_durations([&mut settings.fetch_wait, &mut settings.max_poll_interval]);
+        // Some releases of Apache Kafka accept only a UUID in this form.
+        settings.member = URL_SAFE_NO_PAD.encode(Uuid::new_v4());
+
+        let membership = Membership::join(&client, &settings, checked_topics(topics)?).await?;
+        Ok(ShareConsumer::new(client, settings, membership))
+    }
+}
+
+/// Returns the topics of a subscription, in order and without duplicates.
+pub(super) fn checked_topics(mut topics: Vec<String>) -> Result<Vec<String>> {
+    if topics.is_empty() {
+        return Err(Error::new(Kind::Config, "a share consumer needs at least one topic"));
+    }
+    topics.sort();
+    topics.dedup();
+    Ok(topics)
+}

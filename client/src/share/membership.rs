@@ -1,0 +1,240 @@
+//! Keeps a share consumer in its group. A task sends the heartbeats, and publishes the assignment from their responses.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep};
+
+use super::PartitionId;
+use super::builder::Settings;
+use crate::cluster::{Client, RETRY_BACKOFF};
+use crate::coordinator::{Backoff, Coordinator, KeyType};
+use crate::denial::{Needs, denied_name};
+use crate::error::{Error, Result, check_code};
+
+/// The member epochs that mean joining and leaving.
+const JOIN: i32 = 0;
+const LEAVE: i32 = -1;
+/// Time limit of a heartbeat, and their interval until the coordinator sets one.
+const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The assigned partitions, or why the group has rejected the member.
+type Assignment = Result<BTreeSet<PartitionId>>;
+
+/// The consumer's end of the task. Dropping it ends the heartbeats.
+#[derive(Debug)]
+pub(super) struct Membership {
+    heartbeats: Arc<Heartbeats>,
+    topics: watch::Sender<Vec<String>>,
+    last_poll: watch::Sender<Instant>,
+    assignment: watch::Receiver<Assignment>,
+    task: JoinHandle<()>,
+}
+
+#[derive(Debug)]
+struct Heartbeats {
+    client: Client,
+    coordinator: Coordinator,
+    settings: Settings,
+}
+
+/// The state of the task.
+struct Member {
+    heartbeats: Arc<Heartbeats>,
+    topics: watch::Receiver<Vec<String>>,
+    last_poll: watch::Receiver<Instant>,
+    assignment: watch::Sender<Assignment>,
+    epoch: i32,
+    /// The topics that the coordinator is known to have.
+    subscribed: Option<Vec<String>>,
+    interval: Duration,
+}
+
+impl Drop for Membership {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+impl Membership {
+    /// Joins the group. Retries for as long as a request may take.
+    pub(super) async fn join(client: &Client, settings: &Settings, topics: Vec<String>) -> Result<Self> {
+        let coordinator = Coordinator::new(client.clone(), KeyType::Group, &settings.group);
+        let heartbeats = Arc::new(Heartbeats { client: client.clone(), coordinator, settings: settings.clone() });
+        let (topics, last_poll) = (watch::Sender::new(topics), watch::Sender::new(Instant::now()));
+        let (publisher, mut assignment) = watch::channel(Ok(BTreeSet::new()));
+        let mut member = Member {
+            heartbeats: Arc::clone(&heartbeats),
+            topics: topics.subscribe(),
+            last_poll: last_poll.subscribe(),
+            assignment: publisher,
+            epoch: JOIN,
+            subscribed: None,
+            interval: DEFAULT_INTERVAL,
+        };
+
+        let deadline = Instant::now() + client.settings().request_timeout;
+        while let Err(error) = member.heartbeat().await {
+            if !error.is_retriable() || Instant::now() >= deadline {
+                return Err(error);
+            }
+            sleep(RETRY_BACKOFF).await;
+        }
+        assignment.mark_changed();
+        last_poll.send_replace(Instant::now());
+        Ok(Self { heartbeats, topics, last_poll, assignment, task: tokio::spawn(member.run()) })
+    }
+
+    pub(super) fn topics(&self) -> Vec<String> {
+        self.topics.borrow().clone()
+    }
+
+    pub(super) fn subscribe(&self, topics: Vec<String>) {
+        self.topics.send_replace(topics);
+    }
+
+    pub(super) fn note_poll(&self) {
+        self.last_poll.send_replace(Instant::now());
+    }
+
+    /// Returns the assigned partitions. They then no longer count as changed.
+    pub(super) fn assignment(&mut self) -> BTreeSet<PartitionId> {
+        self.assignment.borrow_and_update().clone().unwrap_or_default()
+    }
+
+    pub(super) fn has_changed(&self) -> bool {
+        self.assignment.borrow().has_changed()
+    }
+
+    /// Waits for another assignment.
+    pub(super) async fn changed(&mut self) {
+        if self.assignment.changed().await.is_err() {
+            std::future::pending().await
+        }
+    }
+
+    /// Returns why the group has rejected the member, if it has.
+    pub(super) fn failure(&self) -> Option<Error> {
+        self.assignment.borrow().as_ref().err().cloned()
+    }
+
+    pub(super) async fn leave(&mut self) -> Result<()> {
+        self.task.abort();
+        // A heartbeat after the last one could join again.
+        let _cancelled = (&mut self.task).await;
+        loop {
+            match self.heartbeats.send(LEAVE, None).await {
+                Err(error) if error.is_retriable() => sleep(RETRY_BACKOFF).await,
+                left => return left.map(drop),
+            }
+        }
+    }
+}
+
+impl Heartbeats {
+    async fn send(&self, member_epoch: i32, topics: Option<Vec<String>>) -> Result<ShareGroupHeartbeatResponse> {
+        let group = &self.settings.group;
+        let request = ShareGroupHeartbeatRequest {
+            group_id: group.clone(),
+            member_id: self.settings.member.clone(),
+            member_epoch,
+            rack_id: self.settings.rack.clone().filter(|_| topics.is_some()),
+            subscribed_topic_names: topics,
+        };
+        let code = |response: &ShareGroupHeartbeatResponse| Some(response.error_code);
+        let response = self.coordinator.call(&request, i16::MAX, Some(DEFAULT_INTERVAL), code).await?;
+
+        let topics = request.subscribed_topic_names.unwrap_or_default().join(",");
+        let what = || format!("heartbeat to share group {group}");
+        let checked = check_code(response.error_code, what, response.error_message.as_deref());
+        checked.needs(&self.client, Operation::Read, denied_name(response.error_code, group, &topics))?;
+        Ok(response)
+    }
+}
+
+impl Member {
+    async fn run(mut self) {
+        let mut backoff = Backoff::new();
+        // Apache Kafka assigns nothing until it has created the queues. Asking again soon saves most of an interval.
+        let mut unassigned_wait = RETRY_BACKOFF;
+        let mut wait = unassigned_wait;
+        loop {
+            tokio::select! {
+                () = sleep(wait) => {}
+                Ok(()) = self.topics.changed() => unassigned_wait = RETRY_BACKOFF,
+            }
+            self.leave_until_polled().await;
+
+            wait = match self.heartbeat().await {
+                Ok(()) if self.assignment.borrow().as_ref().is_ok_and(BTreeSet::is_empty) => {
+                    unassigned_wait = (unassigned_wait * 2).min(self.interval);
+                    unassigned_wait
+                }
+                Ok(()) => {
+                    backoff = Backoff::new();
+                    self.interval
+                }
+                Err(error) if self.may_recover(&error) => {
+                    tracing::debug!(%error, "retrying the heartbeat after an error");
+                    backoff.next()
+                }
+                Err(error) => return drop(self.assignment.send_replace(Err(error))),
+            };
+        }
+    }
+
+    fn may_recover(&mut self, error: &Error) -> bool {
+        let is_forgotten = match error.code() {
+            Some(ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId) => true,
+            // The group has removed this member, and was then deleted.
+            Some(ErrorCode::GroupIdNotFound) => self.epoch != JOIN,
+            _ => false,
+        };
+        if is_forgotten {
+            self.epoch = JOIN;
+        }
+        is_forgotten || error.is_retriable()
+    }
+
+    /// Leaves while the application does not poll, because this member may be the only one with its partitions.
+    async fn leave_until_polled(&mut self) {
+        if self.last_poll.borrow_and_update().elapsed() <= self.heartbeats.settings.max_poll_interval {
+            return;
+        }
+        let group = &self.heartbeats.settings.group;
+        tracing::warn!(
+            group,
+            "leaving the share group until the next poll: raise max.poll.interval.ms, or poll more often"
+        );
+        drop(self.assignment.send_replace(Ok(BTreeSet::new())));
+        if let Err(error) = self.heartbeats.send(LEAVE, None).await {
+            tracing::debug!(%error, "failed to leave the share group");
+        }
+        (self.epoch, self.subscribed) = (JOIN, None);
+        let _dropped = self.last_poll.changed().await;
+    }
+
+    async fn heartbeat(&mut self) -> Result<()> {
+        let topics = self.topics.borrow_and_update().clone();
+        // After a failure they are sent again, which makes the coordinator repeat an assignment that may have been lost.
+        let is_known = self.subscribed.take().is_some_and(|subscribed| subscribed == topics);
+        let response = self.heartbeats.send(self.epoch, (!is_known).then(|| topics.clone())).await?;
+
+        (self.epoch, self.subscribed) = (response.member_epoch, Some(topics));
+        if let Ok(interval @ 1..) = u64::try_from(response.heartbeat_interval_ms) {
+            self.interval = Duration::from_millis(interval);
+        }
+        if let Some(assignment) = response.assignment {
+            let topics = assignment.topic_partitions.into_iter();
+            let partitions = topics.flat_map(|topic| topic.partitions.into_iter().map(move |at| (topic.topic_id, at)));
+            drop(self.assignment.send_replace(Ok(partitions.collect())));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,607 @@
+//! The share consumer: a worker that takes records from a queue, and says of each whether it is done.
+//!
+//! It fetches only during [`ShareConsumer::poll`], because a record's lock runs from the moment that it is fetched. Only
+//! the heartbeats have a task of their own. Invariant: a broker hears "accept" or "reject" of an offset only if the
+//! application has said so, and "gap" only if the bytes that it sent show that the offset has no record.
+
+mod acquired;
+mod builder;
+mod membership;
+mod session;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::ShareFetchResponse;
+use highwater_protocol::queue::AcknowledgeType;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until, timeout};
+use uuid::Uuid;
+
+use self::builder::Settings;
+pub use self::builder::{AcquireMode, ShareConsumerBuilder};
+use self::membership::Membership;
+use self::session::{Answer, Session};
+use crate::buffers::Buffers;
+use crate::cluster::{Client, RETRY_BACKOFF};
+use crate::coordinator::Backoff;
+use crate::denial::{Needs, denied_name};
+use crate::error::{Error, Kind, Result, check_code};
+use crate::group::TopicPartition;
+use crate::property::MAX_DURATION;
+use crate::record::ConsumerRecord;
+
+/// How long a fetch waits while another leader needs its part of the limit.
+const TURN: Duration = Duration::from_millis(50);
+/// How long a partition is left out after an error that will not pass by itself.
+const ERROR_PAUSE: Duration = Duration::from_secs(1);
+/// Time limit for a refresh of the metadata. The next one asks another broker.
+const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
+/// How much longer than a fetch may wait `close` waits for brokers, once all acknowledgements are answered.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A topic id and a partition.
+type PartitionId = (Uuid, i32);
+
+/// A record that is locked for one consumer. It comes again unless that consumer accepts or rejects it in time.
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # fn example(mut consumer: ShareConsumer, delivery: ShareRecord) {
+/// println!("offset {}, attempt {}", delivery.record.offset, delivery.delivery_count);
+/// consumer.accept(&delivery);
+/// # }
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ShareRecord {
+    /// The record.
+    pub record: ConsumerRecord,
+    /// How often the group has got this record, this time included.
+    pub delivery_count: u16,
+    /// The broker that has the lock.
+    node: i32,
+    partition: PartitionId,
+    /// The application may change the offset in `record`.
+    offset: i64,
+}
+
+/// A member of a share group. Any number of them read one partition, and each record goes to one of them at a time.
+///
+/// Nothing is accepted implicitly. A record without an acknowledgement is delivered again when its lock ends, or at once
+/// when the consumer is closed or dropped. Acknowledgements are sent by the next [`poll`](Self::poll),
+/// [`commit`](Self::commit) or [`close`](Self::close).
+///
+/// ```no_run
+/// # use highwater_client::*;
+/// # use std::time::Duration;
+/// # async fn resize(photo: &ConsumerRecord) -> std::io::Result<()> { Ok(()) }
+/// # async fn example(client: Client) -> Result<()> {
+/// let mut consumer = client.share_consumer("thumbnails").topic("photos").build().await?;
+/// loop {
+///     for delivery in consumer.poll(10, Duration::from_secs(1)).await? {
+///         match resize(&delivery.record).await {
+///             Ok(()) => consumer.accept(&delivery),
+///             Err(error) if error.kind() == std::io::ErrorKind::InvalidData => consumer.reject(&delivery),
+///             Err(_) => consumer.release(&delivery),
+///         }
+///     }
+/// }
+/// # }
+/// ```
+#[derive(Debug)]
+pub struct ShareConsumer {
+    client: Client,
+    settings: Settings,
+    membership: Membership,
+    /// The names of all topics that were assigned.
+    names: BTreeMap<Uuid, Arc<str>>,
+    /// The assigned partitions, by leader.
+    routes: BTreeMap<i32, BTreeSet<PartitionId>>,
+    /// Partitions that had an error, and until when they are left out.
+    paused: BTreeMap<PartitionId, Instant>,
+    refresh: Refresh,
+    sessions: BTreeMap<i32, Session>,
+    /// The leader that was last asked for records.
+    last_turn: i32,
+    /// When records last arrived.
+    last_arrival: Option<Instant>,
+    /// At most one for each session, and a refresh.
+    requests: JoinSet<Event>,
+    /// Records that are locked and were not returned yet. No fetch begins while there are some.
+    buffered: VecDeque<ShareRecord>,
+    buffers: Buffers,
+    /// What became of the acknowledgements since the last commit. The first error of a partition stays.
+    results: BTreeMap<PartitionId, Result<()>>,
+    /// An error for the next poll.
+    error: Option<Error>,
+}
+
+/// The state of refreshing the metadata.
+#[derive(Debug)]
+struct Refresh {
+    is_needed: bool,
+    is_running: bool,
+    not_before: Instant,
+    backoff: Backoff,
+}
+
+/// A request that has ended.
+#[derive(Debug)]
+enum Event {
+    Answered(i32, Box<Result<Answer>>),
+    Refreshed,
+}
+
+impl ShareConsumer {
+    fn new(client: Client, settings: Settings, membership: Membership) -> Self {
+        let refresh =
+            Refresh { is_needed: false, is_running: false, not_before: Instant::now(), backoff: Backoff::new() };
+        Self {
+            client,
+            settings,
+            membership,
+            names: BTreeMap::new(),
+            routes: BTreeMap::new(),
+            paused: BTreeMap::new(),
+            refresh,
+            sessions: BTreeMap::new(),
+            last_turn: -1,
+            last_arrival: None,
+            requests: JoinSet::new(),
+            buffered: VecDeque::new(),
+            buffers: Buffers::default(),
+            results: BTreeMap::new(),
+            error: None,
+        }
+    }
+
+    /// Sends the acknowledgements so far, waits up to `wait` for records, and returns up to `limit` of them.
+    ///
+    /// The consumer handles lost brokers and new leaders by itself. After an error it can be polled again, unless
+    /// [`is_ended`](Self::is_ended). No record is lost if you drop the future.
+    ///
+    /// ```no_run
+    /// # use highwater_client::*;
+    /// # use std::time::Duration;
+    /// # async fn example(mut consumer: ShareConsumer) -> Result<()> {
+    /// for delivery in consumer.poll(100, Duration::from_secs(1)).await? {
+    ///     println!("{:?}", delivery.record.value);
+    ///     consumer.accept(&delivery);
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub async fn poll(&mut self, limit: usize, wait: Duration) -> Result<Vec<ShareRecord>> {
+        let deadline = Instant::now() + wait.min(MAX_DURATION);
+        let mut has_waited = false;
+        loop {
+            self.catch_up();
+            let records = if self.error.is_none() { self.take_buffered(limit) } else { Vec::new() };
+            let error = self.error.take().or_else(|| self.membership.failure().filter(|_| records.is_empty()));
+            let now = Instant::now();
+            let is_over = error.is_some() || !records.is_empty() || limit == 0 || (has_waited && now >= deadline);
+            if !is_over {
+                self.start_refresh(now);
+                self.start_fetches(limit, deadline, now);
+            }
+            self.start_acknowledgements();
+            if is_over {
+                return error.map_or(Ok(records), Err);
+            }
+
+            // Pauses and overdue fetches end without an event.
+            tokio::select! {
+                Some(event) = self.requests.join_next() => self.handle(event),
+                () = self.membership.changed() => self.route(),
+                () = sleep_until(deadline.min(now + TURN)) => {}
+            }
+            has_waited = true;
+        }
+    }
+
+    /// Says that a record is done.
+    ///
+    /// ```no_run
+    /// # fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
+    /// consumer.accept(&delivery);
+    /// # }
+    /// ```
+    pub fn accept(&mut self, record: &ShareRecord) {
+        self.acknowledge(record, AcknowledgeType::Accept);
+    }
+
+    /// Gives a record back for another attempt. After the group's last attempt, this is the same as [`reject`](Self::reject).
+    ///
+    /// ```no_run
+    /// # fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
+    /// consumer.release(&delivery);
+    /// # }
+    /// ```
+    pub fn release(&mut self, record: &ShareRecord) {
+        self.acknowledge(record, AcknowledgeType::Release);
+    }
+
+    /// Says that no attempt will succeed. The record becomes a dead letter, if the group has them.
+    ///
+    /// ```no_run
+    /// # fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
+    /// consumer.reject(&delivery);
+    /// # }
+    /// ```
+    pub fn reject(&mut self, record: &ShareRecord) {
+        self.acknowledge(record, AcknowledgeType::Reject);
+    }
+
+    /// Asks for a new lock of the full duration. The record still needs another acknowledgement.
+    ///
+    /// ```no_run
+    /// # async fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
+    /// consumer.renew(&delivery);
+    /// let is_still_ours = consumer.commit().await.values().all(Result::is_ok);
+    /// # }
+    /// ```
+    pub fn renew(&mut self, record: &ShareRecord) {
+        self.acknowledge(record, AcknowledgeType::Renew);
+    }
+
+    /// Returns how long the lock of a record will last; `None` if it has ended, or if the record is acknowledged.
+    ///
+    /// ```no_run
+    /// # use std::time::Duration;
+    /// # fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
+    /// if consumer.lock_time_left(&delivery).is_some_and(|left| left < Duration::from_secs(10)) {
+    ///     consumer.renew(&delivery);
+    /// }
+    /// # }
+    /// ```
+    pub fn lock_time_left(&self, record: &ShareRecord) -> Option<Duration> {
+        let now = Instant::now();
+        Some(self.sessions.get(&record.node)?.lock_end(record, now)? - now)
+    }
+
+    /// Sends the acknowledgements so far and waits until the brokers have stored them.
+    ///
+    /// Returns a result for each partition that had acknowledgements since the last commit, also if a poll has sent them.
+    /// After an error, some of these records may be delivered again: their locks had ended, or the leader has changed.
+    ///
+    /// ```no_run
+    /// # async fn example(mut consumer: highwater_client::ShareConsumer) {
+    /// for (partition, result) in consumer.commit().await {
+    ///     if let Err(error) = result {
+    ///         eprintln!("records of {}-{} may come again: {error}", partition.topic, partition.partition);
+    ///     }
+    /// }
+    /// # }
+    /// ```
+    pub async fn commit(&mut self) -> BTreeMap<TopicPartition, Result<()>> {
+        self.catch_up();
+        loop {
+            self.start_acknowledgements();
+            if !self.sessions.values().any(Session::has_unanswered_acknowledgements) {
+                break;
+            }
+            let Some(event) = self.requests.join_next().await else { break };
+            self.handle(event);
+        }
+
+        let mut results = BTreeMap::new();
+        for (partition, result) in std::mem::take(&mut self.results) {
+            // A topic that was created again has the same name.
+            keep_first_error(&mut results, TopicPartition::new(&*self.name(partition), partition.1), result);
+        }
+        results
+    }
+
+    /// Replaces the topics that this consumer reads. Records that it has can still be acknowledged.
+    ///
+    /// ```no_run
+    /// # fn example(mut consumer: highwater_client::ShareConsumer) -> highwater_client::Result<()> {
+    /// consumer.subscribe(["photos", "scans"])?;
+    /// # Ok(()) }
+    /// ```
+    pub fn subscribe(&mut self, topics: impl IntoIterator<Item = impl Into<String>>) -> Result<()> {
+        self.membership.subscribe(builder::checked_topics(topics.into_iter().map(Into::into).collect())?);
+        self.route();
+        Ok(())
+    }
+
+    /// Returns the partitions that this consumer fetches from. Other members may have them, too.
+    ///
+    /// ```no_run
+    /// # fn example(consumer: highwater_client::ShareConsumer) {
+    /// println!("reading {} partitions", consumer.assignment().len());
+    /// # }
+    /// ```
+    pub fn assignment(&self) -> Vec<TopicPartition> {
+        let named = |partition: &PartitionId| TopicPartition::new(&*self.name(*partition), partition.1);
+        let mut assigned: Vec<TopicPartition> = self.routes.values().flatten().map(named).collect();
+        assigned.sort();
+        assigned
+    }
+
+    /// Returns whether the group has rejected this consumer. Each poll then fails with the reason.
+    ///
+    /// ```no_run
+    /// # async fn example(mut consumer: highwater_client::ShareConsumer) {
+    /// while !consumer.is_ended() {
+    ///     match consumer.poll(100, std::time::Duration::from_secs(1)).await {
+    ///         Ok(records) => records.iter().for_each(|delivery| consumer.accept(delivery)),
+    ///         Err(error) => eprintln!("{error}"),
+    ///     }
+    /// }
+    /// # }
+    /// ```
+    pub fn is_ended(&self) -> bool {
+        self.membership.failure().is_some()
+    }
+
+    /// Commits, gives back all records without an acknowledgement, and leaves the group. Returns the first error of the commit.
+    ///
+    /// ```no_run
+    /// # async fn example(consumer: highwater_client::ShareConsumer) -> highwater_client::Result<()> {
+    /// consumer.close().await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn close(mut self) -> Result<()> {
+        let committed = self.commit().await.into_values().collect();
+        // Without an answer, the end of the connection ends the session, and the session timeout the membership.
+        let _late = timeout(self.settings.fetch_wait + CLOSE_TIMEOUT, self.end_sessions()).await;
+        if let Ok(Err(error)) = timeout(CLOSE_TIMEOUT, self.membership.leave()).await {
+            tracing::debug!(%error, "failed to leave the share group");
+        }
+        committed
+    }
+
+    /// Waits for fetches first, which might otherwise lock records after the end of their session.
+    async fn end_sessions(&mut self) {
+        loop {
+            for (node, session) in &mut self.sessions {
+                if let Some(request) = session.end(&self.settings) {
+                    spawn_request(&mut self.requests, &self.client, *node, request);
+                }
+            }
+            if !self.sessions.values().any(Session::is_busy) {
+                return;
+            }
+            let Some(event) = self.requests.join_next().await else { return };
+            self.handle(event);
+        }
+    }
+
+    fn acknowledge(&mut self, record: &ShareRecord, kind: AcknowledgeType) {
+        let session = self.sessions.get_mut(&record.node);
+        if session.is_some_and(|session| session.acknowledge(record, kind, Instant::now())) {
+            return;
+        }
+        let ConsumerRecord { topic, partition, .. } = &record.record;
+        let message = format!(
+            "offset {} of {topic}-{partition} is not locked for this consumer: the lock has ended, the leader has changed, \
+             or the record was acknowledged before",
+            record.offset
+        );
+        self.note_result(record.partition, Err(Error::new(Kind::Lost, message)));
+    }
+
+    fn note_result(&mut self, partition: PartitionId, result: Result<()>) {
+        if let Err(error) = &result {
+            tracing::debug!(%error, "an acknowledgement failed");
+        }
+        keep_first_error(&mut self.results, partition, result);
+    }
+
+    fn name(&self, (topic, _): PartitionId) -> Arc<str> {
+        self.names.get(&topic).map_or_else(|| topic.to_string().into(), Arc::clone)
+    }
+
+    /// Handles what has happened while the application was working.
+    fn catch_up(&mut self) {
+        self.membership.note_poll();
+        while let Some(event) = self.requests.try_join_next() {
+            self.handle(event);
+        }
+        if self.membership.has_changed() {
+            self.route();
+        }
+    }
+
+    /// Returns buffered records, without those whose locks have ended: another consumer may have them by now.
+    fn take_buffered(&mut self, limit: usize) -> Vec<ShareRecord> {
+        let (mut records, now) = (Vec::new(), Instant::now());
+        while records.len() < limit
+            && let Some(record) = self.buffered.pop_front()
+        {
+            if self.sessions.get(&record.node).is_some_and(|session| session.lock_end(&record, now).is_some()) {
+                records.push(record);
+            }
+        }
+        records
+    }
+
+    /// Finds the leader of each assigned partition in the metadata that the client has.
+    fn route(&mut self) {
+        let topics = self.membership.topics();
+        let ids: BTreeMap<Uuid, &String> =
+            topics.iter().map(|name| (self.client.cached_topic_id(name), name)).collect();
+        self.routes.clear();
+        for (topic, partition) in self.membership.assignment() {
+            let found = ids.get(&topic).and_then(|name| Some((name, self.client.leader(name, partition)?)));
+            let Some((name, (leader, _))) = found else {
+                self.refresh.is_needed = true;
+                continue;
+            };
+            self.names.entry(topic).or_insert_with(|| name.as_str().into());
+            self.routes.entry(leader).or_default().insert((topic, partition));
+        }
+    }
+
+    fn start_refresh(&mut self, now: Instant) {
+        let refresh = &mut self.refresh;
+        refresh.is_needed |= self.sessions.values().any(|session| session.is_overdue(now));
+        if !refresh.is_needed || refresh.is_running || now < refresh.not_before {
+            return;
+        }
+        if now > refresh.not_before + ERROR_PAUSE {
+            refresh.backoff = Backoff::new();
+        }
+        (refresh.is_needed, refresh.is_running, refresh.not_before) = (false, true, now + refresh.backoff.next());
+
+        let (client, topics) = (self.client.clone(), self.membership.topics());
+        self.requests.spawn(async move {
+            let names: Vec<&str> = topics.iter().map(String::as_str).collect();
+            if let Ok(Err(error)) = timeout(REFRESH_TIMEOUT, client.refresh_metadata(Some(&names), false)).await {
+                tracing::debug!(%error, "failed to refresh the metadata");
+            }
+            Event::Refreshed
+        });
+    }
+
+    /// Asks the leaders for records. With [`AcquireMode::RecordLimit`] they divide the limit, and take turns if it is small.
+    fn start_fetches(&mut self, limit: usize, deadline: Instant, now: Instant) {
+        self.paused.retain(|_, until| now < *until);
+        self.sessions.retain(|node, session| {
+            session.forget_ended_locks(now);
+            self.routes.contains_key(node) || !session.is_unused()
+        });
+        let mut ready = Vec::new();
+        for (node, partitions) in &self.routes {
+            let wanted: BTreeSet<_> = partitions.iter().filter(|one| !self.paused.contains_key(one)).copied().collect();
+            if self.sessions.entry(*node).or_insert_with(|| Session::new(now)).may_fetch(&wanted, now) {
+                ready.push((*node, wanted));
+            }
+        }
+        ready.sort_by_key(|(node, _)| *node <= self.last_turn);
+
+        let is_divided = self.settings.mode == AcquireMode::RecordLimit && self.routes.len() > 1;
+        let is_flowing = self.last_arrival.is_some_and(|at| now < at + self.settings.fetch_wait);
+        let mut wait = self.settings.fetch_wait.min(deadline.saturating_duration_since(now));
+        if is_divided && (is_flowing || limit < self.routes.len()) {
+            wait = wait.min(TURN);
+        }
+        let asked: usize = self.sessions.values().map(|session| session.records_asked(now)).sum();
+        let mut room =
+            if self.settings.mode == AcquireMode::RecordLimit { limit.saturating_sub(asked) } else { usize::MAX };
+        let part = if is_divided { limit.div_ceil(self.routes.len()) } else { limit };
+        for (node, wanted) in ready {
+            let records = part.min(room);
+            let Some(session) = self.sessions.get_mut(&node).filter(|_| records > 0) else { break };
+            let request = session.fetch(&self.settings, wanted, records, wait, now);
+            spawn_request(&mut self.requests, &self.client, node, request);
+            (room, self.last_turn) = (room - records, node);
+        }
+    }
+
+    /// Sends the acknowledgements that no fetch has taken along.
+    fn start_acknowledgements(&mut self) {
+        for (node, session) in &mut self.sessions {
+            if let Some(request) = session.send_acknowledgements(&self.settings) {
+                spawn_request(&mut self.requests, &self.client, *node, request);
+            }
+        }
+    }
+
+    fn handle(&mut self, event: std::result::Result<Event, tokio::task::JoinError>) {
+        match event {
+            Ok(Event::Answered(node, answer)) => self.handle_answer(node, *answer),
+            Ok(Event::Refreshed) => {
+                self.refresh.is_running = false;
+                self.route();
+            }
+            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            Err(_) => self.error = Some(Error::new(Kind::Closed, "the runtime is shutting down")),
+        }
+    }
+
+    fn handle_answer(&mut self, node: i32, answer: Result<Answer>) {
+        let Some(session) = self.sessions.get_mut(&node) else { return };
+        let answer = answer.and_then(|answer| {
+            let ShareFetchResponse { error_code, error_message, .. } = &answer.response;
+            let what = || format!("calling broker {node} for share group {}", self.settings.group);
+            let checked = check_code(*error_code, what, error_message.as_deref());
+            checked.needs(&self.client, Operation::Read, &self.settings.group).map(|()| answer)
+        });
+        let answer = match answer {
+            Ok(answer) => answer,
+            Err(error) => {
+                for partition in session.reset() {
+                    self.note_result(partition, Err(error.clone()));
+                }
+                self.refresh.is_needed = true;
+                self.report(error);
+                return;
+            }
+        };
+
+        for (partition, code, message) in session.finish(&answer) {
+            let result = self.check("acknowledging records of", partition, code, message);
+            self.note_result(partition, result);
+        }
+        let lock_end = answer.lock_end();
+        for topic in answer.response.responses {
+            for data in topic.partitions {
+                let partition = (topic.topic_id, data.partition_index);
+                match self.check("fetching from", partition, data.error_code, data.error_message.as_deref()) {
+                    Ok(()) if data.acquired_records.is_empty() => {}
+                    Ok(()) => {
+                        let (name, limit) = (self.name(partition), self.settings.max_decompressed_bytes);
+                        let acquired = acquired::decode(node, partition, &name, data, limit, &mut self.buffers);
+                        self.buffer(node, partition, acquired, lock_end);
+                    }
+                    Err(error) => self.pause(partition, error),
+                }
+            }
+        }
+    }
+
+    fn check(&self, action: &str, partition: PartitionId, code: i16, message: Option<&str>) -> Result<()> {
+        if code == 0 {
+            return Ok(());
+        }
+        let (group, topic) = (&self.settings.group, self.name(partition));
+        let checked = check_code(code, || format!("{action} {topic}-{} in share group {group}", partition.1), message);
+        checked.needs(&self.client, Operation::Read, denied_name(code, group, &topic))
+    }
+
+    fn buffer(&mut self, node: i32, partition: PartitionId, acquired: acquired::Acquired, lock_end: Instant) {
+        if let Some(session) = self.sessions.get_mut(&node) {
+            session.add_locks(partition, &acquired, lock_end);
+        }
+        self.buffered.extend(acquired.records);
+        self.last_arrival = Some(Instant::now());
+        if let Some(error) = acquired.error {
+            self.pause(partition, error);
+        }
+    }
+
+    fn pause(&mut self, partition: PartitionId, error: Error) {
+        self.refresh.is_needed |= may_pass(&error);
+        self.paused.insert(partition, Instant::now() + if may_pass(&error) { RETRY_BACKOFF } else { ERROR_PAUSE });
+        self.report(error);
+    }
+
+    /// Lets the next poll fail, unless a retry may help.
+    fn report(&mut self, error: Error) {
+        if may_pass(&error) {
+            tracing::debug!(%error, "retrying a share fetch after an error");
+        } else {
+            self.error.get_or_insert(error);
+        }
+    }
+}
+
+fn spawn_request(requests: &mut JoinSet<Event>, client: &Client, node: i32, request: session::Request) {
+    let client = client.clone();
+    requests.spawn(async move { Event::Answered(node, Box::new(request.send(&client, node).await)) });
+}
+
+fn may_pass(error: &Error) -> bool {
+    error.is_retriable() || error.code() == Some(ErrorCode::UnknownTopicId)
+}
+
+fn keep_first_error<K: Ord>(results: &mut BTreeMap<K, Result<()>>, key: K, result: Result<()>) {
+    let kept = results.entry(key).or_insert(Ok(()));
+    if kept.is_ok() {
+        *kept = result;
+    }
+}

@@ -1,0 +1,384 @@
+//! A share session with one broker: its partitions, its locks, and the acknowledgements that are not answered yet.
+//!
+//! A session belongs to a connection, so it has one of its own. Its requests are numbered, so it has one at a time. After
+//! any failure the connection is dropped, which makes the broker release all locks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::share_acknowledge_request::{self, AcknowledgePartition, AcknowledgeTopic};
+use highwater_protocol::message::share_fetch_request::{self, FetchPartition, FetchTopic, ForgottenTopic};
+use highwater_protocol::message::share_fetch_response::{PartitionData, ShareFetchableTopicResponse};
+use highwater_protocol::message::{
+    ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareFetchRequest, ShareFetchResponse,
+};
+use highwater_protocol::queue::AcknowledgeType;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::acquired::Acquired;
+use super::builder::Settings;
+use super::{PartitionId, ShareRecord};
+use crate::cluster::Client;
+use crate::connection::Connection;
+use crate::coordinator::Backoff;
+use crate::error::{Error, Kind, Result};
+
+/// The epochs that open and end a session.
+const OPEN: i32 = 0;
+const END: i32 = -1;
+/// The first version with renewals.
+const RENEW_VERSION: i16 = 2;
+/// How late a response may be before the other leaders get its part of the limit.
+const OVERDUE: Duration = Duration::from_secs(2);
+/// The shortest time from one fetch without records to the next. Apache Kafka does not wait while it loads a queue.
+const EMPTY_FETCH_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Ranges of offsets that do not overlap: the last offset and the type, by the first offset.
+type Acknowledgements = BTreeMap<i64, (i64, AcknowledgeType)>;
+
+#[derive(Debug)]
+pub(super) struct Session {
+    connection: Option<Arc<Connection>>,
+    /// The epoch of the next request.
+    epoch: i32,
+    /// The partitions that the broker has in this session.
+    partitions: BTreeSet<PartitionId>,
+    /// The records that wait for the application's last word.
+    locks: BTreeMap<(PartitionId, i64), Lock>,
+    unsent: BTreeMap<PartitionId, Acknowledgements>,
+    in_flight: Option<InFlight>,
+    /// No fetch begins before this time.
+    not_before: Instant,
+    backoff: Backoff,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Lock {
+    delivery_count: u16,
+    /// Counted from the arrival of the response, so the broker's lock has ended by then.
+    end: Instant,
+}
+
+#[derive(Debug)]
+struct InFlight {
+    acknowledgements: BTreeMap<PartitionId, Acknowledgements>,
+    /// The number of records that it asks for.
+    records: usize,
+    sent_at: Instant,
+    wait: Duration,
+}
+
+/// A request that is ready to be sent.
+pub(super) struct Request {
+    connection: Option<Arc<Connection>>,
+    body: Body,
+}
+
+enum Body {
+    Fetch(ShareFetchRequest),
+    Acknowledge(ShareAcknowledgeRequest),
+}
+
+/// A response. That to ShareAcknowledge has the form of a fetch without records.
+#[derive(Debug)]
+pub(super) struct Answer {
+    connection: Arc<Connection>,
+    pub(super) response: ShareFetchResponse,
+    arrived_at: Instant,
+}
+
+impl Session {
+    pub(super) fn new(now: Instant) -> Self {
+        Self {
+            connection: None,
+            epoch: OPEN,
+            partitions: BTreeSet::new(),
+            locks: BTreeMap::new(),
+            unsent: BTreeMap::new(),
+            in_flight: None,
+            not_before: now,
+            backoff: Backoff::new(),
+        }
+    }
+
+    pub(super) fn is_busy(&self) -> bool {
+        self.in_flight.is_some()
+    }
+
+    pub(super) fn is_unused(&self) -> bool {
+        !self.is_busy() && self.locks.is_empty() && self.unsent.is_empty()
+    }
+
+    pub(super) fn is_overdue(&self, now: Instant) -> bool {
+        self.in_flight.as_ref().is_some_and(|request| now > request.sent_at + request.wait + OVERDUE)
+    }
+
+    pub(super) fn has_unanswered_acknowledgements(&self) -> bool {
+        !self.unsent.is_empty() || self.in_flight.as_ref().is_some_and(|request| !request.acknowledgements.is_empty())
+    }
+
+    /// Returns how many records may still arrive.
+    pub(super) fn records_asked(&self, now: Instant) -> usize {
+        self.in_flight.as_ref().filter(|_| !self.is_overdue(now)).map_or(0, |request| request.records)
+    }
+
+    /// Returns when the lock of this delivery ends, if it still lasts.
+    pub(super) fn lock_end(&self, record: &ShareRecord, now: Instant) -> Option<Instant> {
+        let lock = self.locks.get(&(record.partition, record.offset))?;
+        (lock.delivery_count == record.delivery_count && now < lock.end).then_some(lock.end)
+    }
+
+    /// Keeps the memory bounded if the application ignores records.
+    pub(super) fn forget_ended_locks(&mut self, now: Instant) {
+        if !self.is_busy() {
+            self.locks.retain(|_, lock| now < lock.end);
+        }
+    }
+
+    pub(super) fn add_locks(&mut self, partition: PartitionId, acquired: &Acquired, end: Instant) {
+        for record in &acquired.records {
+            self.locks.insert((partition, record.offset), Lock { delivery_count: record.delivery_count, end });
+        }
+        for (offsets, kind) in &acquired.without_record {
+            self.unsent.entry(partition).or_default().insert(*offsets.start(), (*offsets.end(), *kind));
+        }
+    }
+
+    /// Notes an acknowledgement, and returns whether the record is locked. One that is not would make the broker reject
+    /// all others of its partition.
+    pub(super) fn acknowledge(&mut self, record: &ShareRecord, kind: AcknowledgeType, now: Instant) -> bool {
+        if self.lock_end(record, now).is_none() {
+            return false;
+        }
+        if kind != AcknowledgeType::Renew {
+            self.locks.remove(&(record.partition, record.offset));
+        }
+        self.unsent.entry(record.partition).or_default().insert(record.offset, (record.offset, kind));
+        true
+    }
+
+    /// Returns whether a fetch of these partitions can begin, and take all acknowledgements along. One with renewals would
+    /// return no records, and one with those of another partition would fetch that, too.
+    pub(super) fn may_fetch(&self, wanted: &BTreeSet<PartitionId>, now: Instant) -> bool {
+        let fits = !self.has_renewals() && self.unsent.keys().all(|partition| wanted.contains(partition));
+        fits && !self.is_busy() && !wanted.is_empty() && now >= self.not_before
+    }
+
+    pub(super) fn fetch(
+        &mut self,
+        settings: &Settings,
+        wanted: BTreeSet<PartitionId>,
+        records: usize,
+        wait: Duration,
+        now: Instant,
+    ) -> Request {
+        let acknowledgements = std::mem::take(&mut self.unsent);
+        let named = wanted.iter().filter(|one| !self.partitions.contains(one) || acknowledgements.contains_key(one));
+        let topics = by_topic(named, |partition| {
+            let batches = acknowledgements.get(&partition).map(merged).unwrap_or_default().into_iter();
+            let batches = batches.map(|(first_offset, last_offset, kind)| share_fetch_request::AcknowledgementBatch {
+                first_offset,
+                last_offset,
+                acknowledge_types: vec![kind.number()],
+            });
+            FetchPartition { partition_index: partition.1, acknowledgement_batches: batches.collect() }
+        });
+        let forgotten = by_topic(self.partitions.difference(&wanted), |(_, partition)| partition);
+        let max_records = i32::try_from(records).unwrap_or(i32::MAX);
+        let request = ShareFetchRequest {
+            group_id: Some(settings.group.clone()),
+            member_id: Some(settings.member.clone()),
+            share_session_epoch: self.epoch,
+            max_wait_ms: i32::try_from(wait.as_micros().div_ceil(1000)).unwrap_or(i32::MAX),
+            min_bytes: settings.min_bytes,
+            max_bytes: settings.max_bytes,
+            max_records,
+            batch_size: max_records,
+            share_acquire_mode: settings.mode as i8,
+            is_renew_ack: false,
+            topics: topics.map(|(topic_id, partitions)| FetchTopic { topic_id, partitions }).collect(),
+            forgotten_topics_data: forgotten
+                .map(|(topic_id, partitions)| ForgottenTopic { topic_id, partitions })
+                .collect(),
+        };
+
+        self.partitions = wanted;
+        self.in_flight = Some(InFlight { acknowledgements, records, sent_at: now, wait });
+        Request { connection: self.connection.clone(), body: Body::Fetch(request) }
+    }
+
+    /// Returns a request with the unsent acknowledgements, if there are some and it can be sent.
+    pub(super) fn send_acknowledgements(&mut self, settings: &Settings) -> Option<Request> {
+        (!self.is_busy() && !self.unsent.is_empty()).then(|| self.acknowledge_request(settings))
+    }
+
+    /// Returns the request that ends the session, if it is open and that can be sent.
+    pub(super) fn end(&mut self, settings: &Settings) -> Option<Request> {
+        if self.is_busy() || self.epoch <= OPEN {
+            return None;
+        }
+        self.epoch = END;
+        Some(self.acknowledge_request(settings))
+    }
+
+    fn acknowledge_request(&mut self, settings: &Settings) -> Request {
+        let is_renew_ack = self.has_renewals();
+        let acknowledgements = std::mem::take(&mut self.unsent);
+        let topics = by_topic(acknowledgements.keys(), |partition| {
+            let batches = merged(&acknowledgements[&partition]).into_iter();
+            let batches =
+                batches.map(|(first_offset, last_offset, kind)| share_acknowledge_request::AcknowledgementBatch {
+                    first_offset,
+                    last_offset,
+                    acknowledge_types: vec![kind.number()],
+                });
+            AcknowledgePartition { partition_index: partition.1, acknowledgement_batches: batches.collect() }
+        });
+        let request = ShareAcknowledgeRequest {
+            group_id: Some(settings.group.clone()),
+            member_id: Some(settings.member.clone()),
+            share_session_epoch: self.epoch,
+            is_renew_ack,
+            topics: topics.map(|(topic_id, partitions)| AcknowledgeTopic { topic_id, partitions }).collect(),
+        };
+
+        self.in_flight = Some(InFlight { acknowledgements, records: 0, sent_at: Instant::now(), wait: Duration::ZERO });
+        Request { connection: self.connection.clone(), body: Body::Acknowledge(request) }
+    }
+
+    fn has_renewals(&self) -> bool {
+        self.unsent.values().flat_map(BTreeMap::values).any(|(_, kind)| *kind == AcknowledgeType::Renew)
+    }
+
+    /// Ends the request that is in flight. Returns error code and message of each partition that it acknowledged.
+    pub(super) fn finish<'a>(&mut self, answer: &'a Answer) -> Vec<(PartitionId, i16, Option<&'a str>)> {
+        let Some(request) = self.in_flight.take() else { return Vec::new() };
+        self.connection = Some(Arc::clone(&answer.connection));
+        self.backoff = Backoff::new();
+        if self.epoch != END {
+            self.epoch = self.epoch.checked_add(1).unwrap_or(1);
+        }
+        let mut answered: BTreeMap<PartitionId, &PartitionData> = BTreeMap::new();
+        for topic in &answer.response.responses {
+            answered.extend(topic.partitions.iter().map(|data| ((topic.topic_id, data.partition_index), data)));
+        }
+        if request.records > 0 && answered.values().all(|data| data.acquired_records.is_empty()) {
+            self.not_before = request.sent_at + request.wait.min(EMPTY_FETCH_INTERVAL);
+        }
+
+        let mut results = Vec::new();
+        for (partition, acknowledgements) in request.acknowledgements {
+            let (code, message) = match answered.get(&partition) {
+                Some(data) => (data.acknowledge_error_code, data.acknowledge_error_message.as_deref()),
+                None => (ErrorCode::InvalidRecordState.number(), Some("the response lacks the partition")),
+            };
+            let renewed = acknowledgements.iter().filter(|(_, (_, kind))| code == 0 && *kind == AcknowledgeType::Renew);
+            for (offset, _) in renewed {
+                self.locks.entry((partition, *offset)).and_modify(|lock| lock.end = answer.lock_end());
+            }
+            results.push((partition, code, message));
+        }
+        results
+    }
+
+    /// Begins again after a failure. Returns the partitions whose acknowledgements are lost.
+    pub(super) fn reset(&mut self) -> Vec<PartitionId> {
+        let sent = self.in_flight.take().map(|request| request.acknowledgements).unwrap_or_default();
+        let lost = sent.into_keys().chain(std::mem::take(&mut self.unsent).into_keys()).collect();
+        self.connection = None;
+        self.epoch = OPEN;
+        self.partitions.clear();
+        self.locks.clear();
+        self.not_before = Instant::now() + self.backoff.next();
+        lost
+    }
+}
+
+impl Request {
+    pub(super) async fn send(self, client: &Client, node: i32) -> Result<Answer> {
+        let connection = match self.connection {
+            Some(connection) => connection,
+            None => Arc::new(client.new_connection(node).await?),
+        };
+        let response = match self.body {
+            Body::Fetch(request) => {
+                let wait = Duration::from_millis(request.max_wait_ms.unsigned_abs().into());
+                let within = Some(wait + client.settings().request_timeout);
+                connection.send_with_timeout(&request, connection.version(ApiKey::ShareFetch)?, within)?.await?
+            }
+            Body::Acknowledge(request) => {
+                if request.is_renew_ack && connection.version(ApiKey::ShareAcknowledge)? < RENEW_VERSION {
+                    return Err(Error::new(Kind::Protocol, format!("broker {node} is too old to renew locks")));
+                }
+                as_fetch_response(connection.call(&request).await?)
+            }
+        };
+        Ok(Answer { connection, response, arrived_at: Instant::now() })
+    }
+}
+
+impl Answer {
+    /// Returns when the locks end that this response has given or renewed.
+    pub(super) fn lock_end(&self) -> Instant {
+        self.arrived_at + Duration::from_millis(self.response.acquisition_lock_timeout_ms.unsigned_abs().into())
+    }
+}
+
+fn as_fetch_response(response: ShareAcknowledgeResponse) -> ShareFetchResponse {
+    let topics = response.responses.into_iter().map(|topic| {
+        let partitions = topic.partitions.into_iter().map(|data| PartitionData {
+            partition_index: data.partition_index,
+            acknowledge_error_code: data.error_code,
+            acknowledge_error_message: data.error_message,
+            ..PartitionData::default()
+        });
+        ShareFetchableTopicResponse { topic_id: topic.topic_id, partitions: partitions.collect() }
+    });
+    ShareFetchResponse {
+        error_code: response.error_code,
+        error_message: response.error_message,
+        acquisition_lock_timeout_ms: response.acquisition_lock_timeout_ms,
+        responses: topics.collect(),
+        ..ShareFetchResponse::default()
+    }
+}
+
+fn by_topic<'a, T>(
+    partitions: impl Iterator<Item = &'a PartitionId>,
+    entry: impl Fn(PartitionId) -> T,
+) -> std::collections::btree_map::IntoIter<Uuid, Vec<T>> {
+    let mut topics: BTreeMap<Uuid, Vec<T>> = BTreeMap::new();
+    for partition in partitions {
+        topics.entry(partition.0).or_default().push(entry(*partition));
+    }
+    topics.into_iter()
+}
+
+/// Joins neighbours of the same type, and returns first offset, last offset and type of each range.
+fn merged(acknowledgements: &Acknowledgements) -> Vec<(i64, i64, AcknowledgeType)> {
+    let mut ranges: Vec<(i64, i64, AcknowledgeType)> = Vec::new();
+    for (first, (last, kind)) in acknowledgements {
+        match ranges.last_mut() {
+            Some((_, end, same)) if same == kind && end.checked_add(1) == Some(*first) => *end = *last,
+            _ => ranges.push((*first, *last, *kind)),
+        }
+    }
+    ranges
+}
+
+#[cfg(test)]
+mod tests {
+    use AcknowledgeType::{Accept, Gap};
+
+    use super::*;
+
+    #[test]
+    fn an_offset_without_an_acknowledgement_is_in_no_range() {
+        let noted = [(0, (0, Accept)), (1, (1, Accept)), (3, (3, Accept)), (4, (8, Gap)), (9, (9, Accept))];
+        assert_eq!(merged(&noted.into()), [(0, 1, Accept), (3, 3, Accept), (4, 8, Gap), (9, 9, Accept)]);
+    }
+}
