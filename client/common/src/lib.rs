@@ -6,6 +6,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod dead_letters;
 #[cfg(test)]
 mod differences;
 pub mod health;
@@ -15,6 +16,7 @@ pub mod position;
 pub mod quota_limits;
 pub mod record;
 pub mod silence;
+pub mod subscription;
 pub mod units;
 pub mod user_name;
 pub mod wording;

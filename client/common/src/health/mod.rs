@@ -5,6 +5,7 @@
 
 mod causes;
 mod faults;
+mod subscriptions;
 mod two_replicas;
 
 use std::collections::BTreeMap;
@@ -106,14 +107,16 @@ async fn examine(client: &Client) -> Result<Health, String> {
     let topics = first_answer(LISTS_WITHIN, || admin.list_topics()).await?;
     let cluster = first_answer(LISTS_WITHIN, || admin.describe_cluster()).await?;
     let unfenced = cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id));
-    let (nodes, silent, quorum, details) = tokio::join!(
+    let (nodes, silent, quorum, details, stuck) = tokio::join!(
         timeout(PATIENCE, admin.describe_nodes()),
         silent_brokers(client, &cluster),
         first_answer(PATIENCE, || async { Ok(admin.describe_quorum().await) }),
         join_all(unfenced.map(|id| timeout(PATIENCE, details(client, id)))),
+        subscriptions::warnings(&admin),
     );
     let (full, mut warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
     warnings.push(two_replicas::warnings(&topics, cluster.brokers.len()));
+    warnings.push(stuck);
     let faults = nodes.iter().flatten().map(Faults::of).next().unwrap_or_default();
     let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), full: full.concat(), faults };
     // Apache Kafka and older releases cannot describe nodes.

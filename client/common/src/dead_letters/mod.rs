@@ -1,0 +1,191 @@
+//! The dead letters of a share group or a subscription: reading them, and sending their records again.
+//!
+//! Any client that may write to the topic of the letters can forge one. So a letter counts only if it names the group that
+//! the user has named, and leads only to a topic that this group reads. All requests have the user's own rights.
+//!
+//! How far the letters have been sent again is kept as the offsets of a second share group, [`progress_group`], which
+//! has no members. Unlike those of a consumer group, they do not expire.
+
+mod letter;
+mod reader;
+mod resend;
+mod selection;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use highwater_client::admin::Operation;
+use highwater_client::{Client, ErrorCode, Kind};
+
+pub use self::letter::Letter;
+pub use self::reader::LetterReader;
+pub use self::resend::{Outcome, Resender};
+pub use self::selection::{LetterId, LetterRange, Selection};
+use crate::position::{Position, resolve};
+
+/// The setting of a group that names the topic of its letters.
+pub const GROUP_TOPIC_SETTING: &str = "errors.deadletterqueue.topic.name";
+/// The same for a subscription.
+pub const SUBSCRIPTION_TOPIC_SETTING: &str = "dead_letter";
+/// The setting by which a topic takes the letters of share groups.
+pub const CONSENT_SETTING: &str = "errors.deadletterqueue.group.enable";
+
+/// Why letters cannot be read or sent.
+#[derive(Debug, thiserror::Error)]
+pub enum LetterError {
+    /// A request failed.
+    #[error(transparent)]
+    Client(#[from] highwater_client::Error),
+    /// The group has no topic for letters, or a chosen letter does not exist.
+    #[error("{0}")]
+    NotFound(String),
+    /// The topic of the letters could not be read in time.
+    #[error("{0}")]
+    TimedOut(String),
+}
+
+/// The letters of one group.
+#[derive(Clone, Debug)]
+pub struct DeadLetters {
+    client: Client,
+    /// The share group or subscription.
+    pub group: String,
+    /// The topic of its letters.
+    pub topic: String,
+    /// The topics of the subscription, if it is one.
+    subscribed: Option<BTreeSet<String>>,
+}
+
+/// Returns the id of the group whose offsets say how far the letters of `group` have been sent again.
+pub fn progress_group(group: &str) -> String {
+    format!("{group}.resent-letters")
+}
+
+impl DeadLetters {
+    /// Finds the letters of a share group or subscription: in `topic`, or else in the one that its settings name.
+    pub async fn find(client: &Client, group: &str, topic: Option<&str>) -> Result<Self, LetterError> {
+        let admin = client.admin();
+        let subscription = match admin.describe_subscription(group).await {
+            Ok(subscription) => Some(subscription),
+            Err(error) if crate::subscription::is_absent(&error) => None,
+            Err(error) => return Err(error.into()),
+        };
+        let topic = match (topic, &subscription) {
+            (Some(topic), _) => Some(topic.to_owned()),
+            (None, Some(subscription)) => subscription.setting(SUBSCRIPTION_TOPIC_SETTING).map(str::to_owned),
+            (None, None) => {
+                let settings = admin.describe_group_configs(group).await?;
+                settings.into_iter().find(|entry| entry.name == GROUP_TOPIC_SETTING).and_then(|entry| entry.value)
+            }
+        };
+
+        let Some(topic) = topic.map(|name| name.trim().to_owned()).filter(|name| !name.is_empty()) else {
+            let noun = if subscription.is_some() { "subscription" } else { "group" };
+            if subscription.is_none() {
+                admin.describe_share_group(group).await?;
+            }
+            return Err(LetterError::NotFound(format!(
+                "{noun} {group} has no topic for dead letters: name one with `highwater {noun} alter --dead-letter`"
+            )));
+        };
+        let subscribed = subscription.map(|found| found.topics().into_iter().map(str::to_owned).collect());
+        Ok(Self { client: client.clone(), group: group.to_owned(), topic, subscribed })
+    }
+
+    /// Begins to read letters, partition by partition and the oldest first. Those that are written from now on are left out.
+    pub async fn read(&self, selection: &Selection) -> Result<LetterReader, LetterError> {
+        let logs = self.logs().await?;
+        let ranges = match selection {
+            Selection::All => logs.into_iter().collect(),
+            Selection::Waiting => {
+                let progress = self.progress().await?;
+                let waiting = |(partition, log): (i32, Range<i64>)| {
+                    // Progress beyond the end is from records that the log has lost.
+                    let start = progress.get(&partition).filter(|next| **next <= log.end).map_or(0, |next| *next);
+                    (partition, start.max(log.start)..log.end)
+                };
+                logs.into_iter().map(waiting).collect()
+            }
+            Selection::Chosen(chosen) => self.chosen_ranges(chosen, &logs)?,
+        };
+        Ok(LetterReader::new(self.clone(), ranges))
+    }
+
+    /// Returns the first `limit` letters of [`Self::read`].
+    pub async fn list(&self, selection: &Selection, limit: usize) -> Result<Vec<Letter>, LetterError> {
+        let (mut reader, mut letters) = (self.read(selection).await?, Vec::new());
+        while letters.len() < limit
+            && let Some(more) = reader.next().await?
+        {
+            letters.extend(more);
+        }
+        letters.truncate(limit);
+        Ok(letters)
+    }
+
+    /// Returns for each partition of the letters' topic the offset before which all have been sent again.
+    pub async fn progress(&self) -> Result<BTreeMap<i32, i64>, LetterError> {
+        let offsets = match self.client.admin().share_group_offsets(&progress_group(&self.group)).await {
+            Err(error) if error.kind() == Kind::Broker(ErrorCode::GroupIdNotFound) => Vec::new(),
+            offsets => offsets?,
+        };
+        let own = offsets.into_iter().filter(|one| one.topic == self.topic);
+        Ok(own.filter_map(|one| Some((one.partition, one.start?))).collect())
+    }
+
+    /// Returns the offsets that each partition has now.
+    async fn logs(&self) -> Result<BTreeMap<i32, Range<i64>>, LetterError> {
+        let admin = self.client.admin();
+        let topic = admin.describe_topic(&self.topic).await.map_err(|error| error.needing(Operation::Read))?;
+        let partitions: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
+        let ends = resolve(&admin, &self.topic, &partitions, [Position::Earliest, Position::Latest]).await?;
+        let mut logs = BTreeMap::new();
+        for (partition, ends) in partitions.into_iter().zip(ends) {
+            let [start, end] = ends?;
+            logs.insert(partition, start..end);
+        }
+        Ok(logs)
+    }
+
+    /// Returns the chosen offsets in order, each once.
+    fn chosen_ranges(
+        &self,
+        chosen: &[LetterRange],
+        logs: &BTreeMap<i32, Range<i64>>,
+    ) -> Result<Vec<(i32, Range<i64>)>, LetterError> {
+        let mut chosen = chosen.to_vec();
+        chosen.sort();
+        let mut ranges: Vec<(i32, Range<i64>)> = Vec::new();
+        for one in chosen {
+            let log = logs.get(&one.partition).cloned().unwrap_or_default();
+            let range = one.first.max(log.start)..one.last.saturating_add(1).min(log.end);
+            match ranges.last_mut() {
+                _ if range.is_empty() => {
+                    return Err(LetterError::NotFound(format!("topic {} has no letter {one}", self.topic)));
+                }
+                Some((partition, last)) if *partition == one.partition && range.start <= last.end => {
+                    last.end = last.end.max(range.end);
+                }
+                _ => ranges.push((one.partition, range)),
+            }
+        }
+        Ok(ranges)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The console works on a task of its HTTP server.
+    #[test]
+    fn the_work_can_move_between_threads() {
+        fn is_send(_: impl Send) {}
+        let _compiles = |letters: &DeadLetters, resender: &mut Resender| {
+            is_send(DeadLetters::find(&letters.client, "", None));
+            is_send(letters.list(&Selection::All, 1));
+            is_send(letters.resend(&Selection::All, false));
+            is_send(resender.next());
+        };
+    }
+}

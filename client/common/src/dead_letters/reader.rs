@@ -1,0 +1,98 @@
+//! Reads ranges of the letters' topic, one partition after another.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::time::Duration;
+
+use highwater_client::consumer::Fetch;
+use highwater_client::{Consumer, ErrorCode, StartFrom};
+use tokio::time::Instant;
+
+use super::{DeadLetters, Letter, LetterError, LetterId};
+
+/// The most records of one step.
+const STEP_RECORDS: usize = 1000;
+/// Size of the consumer's buffer.
+const BUFFER_BYTES: usize = 4 << 20;
+/// How often to check whether a range has ended without a record.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// How long a partition may give nothing.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Returns the letters of a group, in steps.
+#[derive(Debug)]
+pub struct LetterReader {
+    letters: DeadLetters,
+    /// What is left to read, in order.
+    ranges: VecDeque<(i32, Range<i64>)>,
+    /// The consumer of the first range.
+    consumer: Option<Consumer>,
+    /// The number of records so far that are no letters, or letters of other groups.
+    pub skipped: u64,
+}
+
+impl LetterReader {
+    pub(super) fn new(letters: DeadLetters, ranges: Vec<(i32, Range<i64>)>) -> Self {
+        let ranges = ranges.into_iter().filter(|(_, range)| !range.is_empty()).collect();
+        Self { letters, ranges, consumer: None, skipped: 0 }
+    }
+
+    /// Returns the letters among the next records, which may be none; `None` at the end.
+    pub async fn next(&mut self) -> Result<Option<Vec<Letter>>, LetterError> {
+        Ok(self.step().await?.map(|(letters, _)| letters))
+    }
+
+    /// Returns where the next step begins.
+    pub(super) fn start(&self) -> Option<LetterId> {
+        self.ranges.front().map(|(partition, range)| LetterId { partition: *partition, offset: range.start })
+    }
+
+    /// Returns the letters among the next records of one partition, and the position after these records.
+    pub(super) async fn step(&mut self) -> Result<Option<(Vec<Letter>, LetterId)>, LetterError> {
+        let Some((partition, range)) = self.ranges.front().cloned() else { return Ok(None) };
+        let DeadLetters { client, group, topic, .. } = &self.letters;
+        let mut consumer = match self.consumer.take() {
+            Some(consumer) => consumer,
+            None => {
+                let fetch = Fetch { max_wait: POLL_INTERVAL, max_buffered_bytes: BUFFER_BYTES, ..Fetch::default() };
+                let builder = client.consumer().fetch(fetch).assign(topic, [partition]).start_from(StartFrom::Earliest);
+                builder.start_partition_from(topic, partition, StartFrom::Offset(range.start)).build().await?
+            }
+        };
+
+        let deadline = Instant::now() + TIMEOUT;
+        let (records, next) = loop {
+            let records = match consumer.poll(STEP_RECORDS, POLL_INTERVAL).await {
+                // Retention has removed the oldest letters meanwhile.
+                Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => Vec::new(),
+                records => records?,
+            };
+            match consumer.positions().pop() {
+                Some((_, _, next)) if next > range.start => break (records, next.min(range.end)),
+                _ if Instant::now() < deadline => {}
+                _ => {
+                    return Err(LetterError::TimedOut(format!(
+                        "{topic}-{partition} gave no records within {TIMEOUT:?}: see `highwater cluster health`"
+                    )));
+                }
+            }
+        };
+
+        let mut letters = Vec::new();
+        for record in records.into_iter().filter(|record| range.contains(&record.offset)) {
+            match Letter::parse(record).filter(|letter| letter.group == *group) {
+                Some(letter) => letters.push(letter),
+                None => self.skipped += 1,
+            }
+        }
+        self.ranges.pop_front();
+        if next < range.end {
+            self.ranges.push_front((partition, next..range.end));
+            self.consumer = Some(consumer);
+        } else if let Some(start) = self.start().filter(|start| start.partition == partition) {
+            consumer.seek(topic, partition, start.offset)?;
+            self.consumer = Some(consumer);
+        }
+        Ok(Some((letters, LetterId { partition, offset: next })))
+    }
+}

@@ -1,0 +1,216 @@
+//! Sends the records of letters again: to their group alone, or as new records if that is not possible and the user wants it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_client::admin::CommittedOffset;
+use highwater_client::queue::Queue;
+use highwater_client::{Error, ErrorCode, Kind, Topic};
+use uuid::Uuid;
+
+use super::{DeadLetters, Letter, LetterError, LetterId, LetterReader, Selection, progress_group};
+use crate::wording;
+
+/// What became of a letter.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Outcome {
+    /// The group gets the record again, and no other group does.
+    Resent,
+    /// The letter's copy is a new record of the topic, which every group gets.
+    Copied,
+    /// For this reason the record cannot be sent, but the letter's copy could be.
+    NeedsCopy(String),
+    /// For this reason the letter can never be sent.
+    Impossible(String),
+    /// For this reason it was not sent. Another try may succeed.
+    Failed(String),
+}
+
+impl Outcome {
+    /// Returns its name in JSON.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Resent => "resent",
+            Self::Copied => "copied",
+            Self::NeedsCopy(_) => "needs_copy",
+            Self::Impossible(_) => "impossible",
+            Self::Failed(_) => "failed",
+        }
+    }
+
+    /// Returns why the letter was not sent, if it was not.
+    pub fn reason(&self) -> Option<&str> {
+        match self {
+            Self::Resent | Self::Copied => None,
+            Self::NeedsCopy(reason) | Self::Impossible(reason) | Self::Failed(reason) => Some(reason),
+        }
+    }
+
+    fn failed(error: &Error) -> Self {
+        Self::Failed(wording::client_error(error))
+    }
+}
+
+/// Sends letters again, in steps.
+#[derive(Debug)]
+pub struct Resender {
+    letters: DeadLetters,
+    reader: LetterReader,
+    queue: Queue,
+    /// The topics that the group reads.
+    sources: BTreeMap<String, Topic>,
+    may_copy: bool,
+    keeps_progress: bool,
+    /// The outcomes of the last step count, so an error after them waits for the next one.
+    error: Option<LetterError>,
+    is_stopped: bool,
+}
+
+impl DeadLetters {
+    /// Begins to send letters again. With `may_copy`, a letter's copy is produced if its record cannot be sent.
+    ///
+    /// With [`Selection::Waiting`], the letters stop waiting, also those that need a copy or are impossible. The work ends
+    /// after the first step with a failure. Letters that are written meanwhile wait for the next time.
+    pub async fn resend(&self, selection: &Selection, may_copy: bool) -> Result<Resender, LetterError> {
+        let sources = self.sources().await?;
+        let reader = self.read(selection).await?;
+        let keeps_progress = *selection == Selection::Waiting;
+        // Without the right to save the progress, nothing is sent.
+        if let Some(start) = reader.start().filter(|_| keeps_progress) {
+            self.save_progress(start).await?;
+        }
+        let (letters, queue) = (self.clone(), self.client.queue(&self.group));
+        Ok(Resender { letters, reader, queue, sources, may_copy, keeps_progress, error: None, is_stopped: false })
+    }
+
+    async fn sources(&self) -> Result<BTreeMap<String, Topic>, LetterError> {
+        let admin = self.client.admin();
+        let names: BTreeSet<String> = match &self.subscribed {
+            Some(names) => names.clone(),
+            None => {
+                admin.describe_share_group(&self.group).await?;
+                admin.share_group_offsets(&self.group).await?.into_iter().map(|one| one.topic).collect()
+            }
+        };
+        let mut sources = BTreeMap::new();
+        for name in names {
+            match admin.describe_topic(&name).await {
+                Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {}
+                topic => drop(sources.insert(name, topic?)),
+            }
+        }
+        Ok(sources)
+    }
+
+    async fn save_progress(&self, LetterId { partition, offset }: LetterId) -> Result<(), LetterError> {
+        let next = [CommittedOffset { topic: self.topic.clone(), partition, offset }];
+        Ok(self.client.admin().alter_share_group_offsets(&progress_group(&self.group), &next).await?)
+    }
+}
+
+impl Resender {
+    /// Sends the next letters, and returns what became of each; `None` at the end.
+    pub async fn next(&mut self) -> Result<Option<Vec<(Letter, Outcome)>>, LetterError> {
+        if self.is_stopped {
+            return self.error.take().map_or(Ok(None), Err);
+        }
+        let Some((letters, end)) = self.reader.step().await? else { return Ok(None) };
+        let mut outcomes = self.send(&letters).await;
+        if self.may_copy {
+            self.copy(&letters, &mut outcomes).await;
+        }
+
+        if self.keeps_progress {
+            self.is_stopped = outcomes.iter().any(|outcome| matches!(outcome, Outcome::Failed(_)));
+            let offset = first_still_waiting(&outcomes).map_or(end.offset, |at| letters[at].record.offset);
+            self.error = self.letters.save_progress(LetterId { offset, ..end }).await.err();
+            self.is_stopped |= self.error.is_some();
+        }
+        Ok(Some(letters.into_iter().zip(outcomes).collect()))
+    }
+
+    /// Returns the number of records so far that are no letters, or letters of other groups.
+    pub fn skipped(&self) -> u64 {
+        self.reader.skipped
+    }
+
+    async fn send(&self, letters: &[Letter]) -> Vec<Outcome> {
+        let targets: Vec<_> = letters.iter().map(|letter| self.target(letter)).collect();
+        // After a change of leader, a record may have two letters.
+        let records = Vec::from_iter(targets.iter().flatten().copied().collect::<BTreeSet<_>>());
+        let results: BTreeMap<_, _> = records.iter().zip(self.queue.resend(&records).await).collect();
+
+        let outcome = |(letter, target): (&Letter, Result<_, Outcome>)| match target.map(|record| &results[&record]) {
+            Err(outcome) => outcome,
+            Ok(Ok(())) => Outcome::Resent,
+            Ok(Err(error)) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
+                without_record(letter, "the log no longer has the record")
+            }
+            Ok(Err(error)) if error.kind() == Kind::Protocol => {
+                without_record(letter, "this cluster cannot send a record to one group alone")
+            }
+            Ok(Err(error)) => Outcome::failed(error),
+        };
+        letters.iter().zip(targets).map(outcome).collect()
+    }
+
+    /// Returns topic id, partition and offset of a letter's record, or why it cannot be sent.
+    fn target(&self, letter: &Letter) -> Result<(Uuid, i32, i64), Outcome> {
+        let Some(topic) = self.sources.get(&letter.topic) else {
+            return Err(Outcome::Impossible(format!(
+                "{} does not read the topic that the letter names",
+                self.letters.group
+            )));
+        };
+        if letter.topic_id.is_some_and(|id| id != topic.id) {
+            return Err(without_record(letter, "the record was in an earlier topic of that name"));
+        }
+        if topic.partitions.iter().all(|partition| partition.index != letter.partition) {
+            return Err(without_record(letter, "the topic does not have the partition of the record"));
+        }
+        Ok((topic.id, letter.partition, letter.offset))
+    }
+
+    async fn copy(&self, letters: &[Letter], outcomes: &mut [Outcome]) {
+        let producer = self.letters.client.producer().create_topics(false).build();
+        let mut deliveries = Vec::new();
+        for (letter, outcome) in letters.iter().zip(outcomes) {
+            if let (Outcome::NeedsCopy(_), Some(topic)) = (&outcome, self.sources.get(&letter.topic)) {
+                deliveries.push((producer.enqueue(letter.copy(topic.partitions.len())).await, outcome));
+            }
+        }
+        for (delivery, outcome) in deliveries {
+            let written = async { delivery?.await }.await;
+            *outcome = written.map_or_else(|error| Outcome::failed(&error), |_| Outcome::Copied);
+        }
+        producer.close().await;
+    }
+}
+
+fn without_record(letter: &Letter, reason: &str) -> Outcome {
+    if letter.is_copy {
+        Outcome::NeedsCopy(reason.to_owned())
+    } else {
+        Outcome::Impossible(format!("{reason}, and the letter has no copy"))
+    }
+}
+
+/// Returns the first failed letter after the last one that was sent. An earlier one cannot wait, or the next time would
+/// send some twice: the user has to choose it.
+fn first_still_waiting(outcomes: &[Outcome]) -> Option<usize> {
+    let unsent = outcomes.iter().rposition(|outcome| outcome.reason().is_none()).map_or(0, |last| last + 1);
+    (unsent..outcomes.len()).find(|at| matches!(outcomes[*at], Outcome::Failed(_)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_passes_every_letter_that_was_sent_and_no_failed_one_after_them() {
+        let (failed, gone) = (|| Outcome::Failed(String::new()), || Outcome::Impossible(String::new()));
+        assert_eq!(first_still_waiting(&[Outcome::Resent, gone()]), None);
+        assert_eq!(first_still_waiting(&[gone(), failed(), failed()]), Some(1));
+        assert_eq!(first_still_waiting(&[failed(), Outcome::Copied, failed()]), Some(2));
+        assert_eq!(first_still_waiting(&[failed(), Outcome::Resent]), None);
+    }
+}

@@ -1,0 +1,96 @@
+//! How people name letters: `2:17` is the one at offset 17 in partition 2 of the letters' topic, and `2:17-30` a range.
+
+use std::fmt;
+use std::str::FromStr;
+
+/// Which letters of a group are meant.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Selection {
+    /// Those that no earlier sending of all waiting letters has passed.
+    Waiting,
+    /// All that the topic has.
+    All,
+    /// These, also if they were sent before.
+    Chosen(Vec<LetterRange>),
+}
+
+/// Where a letter is in its topic.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct LetterId {
+    pub partition: i32,
+    pub offset: i64,
+}
+
+/// The letters from one offset to another, both included.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct LetterRange {
+    pub partition: i32,
+    pub first: i64,
+    pub last: i64,
+}
+
+impl LetterRange {
+    /// Adds a letter to a list of ranges, as a part of the last one if it follows that.
+    pub fn append(ranges: &mut Vec<Self>, id: LetterId) {
+        match ranges.last_mut() {
+            Some(range) if range.partition == id.partition && range.last.checked_add(1) == Some(id.offset) => {
+                range.last = id.offset;
+            }
+            _ => ranges.push(id.into()),
+        }
+    }
+}
+
+impl From<LetterId> for LetterRange {
+    fn from(LetterId { partition, offset }: LetterId) -> Self {
+        Self { partition, first: offset, last: offset }
+    }
+}
+
+impl FromStr for LetterRange {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let parse = || {
+            let (partition, offsets) = text.split_once(':')?;
+            let (first, last) = offsets.split_once('-').unwrap_or((offsets, offsets));
+            let (first, last) = (first.trim().parse().ok()?, last.trim().parse().ok()?);
+            Some(Self { partition: partition.trim().parse().ok()?, first, last })
+        };
+        let range = parse().filter(|range| range.partition >= 0 && (0..=range.last).contains(&range.first));
+        range.ok_or_else(|| {
+            format!("{text} names no letter: write partition and offset as in the list, such as 0:17 or 0:17-30")
+        })
+    }
+}
+
+impl fmt::Display for LetterId {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(to, "{}:{}", self.partition, self.offset)
+    }
+}
+
+impl fmt::Display for LetterRange {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { partition, first, last } = self;
+        if first == last { write!(to, "{partition}:{first}") } else { write!(to, "{partition}:{first}-{last}") }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ranges_are_read_as_they_are_written() {
+        let mut ranges = Vec::new();
+        for (partition, offset) in [(0, 1), (0, 2), (0, 4), (1, 5)] {
+            LetterRange::append(&mut ranges, LetterId { partition, offset });
+        }
+        assert_eq!(ranges.iter().map(ToString::to_string).collect::<Vec<_>>(), ["0:1-2", "0:4", "1:5"]);
+        assert_eq!([" 0 : 1 - 2\r\n", "0:4", "1:5"].map(|text| text.parse::<LetterRange>().expect(text)), ranges[..]);
+        for text in ["", "17", "0:", "-1:2", "0:-2", "0:3-2", "a:b"] {
+            assert!(text.parse::<LetterRange>().is_err(), "{text}");
+        }
+    }
+}
