@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-use highwater_client::{Client, ClientBuilder, ConsumerBuilder, ProducerBuilder, Sasl, Tls};
+use highwater_client::{Client, ClientBuilder, ConsumerBuilder, ProducerBuilder, Sasl, ShareConsumerBuilder, Tls};
 
 use crate::client_properties::ClientProperties;
 use crate::failure::Failure;
@@ -222,6 +222,12 @@ impl Connect {
         };
         let ClientProperties { of_file, of_flags } = self.properties()?;
         set(flags(set(builder, of_file)?), of_flags)
+    }
+
+    /// Applies the properties of share consumers.
+    pub(crate) fn share_consumer(&self, builder: ShareConsumerBuilder) -> Result<ShareConsumerBuilder, Failure> {
+        let mut properties = self.properties()?.all().filter(|(key, _)| is_in(ShareConsumerBuilder::properties(), key));
+        properties.try_fold(builder, |builder, (key, value)| builder.set(key, value)).map_err(usage)
     }
 
     /// Returns the value of a property, if it is set.

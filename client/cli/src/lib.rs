@@ -20,6 +20,7 @@ mod completion;
 mod confirm;
 mod connect;
 mod consume;
+mod dead_letter;
 mod doctor;
 mod failure;
 mod format;
@@ -36,6 +37,7 @@ mod progress;
 mod quota;
 mod racks;
 mod settings;
+mod subscription;
 mod topic;
 mod txn;
 mod user;
@@ -58,12 +60,18 @@ pub enum Verb {
     /// List topics (short for `topic list`).
     Topics(topic::ListArguments),
     /// Send records from lines, JSON objects, whole files or any text format.
-    Produce(produce::ProduceArguments),
+    Produce(Box<produce::ProduceArguments>),
     /// Print records.
-    Consume(consume::ConsumeArguments),
-    /// List consumer groups, show their lag, reset and delete them.
+    Consume(Box<consume::ConsumeArguments>),
+    /// List consumer groups and share groups, show their lag, change, reset and delete them.
     #[command(subcommand)]
     Group(group::Group),
+    /// Create, show, pause, replay and delete subscriptions, which push records to HTTP endpoints.
+    #[command(subcommand, alias = "subscriptions")]
+    Subscription(Box<subscription::Subscription>),
+    /// List the records that a share group or subscription has failed on, and send them again.
+    #[command(subcommand, aliases = ["dead-letters", "dlq"])]
+    DeadLetter(dead_letter::DeadLetter),
     /// List, show and abort transactions.
     #[command(subcommand, aliases = ["transaction", "transactions"])]
     Txn(txn::Txn),
@@ -82,9 +90,9 @@ pub enum Verb {
     /// List, set and remove quotas.
     #[command(subcommand)]
     Quota(quota::QuotaCommand),
-    /// Apply topics, settings, users, ACLs and quotas from a TOML file, and show the difference first.
+    /// Apply topics, settings, users, ACLs, quotas and subscriptions from a TOML file, and show the difference first.
     Apply(apply::ApplyArguments),
-    /// Print the topics, settings, users, ACLs and quotas of a cluster, as a file for `apply`.
+    /// Print the topics, settings, users, ACLs, quotas and subscriptions of a cluster, as a file for `apply`.
     Export(apply::ExportArguments),
     /// Find out why a client on this host cannot connect or consume; the exit status is 4 if there are problems.
     Doctor(doctor::DoctorArguments),
@@ -122,9 +130,11 @@ impl Verb {
         match self {
             Self::Topic(topic) => block_on(topic::run(topic)),
             Self::Topics(arguments) => block_on(topic::list(arguments)),
-            Self::Produce(arguments) => block_on(produce::run(arguments)),
-            Self::Consume(arguments) => block_on(consume::run(arguments)),
+            Self::Produce(arguments) => block_on(produce::run(*arguments)),
+            Self::Consume(arguments) => block_on(consume::run(*arguments)),
             Self::Group(group) => block_on(group::run(group)),
+            Self::Subscription(command) => block_on(subscription::run(*command)),
+            Self::DeadLetter(command) => block_on(dead_letter::run(command)),
             Self::Txn(txn) => block_on(txn::run(txn)),
             Self::User(user) => block_on(user::run(user)),
             Self::Acl(acl) => block_on(acl::run(acl)),

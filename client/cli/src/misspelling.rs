@@ -1,5 +1,5 @@
-//! Adds "did you mean" to the failure of a command that names a topic, group, transactional id, user or topic setting that does
-//! not exist. The cluster lists only names that the user may see.
+//! Adds "did you mean" to the failure of a command that names a topic, group, subscription, transactional id, user or topic
+//! setting that does not exist. The cluster lists only names that the user may see.
 
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::group::Group;
 use crate::partition::Partition;
+use crate::subscription::Subscription;
 use crate::topic::Topic;
 use crate::txn::Txn;
 use crate::user::User;
@@ -25,6 +26,7 @@ const UNKNOWN_SETTING: [&str; 2] = ["Unknown topic config name: ", "unknown topi
 enum Kind {
     Topic,
     Group,
+    Subscription,
     Transaction,
     User,
 }
@@ -68,6 +70,17 @@ impl Named {
             Verb::Group(Group::Reset(given)) => (&given.connect, Kind::Topic, given.topics.topics.clone()),
             Verb::User(User::Password(given)) => (&given.connect, Kind::User, one(&given.user)),
             Verb::User(User::Delete(given)) => (&given.connect, Kind::User, given.users.clone()),
+            Verb::Subscription(command) => {
+                let (connect, names) = match &**command {
+                    Subscription::Describe(given) => (&given.connect, one(&given.name)),
+                    Subscription::Alter(given) => (&given.change.connect, one(&given.change.name)),
+                    Subscription::Replay(given) => (&given.connect, one(&given.name)),
+                    Subscription::Pause(given) | Subscription::Resume(given) => (&given.connect, given.names.clone()),
+                    Subscription::Delete(given) => (&given.names.connect, given.names.names.clone()),
+                    Subscription::List(_) | Subscription::Create(_) => return None,
+                };
+                (connect, Kind::Subscription, names)
+            }
             _ => return None,
         };
         Some(Self { connect: connect.clone(), kind, names })
@@ -101,6 +114,7 @@ impl Named {
         let known: Vec<String> = match self.kind {
             Kind::Topic => admin.list_topics().await.ok()?.into_iter().map(|topic| topic.name).collect(),
             Kind::Group => admin.list_groups().await.ok()?.into_iter().map(|listing| listing.group).collect(),
+            Kind::Subscription => admin.list_subscriptions().await.ok()?.into_iter().map(|one| one.name).collect(),
             Kind::Transaction => admin.list_transactions().await.ok()?.into_iter().map(|listing| listing.id).collect(),
             Kind::User => admin.list_users().await.ok()?.into_iter().map(|user| user.name).collect(),
         };

@@ -8,6 +8,9 @@ use serde_json::Value;
 
 use crate::failure::Failure;
 
+/// Characters of a text from a record that a table shows.
+pub(crate) const CELL_CHARACTERS: usize = 250;
+
 /// Writes lines of text, without control characters. A name in them needs [`escaped`], or it could add a line.
 pub(crate) fn line(text: &str) -> Result<(), Failure> {
     let mut bytes = escaped_lines(text).into_bytes();
@@ -63,6 +66,16 @@ pub(crate) fn numbers(numbers: &[i32]) -> String {
 /// Formats a number, or a dash if there is none.
 pub(crate) fn or_dash(number: Option<i64>) -> String {
     number.map_or_else(|| "-".to_owned(), |number| number.to_string())
+}
+
+/// Formats milliseconds since the epoch as a time in UTC, to the second.
+pub(crate) fn time(ms: i64) -> String {
+    jiff::Timestamp::from_millisecond(ms).map_or_else(|_| ms.to_string(), |time| format!("{time:.0}"))
+}
+
+/// Returns the first characters of a text, and an ellipsis if there are more.
+pub(crate) fn shortened(text: &str, characters: usize) -> String {
+    text.char_indices().nth(characters).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 fn columns(names: &[&str], rows: &[Vec<String>]) -> String {

@@ -41,6 +41,16 @@ pub(crate) fn read(file: &Path) -> Result<String, Failure> {
     read.map_err(|error| input::unreadable(file, &error))
 }
 
+/// Reads a password from a variable. `source` is the flag or key that names it.
+pub(crate) fn of_variable(name: &str, source: &str) -> Result<String, String> {
+    std::env::var(name).map(|text| line(&text)).map_err(|_| {
+        // Anything else may be the password itself.
+        let is_name = name.chars().all(|one| one.is_ascii_uppercase() || one.is_ascii_digit() || one == '_');
+        let variable = if is_name && !name.is_empty() { name.to_owned() } else { format!("that {source} names") };
+        format!("the variable {variable} is not set")
+    })
+}
+
 /// Returns a text without what editors add to it: a line break, and a byte-order mark.
 pub(crate) fn line(text: &str) -> String {
     text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned()

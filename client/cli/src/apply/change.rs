@@ -10,7 +10,7 @@ use crate::output;
 /// A difference.
 pub(super) struct Change {
     pub(super) action: Action,
-    /// `topic`, `settings`, `user`, `acl` or `quota`.
+    /// `topic`, `settings`, `group`, `user`, `acl`, `quota` or `subscription`.
     pub(super) kind: &'static str,
     pub(super) name: String,
     pub(super) details: Vec<Detail>,
@@ -45,6 +45,9 @@ pub(super) enum Step {
     CreateAcl(Acl),
     DeleteAcl(Acl),
     AlterQuota(QuotaEntity, BTreeMap<String, Option<f64>>),
+    AlterGroup(String, Vec<ConfigChange>),
+    SetSubscription { name: String, is_new: bool, settings: Vec<(String, Option<String>)> },
+    DeleteSubscription(String),
 }
 
 impl Detail {

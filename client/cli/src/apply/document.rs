@@ -142,6 +142,15 @@ impl<'a> Entry<'a> {
         }
     }
 
+    pub(super) fn is_table(&self) -> bool {
+        self.value.is_table()
+    }
+
+    /// Returns a single value as text, with the spaces around it.
+    pub(super) fn exact(&self) -> Result<String, Mistake> {
+        self.value.as_str().map_or_else(|| self.text(), |text| Ok(text.to_owned()))
+    }
+
     /// Returns a single value as text.
     fn text(&self) -> Result<String, Mistake> {
         match self.value {

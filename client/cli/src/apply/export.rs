@@ -1,12 +1,14 @@
 //! `highwater export`: prints what a cluster has, as a file for `highwater apply`.
 
+use std::collections::BTreeMap;
+
 use highwater_client::ErrorCode;
 use highwater_client::admin::{Acl, AclFilter, Admin, ConfigEntry, ConfigResource, Permission, Quota, WILDCARD};
 use highwater_common::{quota_limits, silence};
 
 use super::document::quoted;
 use super::file::{Wanted, as_in_a_file};
-use super::{plan, replicas, requests};
+use super::{plan, replicas, requests, subscriptions};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{acl, output, quota};
@@ -41,6 +43,13 @@ pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
         let own = &of_topics[&topic.name];
         tables.push(format!("[topics.{name}]\npartitions = {partitions}\nreplicas = {replicas}\n{own}"));
     }
+    for group in admin.list_configured_groups().await.or_else(without_groups)? {
+        let own = own_lines(&plan::settings_from("group", &admin.describe_group_configs(&group).await?), "");
+        tables.extend((!own.is_empty()).then(|| format!("[groups.{}.settings]\n{own}", key(&group))));
+    }
+    for subscription in subscriptions::existing(&admin).await? {
+        tables.push(format!("[subscriptions.{}]\n{}", key(&subscription.name), subscriptions::lines(&subscription)));
+    }
     for user in admin.list_users().await? {
         tables
             .push(format!("[users.{}]\n# To create this user, add password_env or password_file.\n", key(&user.name)));
@@ -59,8 +68,20 @@ async fn settings(admin: &Admin, resource: ConfigResource) -> Result<String, Fai
 }
 
 fn lines(resource: &ConfigResource, entries: &[ConfigEntry], prefix: &str) -> String {
-    let own = plan::own_settings(resource, entries);
+    own_lines(&plan::own_settings(resource, entries), prefix)
+}
+
+fn own_lines(own: &BTreeMap<String, String>, prefix: &str) -> String {
     own.iter().map(|(name, value)| format!("{prefix}{} = {}\n", quoted(name), quoted(value))).collect()
+}
+
+/// Older releases of Apache Kafka cannot list the groups that have settings.
+fn without_groups(error: highwater_client::Error) -> highwater_client::Result<Vec<String>> {
+    if error.kind() != highwater_client::Kind::Protocol {
+        return Err(error);
+    }
+    eprintln!("the settings of groups are left out: {error}");
+    Ok(Vec::new())
 }
 
 fn acl_table(acl: &Acl) -> Option<String> {

@@ -9,6 +9,7 @@ use highwater_protocol::capacity::{MAX_ACLS, check_length};
 
 use super::Prune;
 use super::document::{self, Entry, Mistake};
+use super::subscriptions::WantedSubscription;
 use crate::{acl, password, quota};
 
 /// The content of a file. Each `usize` is the byte at which the file says it.
@@ -20,6 +21,8 @@ pub(super) struct Wanted {
     pub(super) users: BTreeMap<String, (usize, Option<Password>)>,
     pub(super) acls: BTreeMap<Acl, usize>,
     pub(super) quotas: BTreeMap<QuotaEntity, (usize, BTreeMap<String, f64>)>,
+    pub(super) groups: BTreeMap<String, (usize, Settings)>,
+    pub(super) subscriptions: BTreeMap<String, WantedSubscription>,
 }
 
 /// Values by name, with their units converted.
@@ -33,8 +36,14 @@ pub(super) struct WantedTopic {
     pub(super) settings: Settings,
 }
 
-/// Where a password comes from.
-pub(super) enum Password {
+/// Where a password, a secret or the value of a header comes from.
+pub(super) struct Password {
+    /// What its keys begin with.
+    noun: &'static str,
+    source: Source,
+}
+
+enum Source {
     Variable(String),
     File(PathBuf),
 }
@@ -43,13 +52,22 @@ impl Wanted {
     /// Parses a file. It must have the table of each kind that is pruned, so that the wrong file does not delete everything.
     pub(super) fn parse(text: &str, prune: &[Prune]) -> Result<Self, Mistake> {
         let root = document::parse(text)?;
-        let [topics, all, brokers, users, acls, quotas] =
-            Entry::root(&root).fields(["topics", "settings", "brokers", "users", "acls", "quotas"])?;
+        let [topics, all, brokers, users, acls, quotas, groups, subscriptions] = Entry::root(&root).fields([
+            "topics",
+            "settings",
+            "brokers",
+            "users",
+            "acls",
+            "quotas",
+            "groups",
+            "subscriptions",
+        ])?;
         for (kind, table, empty) in [
             (Prune::Topics, &topics, "[topics]"),
             (Prune::Users, &users, "[users]"),
             (Prune::Acls, &acls, "acls = []"),
             (Prune::Quotas, &quotas, "[quotas]"),
+            (Prune::Subscriptions, &subscriptions, "[subscriptions]"),
         ] {
             if prune.contains(&kind) && table.is_none() {
                 let kind = format!("{kind:?}").to_lowercase();
@@ -70,6 +88,8 @@ impl Wanted {
         entries(topics, &mut |topic| wanted.add_topic(topic))?;
         entries(users, &mut |user| wanted.add_user(user))?;
         entries(quotas, &mut |quota| wanted.add_quota(quota))?;
+        entries(groups, &mut |group| wanted.add_group(group))?;
+        entries(subscriptions, &mut |subscription| wanted.add_subscription(subscription))?;
         acls.iter().flat_map(Entry::elements).try_for_each(|rule| wanted.add_acls(&rule))?;
         Ok(wanted)
     }
@@ -98,6 +118,17 @@ impl Wanted {
         Ok(())
     }
 
+    fn add_group(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        let [own] = entry.fields(["settings"])?;
+        self.groups.insert(entry.key.clone(), (entry.at, own.as_ref().map(settings).transpose()?.unwrap_or_default()));
+        Ok(())
+    }
+
+    fn add_subscription(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        self.subscriptions.insert(entry.key.clone(), WantedSubscription::parse(entry)?);
+        Ok(())
+    }
+
     fn add_user(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let name = user_name::parse(&entry.key).map_err(|why| entry.mistake(why))?;
         check_length("the user's name", &name).map_err(|why| Mistake::new(entry.at, why))?;
@@ -106,12 +137,7 @@ impl Wanted {
                 plain.mistake("keep it out of this file: name a variable with password_env, or a password_file")
             );
         }
-        let password = match entry.fields(["password_env", "password_file"])? {
-            [Some(variable), None] => Some(Password::Variable(variable.name()?)),
-            [None, Some(file)] => Some(Password::File(file.name()?.into())),
-            [None, None] => None,
-            [Some(_), Some(_)] => return Err(entry.mistake("write password_env or password_file, not both")),
-        };
+        let password = Password::parse(entry, "password", entry.fields(["password_env", "password_file"])?)?;
         self.users.insert(name, (entry.at, password));
         Ok(())
     }
@@ -180,20 +206,28 @@ pub(super) fn as_in_a_file(acl: &Acl) -> Acl {
 }
 
 impl Password {
+    /// Reads the keys `NOUN_env` and `NOUN_file` of a table.
+    pub(super) fn parse(
+        table: &Entry<'_>,
+        noun: &'static str,
+        keys: [Option<Entry<'_>>; 2],
+    ) -> Result<Option<Self>, Mistake> {
+        let source = match keys {
+            [Some(variable), None] => Source::Variable(variable.name()?),
+            [None, Some(file)] => Source::File(file.name()?.into()),
+            [None, None] => return Ok(None),
+            [Some(_), Some(_)] => return Err(table.mistake(format!("write {noun}_env or {noun}_file, not both"))),
+        };
+        Ok(Some(Self { noun, source }))
+    }
+
     /// Reads the password. A relative path begins at the directory of `file`.
     pub(super) fn read(&self, file: &Path) -> Result<String, String> {
-        let password = match self {
-            Self::File(path) => password::read(&Path::new(".").join(file).with_file_name("").join(path))
+        let password = match &self.source {
+            Source::File(path) => password::read(&Path::new(".").join(file).with_file_name("").join(path))
                 .map_err(|failure| failure.to_string())?,
-            Self::Variable(name) => std::env::var(name).map(|text| password::line(&text)).map_err(|_| {
-                // Anything else may be the password itself.
-                let is_name = name.chars().all(|one| one.is_ascii_uppercase() || one.is_ascii_digit() || one == '_');
-                format!(
-                    "the variable {} is not set",
-                    if is_name && !name.is_empty() { name } else { "that password_env names" }
-                )
-            })?,
+            Source::Variable(name) => password::of_variable(name, &format!("{}_env", self.noun))?,
         };
-        if password.is_empty() { Err("the password is empty".to_owned()) } else { Ok(password) }
+        if password.is_empty() { Err(format!("the {} is empty", self.noun)) } else { Ok(password) }
     }
 }

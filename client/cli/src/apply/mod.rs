@@ -1,4 +1,4 @@
-//! `highwater apply` and `highwater export`: topics, settings, users, ACLs and quotas as one TOML file.
+//! `highwater apply` and `highwater export`: topics, settings, users, ACLs, quotas and subscriptions as one TOML file.
 //!
 //! `apply` reads the file (`file`), compares it with the cluster (`plan`), lets the cluster check each change, shows them, and only
 //! then makes them (`requests`). A second run finds nothing to do, and after a failure it does what is left.
@@ -10,6 +10,7 @@ mod file;
 mod plan;
 mod replicas;
 mod requests;
+mod subscriptions;
 mod together;
 
 use std::path::PathBuf;
@@ -29,13 +30,13 @@ use crate::{confirm, input, output};
 pub struct ApplyArguments {
     #[command(flatten)]
     connect: Connect,
-    /// TOML file with the tables topics, settings, brokers, users, acls and quotas, as `highwater export` prints it.
+    /// TOML file with the tables topics, settings, brokers, groups, users, acls, quotas and subscriptions, as `highwater export` prints it.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Delete what the file does not name, of these kinds, separated by commas. By default, delete nothing.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', ignore_case = true)]
     prune: Vec<Prune>,
-    /// Set the passwords of users that exist, too. By default, only new users get the password that the file names.
+    /// Set passwords, secrets and headers that exist, too. By default, only new ones get the value that the file names.
     #[arg(long)]
     reset_passwords: bool,
     /// Show and check the changes without making them.
@@ -57,6 +58,7 @@ enum Prune {
     Users,
     Acls,
     Quotas,
+    Subscriptions,
 }
 
 /// Runs `apply`.

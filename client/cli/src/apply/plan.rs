@@ -3,16 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_client::Topic;
 use highwater_client::admin::{AclFilter, Admin, ConfigChange, ConfigEntry, ConfigResource, NewTopic};
 use highwater_client::suggestion;
+use highwater_client::{ErrorCode, Topic};
 use highwater_common::{quota_limits, wording};
 
 use super::change::{Action, Change, Detail, Step};
 use super::document::Mistake;
 use super::file::{Settings, Wanted, WantedTopic, as_in_a_file};
 use super::together::{self, Totals};
-use super::{ApplyArguments, Prune, replicas, requests};
+use super::{ApplyArguments, Prune, replicas, requests, subscriptions};
 use crate::failure::Failure;
 use crate::{acl, output, quota};
 
@@ -33,6 +33,8 @@ struct Comparison<'a> {
     /// The settings that topics have, once they are known.
     topic_settings: Vec<ConfigEntry>,
     totals: Totals,
+    /// The positions of the changes whose topics all exist, or will once the file is applied.
+    topics_will_exist: BTreeSet<usize>,
 }
 
 /// What a comparison needs of the settings of an existing topic.
@@ -50,16 +52,19 @@ pub(super) async fn compare(admin: &Admin, wanted: &Wanted, arguments: &ApplyArg
         places: BTreeMap::new(),
         topic_settings: Vec::new(),
         totals: Totals::default(),
+        topics_will_exist: BTreeSet::new(),
     };
     comparison.users(wanted).await?;
     comparison.acls(wanted).await?;
     comparison.quotas(wanted).await?;
     comparison.brokers(wanted).await?;
     comparison.topics(wanted).await?;
+    comparison.groups(wanted).await?;
+    comparison.subscriptions(wanted).await?;
     comparison.check().await?;
     let mut plan = comparison.plan;
     plan.changes.sort_by_key(|change| match change.step {
-        Step::DeleteTopic(_) => 1,
+        Step::DeleteSubscription(_) | Step::DeleteTopic(_) => 1,
         Step::DeleteUser(_) => 2,
         Step::DeleteAcl(_) => 3,
         _ => 0,
@@ -75,6 +80,11 @@ pub(super) fn own_settings(resource: &ConfigResource, entries: &[ConfigEntry]) -
         ConfigResource::Broker(_) => "broker",
         ConfigResource::Cluster => "cluster",
     };
+    settings_from(source, entries)
+}
+
+/// Returns the settings that have this source.
+pub(super) fn settings_from(source: &str, entries: &[ConfigEntry]) -> BTreeMap<String, String> {
     let own = entries.iter().filter(|entry| entry.source == source);
     own.filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?))).collect()
 }
@@ -103,6 +113,10 @@ impl<'a> Comparison<'a> {
         for batch in requests::batches(&self.plan.changes) {
             for (position, result) in batch.positions.iter().zip(batch.check(self.admin).await?) {
                 let Err(error) = result else { continue };
+                if error.code() == Some(ErrorCode::UnknownTopicOrPartition) && self.topics_will_exist.contains(position)
+                {
+                    continue;
+                }
                 let text = error.to_string();
                 let (at, settings) = self.places.get(position).copied().unwrap_or_default();
                 let named = settings.into_iter().flatten().filter(|(name, _)| text.contains(*name));
@@ -228,7 +242,8 @@ impl<'a> Comparison<'a> {
             };
             if are_known(settings, &known, &mut self.plan.mistakes) {
                 let entries = self.admin.describe_configs(resource, None, false).await?;
-                self.settings(resource, (name.0, &name.1), *at, settings, &own_settings(resource, &entries));
+                let step = |changes| Step::AlterSettings(resource.clone(), changes);
+                self.settings(step, (name.0, &name.1), *at, settings, &own_settings(resource, &entries));
             }
         }
         Ok(())
@@ -247,7 +262,7 @@ impl<'a> Comparison<'a> {
 
     fn settings(
         &mut self,
-        resource: &ConfigResource,
+        step: impl FnOnce(Vec<ConfigChange>) -> Step,
         (kind, name): (&'static str, &str),
         at: usize,
         wanted: &'a Settings,
@@ -263,9 +278,60 @@ impl<'a> Comparison<'a> {
             changes.push(ConfigChange::Unset(key.clone()));
         }
         if !changes.is_empty() {
-            self.add(Action::Change, kind, name, details, Step::AlterSettings(resource.clone(), changes));
+            self.add(Action::Change, kind, name, details, step(changes));
             self.place(Some(at), Some(wanted));
         }
+    }
+
+    async fn groups(&mut self, wanted: &'a Wanted) -> Result<(), Failure> {
+        for (group, (at, settings)) in &wanted.groups {
+            let entries = self.admin.describe_group_configs(group).await?;
+            if are_known(settings, &entries, &mut self.plan.mistakes) {
+                let step = |changes| Step::AlterGroup(group.clone(), changes);
+                self.settings(step, ("group", group), *at, settings, &settings_from("group", &entries));
+            }
+        }
+        Ok(())
+    }
+
+    async fn subscriptions(&mut self, wanted: &'a Wanted) -> Result<(), Failure> {
+        let prunes = self.prunes(Prune::Subscriptions);
+        if wanted.subscriptions.is_empty() && !prunes {
+            return Ok(());
+        }
+        let existing = subscriptions::existing(self.admin).await?;
+        let topics: BTreeSet<String> = self.admin.list_topics().await?.into_iter().map(|topic| topic.name).collect();
+        let is_there = |topic: &str| wanted.topics.contains_key(topic) || topics.contains(topic);
+        let is_pruned = self.prunes(Prune::Topics);
+        for (name, subscription) in &wanted.subscriptions {
+            let now = existing.iter().find(|one| one.name == *name);
+            let mut needed = subscription.topics();
+            if let Some(topic) =
+                needed.find(|topic| is_pruned && topics.contains(*topic) && !wanted.topics.contains_key(*topic))
+            {
+                self.reject(
+                    Some(subscription.at),
+                    format!("--prune would delete topic {topic}, which subscription {name} uses"),
+                );
+            }
+            match subscription.compare(now, self.arguments) {
+                Ok(difference) if difference.settings.is_empty() => {}
+                Ok(subscriptions::Difference { details, settings }) => {
+                    if subscription.topics().all(is_there) {
+                        self.topics_will_exist.insert(self.plan.changes.len());
+                    }
+                    let action = if now.is_none() { Action::Create } else { Action::Change };
+                    let step = Step::SetSubscription { name: name.clone(), is_new: now.is_none(), settings };
+                    self.add(action, "subscription", name, details, step);
+                    self.place(Some(subscription.at), Some(&subscription.settings));
+                }
+                Err(Mistake { at, text }) => self.reject(at, format!("subscription {name}: {text}")),
+            }
+        }
+        for old in existing.iter().filter(|old| prunes && !wanted.subscriptions.contains_key(&old.name)) {
+            self.add(Action::Delete, "subscription", &old.name, Vec::new(), Step::DeleteSubscription(old.name.clone()));
+        }
+        Ok(())
     }
 
     async fn topics(&mut self, wanted: &'a Wanted) -> Result<(), Failure> {
@@ -355,8 +421,8 @@ impl<'a> Comparison<'a> {
         if let Some(current) = current
             && are_known(&wanted.settings, &self.topic_settings, &mut self.plan.mistakes)
         {
-            let resource = ConfigResource::Topic(name.clone());
-            self.settings(&resource, ("topic", name), wanted.at, &wanted.settings, &current.own);
+            let step = |changes| Step::AlterSettings(ConfigResource::Topic(name.clone()), changes);
+            self.settings(step, ("topic", name), wanted.at, &wanted.settings, &current.own);
         }
         if let Some((at, total)) = wanted.partitions {
             let before = std::mem::replace(&mut partitions, usize::try_from(total).unwrap_or_default());

@@ -27,6 +27,9 @@ enum Phase {
     NewTopics,
     Partitions,
     Replicas,
+    GroupSettings,
+    Subscriptions,
+    OldSubscriptions,
     OldTopics,
     OldUsers,
     OldAcls,
@@ -67,6 +70,7 @@ impl Batch<'_> {
             Phase::Quotas | Phase::BrokerSettings | Phase::TopicSettings | Phase::NewTopics | Phase::Partitions => {
                 self.send(admin, true).await
             }
+            Phase::GroupSettings | Phase::Subscriptions => self.send(admin, true).await,
             _ => Ok(vec![Ok(()); self.steps.len()]),
         }
     }
@@ -90,7 +94,16 @@ impl Batch<'_> {
     }
 
     fn has_room(&self, phase: Phase, partitions: usize) -> bool {
-        let is_single = matches!(phase, Phase::Passwords | Phase::BrokerSettings | Phase::Replicas | Phase::OldUsers);
+        let is_single = matches!(
+            phase,
+            Phase::Passwords
+                | Phase::BrokerSettings
+                | Phase::Replicas
+                | Phase::OldUsers
+                | Phase::GroupSettings
+                | Phase::Subscriptions
+                | Phase::OldSubscriptions
+        );
         self.phase == phase
             && !is_single
             && self.steps.len() < CHANGES_PER_REQUEST
@@ -136,11 +149,35 @@ async fn send(
         Step::AlterSettings(resource, changes) => vec![admin.alter_configs(resource, changes, validate_only).await],
         Step::SetPassword { user, password } => vec![admin.set_password(user, password, &ScramMechanism::ALL).await],
         Step::DeleteUser(user) => vec![admin.delete_user(user).await],
+        Step::AlterGroup(group, changes) => vec![admin.alter_group_configs(group, changes, validate_only).await],
+        Step::SetSubscription { name, is_new, settings } => {
+            vec![set_subscription(admin, name, *is_new, settings, validate_only).await]
+        }
+        Step::DeleteSubscription(name) => vec![admin.delete_subscription(name).await],
         Step::SetReplicas { topic, partitions, replicas } => {
             replicas::set(admin, topic, *partitions, *replicas).await?;
             vec![Ok(())]
         }
     })
+}
+
+async fn set_subscription(
+    admin: &Admin,
+    name: &str,
+    is_new: bool,
+    settings: &[(String, Option<String>)],
+    validate_only: bool,
+) -> highwater_client::Result<()> {
+    let settings = settings.iter().map(|(name, value)| (name.as_str(), value.as_deref()));
+    if !is_new {
+        return admin.alter_subscription(name, &settings.collect::<Vec<_>>(), validate_only).await.map(drop);
+    }
+    let settings: Vec<_> = settings.filter_map(|(name, value)| Some((name, value?))).collect();
+    if admin.create_subscription(name, &settings, validate_only).await?.secret.is_some() && !validate_only {
+        let command = format!("highwater subscription alter {} --new-secret", crate::acl::quoted(name));
+        eprintln!("the file names no secret for a new subscription: to check signatures, get one with `{command}`");
+    }
+    Ok(())
 }
 
 fn phase(step: &Step) -> Phase {
@@ -153,6 +190,9 @@ fn phase(step: &Step) -> Phase {
         Step::CreateTopic { .. } => Phase::NewTopics,
         Step::AddPartitions { .. } => Phase::Partitions,
         Step::SetReplicas { .. } => Phase::Replicas,
+        Step::AlterGroup(..) => Phase::GroupSettings,
+        Step::SetSubscription { .. } => Phase::Subscriptions,
+        Step::DeleteSubscription(_) => Phase::OldSubscriptions,
         Step::DeleteTopic(_) => Phase::OldTopics,
         Step::DeleteUser(_) => Phase::OldUsers,
         Step::DeleteAcl(_) => Phase::OldAcls,

@@ -95,7 +95,7 @@ fn warn_if_lost(left: highwater_client::Result<()>) -> Result<(), Failure> {
 
 async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) -> Result<Consumer, Failure> {
     let membership = &arguments.membership;
-    let start = match (arguments.offset.begin, &arguments.offset.end) {
+    let start = match (arguments.range().begin, arguments.range().end) {
         (Position::Earliest, None) => StartFrom::Earliest,
         (Position::Latest, None) => StartFrom::Latest,
         _ => {
@@ -131,10 +131,10 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
 }
 
 /// Signals that end a member after it has committed and left its group.
-struct StopSignals(Vec<Signal>);
+pub(super) struct StopSignals(Vec<Signal>);
 
 impl StopSignals {
-    fn new() -> Result<Self, Failure> {
+    pub(super) fn new() -> Result<Self, Failure> {
         let mut signals = vec![signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?];
         if !is_hangup_ignored() {
             signals.push(signal(SignalKind::hangup())?);
@@ -143,7 +143,7 @@ impl StopSignals {
     }
 
     /// Whether one has arrived.
-    fn have_arrived(&mut self) -> bool {
+    pub(super) fn have_arrived(&mut self) -> bool {
         self.0.iter_mut().any(|signal| signal.recv().now_or_never().is_some())
     }
 }

@@ -1,15 +1,16 @@
-//! `highwater consume`: prints the records of partitions, between two offsets or times, or as a member of a consumer group.
+//! `highwater consume`: prints the records of partitions, between two offsets or times, or as a member of a group.
 
 mod membership;
 mod partition_reader;
 mod printer;
 mod ranges;
+mod share;
 
 use std::time::Duration;
 
 use highwater_client::Isolation;
 use highwater_common::partitions::Partitions;
-use highwater_common::position::OffsetRange;
+use highwater_common::position::{OffsetRange, Position};
 use highwater_common::{units, wording};
 use tokio::time::Instant;
 
@@ -32,7 +33,8 @@ Examples:
   highwater consume orders -o -10 -e                print the last 10 records of each partition
   highwater consume orders -o @-2h:-1h              print the records of one hour
   highwater consume orders -e -f '%p %o %k %v\\n'    print partition, offset, key and value
-  highwater consume orders --group billing          read as a member of a consumer group";
+  highwater consume orders --group billing          read as a member of a consumer group
+  highwater consume jobs --share workers -n 1       take one record from a queue";
 
 /// Arguments of `consume`.
 #[derive(clap::Args, Clone, Debug)]
@@ -44,12 +46,15 @@ pub struct ConsumeArguments {
     pub(crate) topics: TopicNames,
     #[command(flatten)]
     membership: Membership,
-    /// Offsets or times to read: start, end, 42, +5, -10, 10:20, @-1h, @2026-11-01:1h, …
-    #[arg(short, long, value_name = "RANGE", default_value = "start", allow_hyphen_values = true, value_parser = range)]
-    offset: OffsetRange,
+    /// Join this share group, whose members take the records one by one, and accept those that are printed.
+    #[arg(long, value_name = "GROUP", conflicts_with_all = ["group", "protocol", "instance_id", "regex", "partitions"])]
+    share: Option<String>,
+    /// Offsets or times to read: start, end, 42, +5, -10, 10:20, @-1h, @2026-11-01:1h, … [default: start]
+    #[arg(short, long, value_name = "RANGE", allow_hyphen_values = true, value_parser = range)]
+    offset: Option<OffsetRange>,
     /// Kafka's name for the default of --offset.
     #[arg(long = "from-beginning", hide = true, conflicts_with = "offset")]
-    _from_beginning: bool,
+    from_beginning: bool,
     /// Read only these partitions, as in 0,2,4-6 (default: all, also those that are added later).
     #[arg(short, long, value_name = "LIST", value_parser = Partitions::parse, conflicts_with = "group")]
     #[arg(alias = "partition")]
@@ -60,7 +65,7 @@ pub struct ConsumeArguments {
     /// Stop after this many records.
     #[arg(short, long, alias = "max-messages", value_name = "N", value_parser = units::number::<u64>(0))]
     num: Option<u64>,
-    /// Stop at the current end; in a group, at the end of this member's partitions.
+    /// Stop at the current end; in a group, at the end of this member's partitions; in a share group, once it has no lag.
     #[arg(short, long)]
     exit: bool,
     /// Stop after this time; fail if --num records did not arrive.
@@ -78,6 +83,10 @@ pub struct ConsumeArguments {
 }
 
 impl ConsumeArguments {
+    fn range(&self) -> OffsetRange {
+        self.offset.unwrap_or(OffsetRange { begin: Position::Earliest, end: None })
+    }
+
     fn isolation(&self) -> Result<Isolation, Failure> {
         match self.connect.value_of("isolation.level")?.map(|level| level.parse()).transpose()? {
             Some(Isolation::ReadUncommitted) if self.committed => {
@@ -111,13 +120,14 @@ pub(crate) async fn run(arguments: ConsumeArguments) -> Result<(), Failure> {
     }
     let deadline = arguments.duration.or(arguments.idle).map(|duration| Instant::now() + duration);
     let client = arguments.connect.client().await?;
-    match &arguments.membership.group {
-        Some(group) => membership::run(group, &client, &arguments, deadline).await,
-        None => partition_reader::run(&client, &arguments, deadline).await,
+    match (&arguments.membership.group, &arguments.share) {
+        (Some(group), _) => membership::run(group, &client, &arguments, deadline).await,
+        (None, Some(group)) => share::run(group, &client, &arguments, deadline).await,
+        (None, None) => partition_reader::run(&client, &arguments, deadline).await,
     }
 }
 
-/// What both ways of reading stop at.
+/// What all ways of reading stop at.
 struct Limits {
     /// Records that may still be printed.
     records: u64,

@@ -29,7 +29,7 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     let reset = arguments.connect.value_of("auto.offset.reset")?.map(|value| value.to_ascii_lowercase());
     if matches!(reset.as_deref(), Some("latest" | "largest" | "end"))
-        && matches!(arguments.offset.begin, Position::Earliest)
+        && matches!(arguments.range().begin, Position::Earliest)
     {
         eprintln!("highwater: without --group, auto.offset.reset does not choose where to begin: use --offset end");
     }
@@ -76,14 +76,14 @@ impl<'a> Reader<'a> {
         for range in selection.ranges.iter().filter(|range| !range.is_empty()) {
             ends.entry(range.topic.clone()).or_default().insert(range.partition, range.end.unwrap_or(i64::MAX));
         }
-        let end = arguments.offset.end;
+        let end = arguments.range().end;
         let reads_new_partitions = arguments.partitions.is_none() && !arguments.exit && end.is_none_or(is_future);
         Self {
             client,
             arguments,
             printer: Printer::new(arguments),
             limits: Limits::new(arguments, deadline),
-            filter: Filter::new(arguments.offset),
+            filter: Filter::new(arguments.range()),
             ends,
             end_time: if let Some(Position::Time(time)) = end { Some(time) } else { None },
             partition_counts: if reads_new_partitions { selection.partition_counts.clone() } else { BTreeMap::new() },

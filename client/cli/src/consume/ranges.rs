@@ -86,7 +86,7 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
         let described = admin.describe_topic(&topic).await.map_err(|error| error.needing(Operation::Read))?;
         let all = || described.partitions.iter().map(|partition| partition.index).collect();
         let partitions = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());
-        let OffsetRange { begin, end } = arguments.offset;
+        let OffsetRange { begin, end } = arguments.range();
         let specs = [begin, last_offset(end), Position::Latest];
         let mut ends = Vec::new().into_iter();
         if arguments.isolation()? == Isolation::ReadCommitted {

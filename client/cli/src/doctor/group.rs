@@ -1,4 +1,4 @@
-//! A consumer group: the right to use it, its coordinator, its members, and its offsets.
+//! A consumer group or share group: the right to use it, its coordinator, its members, and its offsets.
 
 use std::ops::Range;
 
@@ -57,17 +57,18 @@ pub(super) async fn coordinator(
 pub(super) async fn examine(builder: ClientBuilder, group: &str, topic: Option<&str>, logs: &Logs) -> Vec<Finding> {
     let asking = async {
         let admin = builder.connect().await?.admin();
-        let (described, mut committed) = (admin.describe_group(group).await?, admin.group_offsets(group).await?);
+        let described = admin.describe_group(group).await?;
+        if described.is_share_group() {
+            return super::share_group::examine(&admin, &described, topic).await;
+        }
+        let mut committed = admin.group_offsets(group).await?;
         committed.retain(|one| Some(one.topic.as_str()) == topic && logs.contains_key(&one.partition));
-        let lags = admin.describe_lags(&committed).await?;
-        Ok::<_, highwater_client::Error>((described, committed, lags.into_iter().sum()))
+        let lag = admin.describe_lags(&committed).await?.into_iter().sum();
+        let offsets = topic.filter(|_| !logs.is_empty()).map(|topic| offsets(&described, topic, &committed, logs, lag));
+        Ok(std::iter::once(members(&described, topic)).chain(offsets).collect())
     };
     match asking.await {
-        Ok((described, committed, lag)) => {
-            let offsets =
-                topic.filter(|_| !logs.is_empty()).map(|topic| offsets(&described, topic, &committed, logs, lag));
-            std::iter::once(members(&described, topic)).chain(offsets).collect()
-        }
+        Ok(findings) => findings,
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {
             vec![Finding::warning("members", format!("{group} has no members and no offsets yet")).advice(FIRST_START)]
         }

@@ -7,6 +7,7 @@ mod address;
 mod brokers;
 mod finding;
 mod group;
+mod share_group;
 mod topic;
 
 use std::time::Duration;
@@ -28,7 +29,7 @@ pub struct DoctorArguments {
     /// Check that this topic can be read: its leaders, the right to read it, and its offsets.
     #[arg(short, long, value_name = "TOPIC", value_parser = name)]
     topic: Option<String>,
-    /// Check that this consumer group can be used: its coordinator, the right to use it, its members and offsets.
+    /// Check that this group can be used: its coordinator, the right to use it, its members and offsets.
     #[arg(short, long, value_name = "GROUP", value_parser = name)]
     group: Option<String>,
     /// Wait this long for each answer.

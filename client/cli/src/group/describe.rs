@@ -53,6 +53,7 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
         epochs.unwrap_or_default(),
         group.coordinator
     )))?;
+    let has_targets = group.epochs.is_some() && !group.is_share_group();
     let rows: Vec<_> = group
         .members
         .into_iter()
@@ -66,7 +67,7 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
         })
         .collect();
     let names = ["MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS", "EPOCH", "TARGET"];
-    output::table(if group.epochs.is_some() { &names } else { &names[..5] }, &rows)
+    output::table(if has_targets { &names } else { &names[..5] }, &rows)
 }
 
 fn by_topic(partitions: &[(String, Vec<i32>)]) -> serde_json::Map<String, serde_json::Value> {

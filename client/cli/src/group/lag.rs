@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use highwater_client::admin::CommittedOffset;
+use highwater_client::admin::{Admin, CommittedOffset, GroupListing, ShareGroupOffset};
 use highwater_client::{Client, Error, StartFrom};
 use highwater_common::{units, wording};
 use serde_json::json;
@@ -57,17 +57,22 @@ pub(super) async fn run(arguments: LagArguments) -> Result<(), Failure> {
 async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure> {
     let admin = client.admin();
     // Fails if the group does not exist. Its offsets alone would look like a group without lag.
-    let members = admin.describe_group(group).await?.members;
-    let offsets = admin.group_offsets(group).await?;
+    let described = admin.describe_group(group).await?;
+    let offsets = Offsets::of(&admin, group, described.is_share_group()).await?;
     let mut partitions: BTreeMap<(String, i32), Option<i64>> = BTreeMap::new();
-    for (topic, numbers) in members.into_iter().flat_map(|member| member.partitions) {
+    for (topic, numbers) in described.members.into_iter().flat_map(|member| member.partitions) {
         partitions.extend(numbers.into_iter().map(|number| ((topic.clone(), number), None)));
     }
-    partitions.extend(offsets.iter().map(|one| ((one.topic.clone(), one.partition), Some(one.offset))));
-    let logs = LogOffsets::of(client, partitions.keys(), offsets.iter()).await?;
+    partitions.extend(offsets.committed.iter().map(|one| (partition_of(one), Some(one.offset))));
+    partitions.extend(offsets.shared.iter().map(|(partition, one)| (partition.clone(), one.start)));
+    let logs = LogOffsets::of(client, partitions.keys(), offsets.committed.iter()).await?;
     let mut rows = Vec::new();
     for (partition, offset) in &partitions {
-        let (end, lag) = (logs.end(partition), offset.and_then(|offset| logs.lag(partition, offset)));
+        let end = logs.end(partition);
+        let lag = match offsets.shared.get(partition) {
+            Some(shared) => shared.lag,
+            None => offset.and_then(|offset| logs.lag(partition, offset)),
+        };
         let (topic, partition) = partition;
         if is_json {
             output::object(&json!({
@@ -81,7 +86,7 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
         return Ok(());
     }
     output::table(&["TOPIC", "PARTITION", "OFFSET", "END", "LAG"], &rows)?;
-    let TotalLag { records, unknown } = logs.sum(&offsets);
+    let TotalLag { records, unknown } = offsets.total(&logs);
     let uncommitted = partitions.len().saturating_sub(offsets.len());
     let details = [(unknown, "with unknown lag"), (uncommitted, "without a committed offset")];
     let details = details
@@ -94,14 +99,15 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
 async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
     let admin = client.admin();
     let groups = super::list_live(&admin).await?;
-    let requests = stream::iter(&groups).map(|group| admin.group_offsets(&group.group)).buffered(CONCURRENT_REQUESTS);
-    let offsets: Vec<Result<Vec<CommittedOffset>, Error>> = requests.collect().await;
-    let partitions: BTreeSet<_> = offsets.iter().flatten().flatten().map(partition_of).collect();
-    let logs = LogOffsets::of(client, partitions.iter(), offsets.iter().flatten().flatten()).await?;
+    let requests = stream::iter(&groups).map(|group| Offsets::of(&admin, &group.group, group.is_share_group()));
+    let offsets: Vec<Result<Offsets, Error>> = requests.buffered(CONCURRENT_REQUESTS).collect().await;
+    let committed = || offsets.iter().flatten().flat_map(|offsets| &offsets.committed);
+    let partitions: BTreeSet<_> = committed().map(partition_of).collect();
+    let logs = LogOffsets::of(client, partitions.iter(), committed()).await?;
     let mut found = Vec::new();
     for (group, offsets) in groups.iter().zip(&offsets) {
         match offsets {
-            Ok(offsets) => found.push((group, offsets.len(), logs.sum(offsets))),
+            Ok(offsets) => found.push((group, offsets.len(), offsets.total(&logs))),
             Err(error) => eprintln!("highwater: {error}"),
         }
     }
@@ -114,7 +120,7 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
             }))
         });
     }
-    let row = |(group, partitions, sum): &(&highwater_client::admin::GroupListing, usize, TotalLag)| {
+    let row = |(group, partitions, sum): &(&GroupListing, usize, TotalLag)| {
         let unknown = match sum.unknown {
             0 => String::new(),
             count => format!(" (unknown in {})", wording::count(count, "partition")),
@@ -122,6 +128,35 @@ async fn show_all(client: &Client, is_json: bool) -> Result<(), Failure> {
         vec![group.group.clone(), group.state.clone(), partitions.to_string(), format!("{}{unknown}", sum.records)]
     };
     output::table(&["GROUP", "STATE", "PARTITIONS", "LAG"], &found.iter().map(row).collect::<Vec<_>>())
+}
+
+/// The offsets of a group. It has only one of the two kinds.
+#[derive(Default)]
+struct Offsets {
+    committed: Vec<CommittedOffset>,
+    /// Records after the start of a share group may be done, so only its coordinator knows the lag.
+    shared: BTreeMap<(String, i32), ShareGroupOffset>,
+}
+
+impl Offsets {
+    async fn of(admin: &Admin, group: &str, is_share: bool) -> Result<Self, Error> {
+        if !is_share {
+            return Ok(Self { committed: admin.group_offsets(group).await?, ..Self::default() });
+        }
+        let shared = admin.share_group_offsets(group).await?.into_iter();
+        Ok(Self { shared: shared.map(|one| ((one.topic.clone(), one.partition), one)).collect(), ..Self::default() })
+    }
+
+    fn len(&self) -> usize {
+        self.committed.len() + self.shared.len()
+    }
+
+    fn total(&self, logs: &LogOffsets) -> TotalLag {
+        let mut total = logs.sum(&self.committed);
+        total.records += self.shared.values().filter_map(|one| one.lag).sum::<i64>();
+        total.unknown += self.shared.values().filter(|one| one.lag.is_none()).count();
+        total
+    }
 }
 
 /// The lag of a group over all its partitions.

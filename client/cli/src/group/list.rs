@@ -19,7 +19,7 @@ pub struct ListArguments {
     /// Show only groups in this state: stable, empty, …
     #[arg(long)]
     state: Option<String>,
-    /// Show only groups of this type: classic or consumer.
+    /// Show only groups of this type: classic, consumer or share.
     #[arg(long = "type", value_name = "TYPE")]
     kind: Option<String>,
     /// Print JSON, one object per group.

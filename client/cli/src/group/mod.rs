@@ -1,5 +1,7 @@
-//! `highwater group`: consumer groups, their lag and their offsets.
+//! `highwater group`: consumer groups and share groups, their lag, offsets and settings.
 
+mod alter;
+mod config;
 mod delete;
 mod describe;
 mod lag;
@@ -16,7 +18,7 @@ use crate::failure::Failure;
 /// How long to wait for other brokers to take over the groups of a lost one.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Commands for consumer groups.
+/// Commands for groups.
 #[derive(clap::Subcommand, Clone, Debug)]
 pub enum Group {
     /// List groups.
@@ -27,8 +29,12 @@ pub enum Group {
     Describe(describe::DescribeArguments),
     /// Show the lag of one group or of all.
     Lag(lag::LagArguments),
-    /// Set the committed offsets of a group.
+    /// Set the offsets of a group.
     Reset(reset::ResetArguments),
+    /// Show the settings of a group.
+    Config(config::ConfigArguments),
+    /// Change the settings of a group, or turn on its dead letters. The group need not exist yet.
+    Alter(alter::AlterArguments),
     /// Delete groups and their offsets.
     #[command(visible_alias = "rm")]
     Delete(delete::DeleteArguments),
@@ -41,6 +47,8 @@ pub(crate) async fn run(group: Group) -> Result<(), Failure> {
         Group::Describe(arguments) => describe::run(arguments).await,
         Group::Lag(arguments) => lag::run(arguments).await,
         Group::Reset(arguments) => reset::run(arguments).await,
+        Group::Config(arguments) => config::run(arguments).await,
+        Group::Alter(arguments) => alter::run(arguments).await,
         Group::Delete(arguments) => delete::run(arguments).await,
     }
 }

@@ -1,7 +1,7 @@
-//! `group reset`: sets the committed offsets of a group.
+//! `group reset`: sets the committed offsets of a consumer group, or where a share group starts.
 
 use highwater_client::ErrorCode;
-use highwater_client::admin::{Admin, CommittedOffset};
+use highwater_client::admin::{Admin, CommittedOffset, ShareGroupOffset};
 use highwater_common::partitions::Partitions;
 use highwater_common::position::{Position, reset_offsets};
 use highwater_common::wording;
@@ -27,6 +27,9 @@ pub struct ResetArguments {
     /// Set this offset: start, end, a number, +N from the start, -N from the end, @-1h, @2026-11-24.
     #[arg(long, value_name = "OFFSET", allow_hyphen_values = true, value_parser = offset)]
     to: Position,
+    /// Create a share group, not a consumer group, if the group does not exist.
+    #[arg(long)]
+    share: bool,
     /// Show the new offsets without setting them.
     #[arg(long)]
     dry_run: bool,
@@ -70,10 +73,15 @@ fn offset(text: &str) -> Result<Position, String> {
     Position::parse_argument(text, now_ms())
 }
 
-/// Fails if the group has members, since they would overwrite the new offsets. The group need not exist.
-async fn check_no_members(admin: &Admin, group: &str) -> Result<(), Failure> {
+/// Returns whether it is a share group. Fails if it has members, since they would overwrite the new offsets. The group need
+/// not exist.
+async fn check_group(admin: &Admin, arguments: &ResetArguments) -> Result<bool, Failure> {
+    let group = arguments.group.get();
     match admin.describe_group(group).await {
-        Ok(found) if !found.members.is_empty() => {
+        Ok(found) if arguments.share && !found.is_share_group() => {
+            Err(Failure::Usage(format!("{group} is a consumer group: leave out --share")))
+        }
+        Ok(found) if !found.members.is_empty() && !arguments.dry_run => {
             let members = wording::count(found.members.len(), "member");
             Err(Failure::error(format!(
                 "group {group} is {} and has {members}: stop all its consumers first",
@@ -81,29 +89,42 @@ async fn check_no_members(admin: &Admin, group: &str) -> Result<(), Failure> {
             )))
         }
         Err(error) if error.code() != Some(ErrorCode::GroupIdNotFound) => Err(error.into()),
-        _ => Ok(()),
+        Err(_) => Ok(arguments.share),
+        Ok(found) => Ok(found.is_share_group()),
     }
+}
+
+/// Returns the offsets of a share group. A partition in which it has not begun has -1.
+async fn share_offsets(admin: &Admin, group: &str) -> Result<Vec<CommittedOffset>, Failure> {
+    let offsets = match admin.share_group_offsets(group).await {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Vec::new(),
+        offsets => offsets?,
+    };
+    let start = |one: ShareGroupOffset| CommittedOffset {
+        offset: one.start.unwrap_or(-1),
+        topic: one.topic,
+        partition: one.partition,
+    };
+    Ok(offsets.into_iter().map(start).collect())
 }
 
 /// Runs `group reset`.
 pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let admin = client.admin();
-    if !arguments.dry_run {
-        check_no_members(&admin, arguments.group.get()).await?;
-    }
-    let before = admin.group_offsets(arguments.group.get()).await?;
+    let (group, is_share) = (arguments.group.get(), check_group(&admin, &arguments).await?);
+    let before = if is_share { share_offsets(&admin, group).await? } else { admin.group_offsets(group).await? };
     let mut after = Vec::new();
-    for name in arguments.topics.list(&admin, arguments.group.get(), &before).await? {
+    for name in arguments.topics.list(&admin, group, &before).await? {
         after.extend(reset_offsets(&admin, &name, arguments.partitions.as_ref(), arguments.to).await?);
     }
     let mut rows = Vec::new();
     for one in &after {
         let old = before.iter().find(|old| (&old.topic, old.partition) == (&one.topic, one.partition));
-        let old = old.map(|old| old.offset);
+        let old = old.map(|old| old.offset).filter(|offset| *offset >= 0);
         if arguments.json {
             output::object(&json!({
-                "group": arguments.group.get(), "topic": one.topic, "partition": one.partition, "offset": old,
+                "group": group, "topic": one.topic, "partition": one.partition, "offset": old,
                 "new_offset": one.offset,
             }))?;
         }
@@ -115,11 +136,12 @@ pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
     if arguments.dry_run {
         return Ok(());
     }
-    confirm::destruction(
-        &format!("set these offsets of group {}", output::escaped(arguments.group.get())),
-        arguments.yes,
-    )?;
-    admin.alter_group_offsets(arguments.group.get(), &after).await?;
-    eprintln!("set the offsets of group {}", arguments.group.get());
+    confirm::destruction(&format!("set these offsets of group {}", output::escaped(group)), arguments.yes)?;
+    if is_share {
+        admin.alter_share_group_offsets(group, &after).await?;
+    } else {
+        admin.alter_group_offsets(group, &after).await?;
+    }
+    eprintln!("set the offsets of group {group}");
     Ok(())
 }

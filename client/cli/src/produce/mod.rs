@@ -1,5 +1,6 @@
 //! `highwater produce`: sends records from files or standard input.
 
+mod delay;
 mod topics;
 
 use std::borrow::Cow;
@@ -8,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
+use delay::{Delay, DelayingTopics};
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{Acks, Client, Compression, Delivery, Error, ErrorCode, Header, Producer};
 use highwater_common::record::CliRecord;
@@ -37,6 +39,7 @@ Examples:
   printf 'one\\ntwo\\n' | highwater produce orders           send each line as a record
   highwater produce orders people.csv -f '%k;%v\\n'         send lines of key and value
   echo | highwater produce orders -k 42 -Z                 delete the key 42 from a compacted topic
+  echo 'call back' | highwater produce jobs --delay 10m    let share groups get a record in ten minutes
   highwater consume orders -e | highwater produce copy --input json --create
                                                            copy a topic with its partitions and settings";
 
@@ -82,6 +85,8 @@ pub struct ProduceArguments {
     /// Send empty values as null, which deletes the key in a compacted topic.
     #[arg(short = 'Z', long)]
     tombstone: bool,
+    #[command(flatten)]
+    delay: Delay,
     /// Create missing topics; copies get the partitions and settings of the topic that their records come from.
     #[arg(long)]
     create: bool,
@@ -141,8 +146,16 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     if !is_own && !arguments.create {
         client.admin().describe_topic(&topic).await.map_err(|error| missing(error.needing(Operation::Write)))?;
     }
-    let topics =
-        if arguments.create { Some(Topics::new(client.admin(), source(&arguments, &client).await?)) } else { None };
+    let is_delayed = arguments.delay.is_set();
+    let topics = if arguments.create {
+        Some(Topics::new(client.admin(), source(&arguments, &client).await?, is_delayed))
+    } else {
+        None
+    };
+    let mut delaying = is_delayed.then(|| DelayingTopics::new(client.admin()));
+    if let Some(delaying) = delaying.as_mut().filter(|_| !is_own && !arguments.create) {
+        delaying.check(&topic.as_ref().into()).await?;
+    }
     // Without `--create` nothing is created, also where the broker would create topics for any producer.
     let mut builder = arguments.connect.producer(client.producer())?.create_topics(false);
     if let Some(compression) = arguments.compression {
@@ -158,7 +171,7 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
     let (progress, line) = progress.unzip();
     let reporter = DelayReporter { producer: producer.clone(), progress: progress.unwrap_or_default(), reported: None };
     let report = tokio::spawn(collect_deliveries(waiting, reporter));
-    let read = RecordSender { arguments: &arguments, producer: &producer, topics, sent }.send_all().await;
+    let read = RecordSender { arguments: &arguments, producer: &producer, topics, delaying, sent }.send_all().await;
     producer.close().await;
     line.into_iter().for_each(Line::end);
     let report = report.await.map_err(|error| Failure::Error(error.to_string()))?;
@@ -229,6 +242,8 @@ struct RecordSender<'a> {
     producer: &'a Producer,
     /// With `--create`.
     topics: Option<Topics>,
+    /// With a delay.
+    delaying: Option<DelayingTopics>,
     sent: mpsc::Sender<PendingRecord>,
 }
 
@@ -255,6 +270,9 @@ impl RecordSender<'_> {
             let record = with_arguments(self.arguments, record);
             if let Some(topics) = self.topics.as_mut().filter(|_| !record.topic.is_empty()) {
                 topics.prepare(&record.topic, record.partition, &source).await?;
+            }
+            if let Some(delaying) = self.delaying.as_mut().filter(|_| !record.topic.is_empty()) {
+                delaying.check(&record.topic).await?;
             }
             let delivery = self.producer.enqueue(record.into_record()).await;
             if self.sent.send(PendingRecord { name, delivery }).await.is_err() {
@@ -285,6 +303,7 @@ fn with_arguments(arguments: &ProduceArguments, mut record: CliRecord) -> CliRec
         value: Some(Bytes::from(value.clone())),
     };
     record.headers.extend(arguments.headers.iter().map(header));
+    arguments.delay.apply(&mut record);
     record
 }
 

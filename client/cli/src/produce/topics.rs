@@ -41,12 +41,14 @@ pub(super) struct Topics {
     admin: Admin,
     /// The cluster that the records come from.
     source: Admin,
+    /// Whether new topics hold delayed records back.
+    is_delayed: bool,
     known: HashMap<Arc<str>, KnownTopic>,
 }
 
 impl Topics {
-    pub(super) fn new(admin: Admin, source: Admin) -> Self {
-        Self { admin, source, known: HashMap::new() }
+    pub(super) fn new(admin: Admin, source: Admin, is_delayed: bool) -> Self {
+        Self { admin, source, is_delayed, known: HashMap::new() }
     }
 
     /// Creates a topic if it is missing. If this command created it, adds partitions up to `partition`.
@@ -93,6 +95,9 @@ impl Topics {
                 Err(_) => {}
             }
         }
+        if self.is_delayed {
+            new = new.config(super::delay::SETTING, "true");
+        }
         if partitions > 0 {
             new = new.partitions(partitions);
         }
@@ -109,6 +114,7 @@ impl Topics {
     async fn with_source_settings(&self, source: &str, new: NewTopic) -> Result<NewTopic, Failure> {
         let settings = self.source.describe_configs(&ConfigResource::Topic(source.to_owned()), None, false).await?;
         let own = settings.into_iter().filter(|setting| setting.source == "topic");
+        let own = own.filter(|setting| !self.is_delayed || setting.name != super::delay::SETTING);
         let own = own.filter_map(|setting| Some((setting.name, setting.value?)));
         Ok(own.fold(new, |new, (name, value)| new.config(name, value)))
     }

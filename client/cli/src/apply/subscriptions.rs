@@ -1,0 +1,177 @@
+//! Push subscriptions in a file: reading them, comparing them with the cluster's, and printing them.
+//!
+//! Nodes do not reveal the secret or the values of headers. So a file only says where they come from, and they are set when
+//! the cluster lacks them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_client::admin::{Admin, Subscription};
+use highwater_common::subscription::{self, HEADERS};
+
+use super::change::Detail;
+use super::document::{Entry, Mistake, quoted};
+use super::file::{Password, Settings};
+use super::{ApplyArguments, Prune};
+use crate::failure::Failure;
+
+const TOPICS: &str = "topics";
+const URL: &str = "url";
+const SECRET: &str = "secret";
+/// The setting that counts only when a subscription is created.
+const START: &str = "start";
+/// The settings whose values the cluster stores in lower case.
+const WORDS: [&str; 5] = ["isolation", "order", "exhausted", "partial", "format"];
+const HIDDEN: &str = "(secret)";
+
+/// A subscription of a file.
+pub(super) struct WantedSubscription {
+    pub(super) at: usize,
+    /// With the topics and the URL.
+    pub(super) settings: Settings,
+    /// The secret and the headers, by the names of their settings. One without a source must exist.
+    secrets: BTreeMap<String, (usize, Option<Password>)>,
+}
+
+/// What differs. It is not `Debug`, because it may hold secrets.
+#[derive(Default)]
+pub(super) struct Difference {
+    pub(super) details: Vec<Detail>,
+    /// `None` removes a setting.
+    pub(super) settings: Vec<(String, Option<String>)>,
+}
+
+/// Returns the subscriptions of a cluster. Apache Kafka and older releases have none.
+pub(super) async fn existing(admin: &Admin) -> Result<Vec<Subscription>, Failure> {
+    match admin.list_subscriptions().await {
+        Err(error) if subscription::is_absent(&error) => Ok(Vec::new()),
+        listed => Ok(listed?),
+    }
+}
+
+impl WantedSubscription {
+    pub(super) fn parse(entry: &Entry<'_>) -> Result<Self, Mistake> {
+        let is_plain = |one: &&Entry<'_>| one.key.eq_ignore_ascii_case(SECRET);
+        if let Some(plain) = entry.entries()?.iter().find(is_plain) {
+            return Err(plain.mistake("keep it out of this file: name a variable with secret_env, or a secret_file"));
+        }
+        let [topics, url, own, variable, file, headers] =
+            entry.fields([TOPICS, URL, "settings", "secret_env", "secret_file", "headers"])?;
+        let (Some(topics), Some(url)) = (topics, url) else {
+            return Err(entry.mistake("a subscription needs topics and a url"));
+        };
+
+        let mut settings = own.as_ref().map(settings).transpose()?.unwrap_or_default();
+        let names = topics.one_or_more()?.iter().map(Entry::name).collect::<Result<Vec<_>, _>>()?;
+        let names: BTreeSet<&str> = names.iter().flat_map(|names| names.split(',')).map(str::trim).collect();
+        settings.insert(TOPICS.to_owned(), (topics.at, Vec::from_iter(names).join(",")));
+        settings.insert(URL.to_owned(), (url.at, url.name()?));
+
+        let mut secrets = BTreeMap::new();
+        if let Some(source) = Password::parse(entry, SECRET, [variable, file])? {
+            secrets.insert(SECRET.to_owned(), (entry.at, Some(source)));
+        }
+        for header in headers.as_ref().map(Entry::entries).transpose()?.unwrap_or_default() {
+            if !header.is_table() {
+                return Err(
+                    header.mistake("keep the value out of this file: write { value_env = \"NAME\" }, or value_file")
+                );
+            }
+            let source = Password::parse(&header, "value", header.fields(["value_env", "value_file"])?)?;
+            if secrets.insert(format!("{HEADERS}{}", header.key.trim().to_lowercase()), (header.at, source)).is_some() {
+                return Err(header.mistake("this header is there twice"));
+            }
+        }
+        Ok(Self { at: entry.at, settings, secrets })
+    }
+
+    /// Returns the topics that it reads, and that of its dead letters.
+    pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
+        let names = [TOPICS, highwater_common::dead_letters::SUBSCRIPTION_TOPIC_SETTING].into_iter();
+        names.filter_map(|name| self.settings.get(name)).flat_map(|(_, names)| names.split(','))
+    }
+
+    /// Returns what to change in a subscription, or what to create it with.
+    pub(super) fn compare(
+        &self,
+        now: Option<&Subscription>,
+        arguments: &ApplyArguments,
+    ) -> Result<Difference, Mistake> {
+        let mut difference = Difference::default();
+        for (name, (_, to)) in self.settings.iter().filter(|(name, _)| now.is_none() || *name != START) {
+            let from = now.and_then(|now| now.setting(name));
+            if from != Some(to) {
+                difference.add(name, from, Some(to), Some(to.clone()));
+            }
+        }
+
+        let own = now.iter().flat_map(|now| &now.settings).filter(|one| !one.is_default);
+        let has_new_url = difference.settings.iter().any(|(name, _)| name == URL);
+        for (name, (at, source)) in &self.secrets {
+            let exists = own.clone().any(|one| one.name == *name);
+            let is_kept = exists && (name == SECRET || !has_new_url);
+            let value = match source {
+                Some(source) if !is_kept || arguments.reset_passwords => source.read(&arguments.file),
+                _ if is_kept => continue,
+                _ => Err("a new header, and each header after a new url, needs value_env or value_file".to_owned()),
+            };
+            let value = value.map_err(|why| Mistake::new(*at, format!("{name}: {why}")))?;
+            difference.add(name, exists.then_some(HIDDEN), Some(HIDDEN), Some(value));
+        }
+
+        let is_named = |name: &str| self.settings.contains_key(name) || self.secrets.contains_key(name);
+        for one in own.filter(|one| !is_named(&one.name) && one.name != SECRET && one.name != START) {
+            if arguments.prune.contains(&Prune::Settings) {
+                difference.add(&one.name, Some(one.value.as_deref().unwrap_or(HIDDEN)), None, None);
+            } else if has_new_url && one.name.starts_with(HEADERS) {
+                let text = format!("a new url would remove {}: name it in the file, or add --prune settings", one.name);
+                return Err(Mistake::new(self.at, text));
+            }
+        }
+        Ok(difference)
+    }
+}
+
+impl Difference {
+    fn add(&mut self, name: &str, from: Option<&str>, to: Option<&str>, value: Option<String>) {
+        self.details.push(Detail::new(name, from, to));
+        self.settings.push((name.to_owned(), value));
+    }
+}
+
+fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
+    let mut settings = Settings::new();
+    for leaf in table.leaves()? {
+        let name = leaf.key.trim().to_lowercase();
+        if [TOPICS, URL, SECRET].contains(&name.as_str()) || name.starts_with(HEADERS) {
+            return Err(leaf.mistake("write topics, url, secret_env and headers beside the settings, not among them"));
+        }
+        let value = subscription::setting(&name, &leaf.exact()?).map_err(|why| Mistake::new(leaf.at, why))?;
+        if value.is_empty() {
+            return Err(
+                leaf.mistake("the value is empty: to remove the setting, leave it out and add --prune settings")
+            );
+        }
+        let value = if WORDS.contains(&name.as_str()) { value.to_lowercase() } else { value };
+        if settings.insert(name, (leaf.at, value)).is_some() {
+            return Err(leaf.mistake("this setting is there twice"));
+        }
+    }
+    Ok(settings)
+}
+
+/// Returns the lines of a subscription's table.
+pub(super) fn lines(subscription: &Subscription) -> String {
+    let topics: Vec<String> = subscription.topics().into_iter().map(quoted).collect();
+    let url = quoted(subscription.setting(URL).unwrap_or_default());
+    let mut lines = format!("topics = [{}]\nurl = {url}\n", topics.join(", "));
+    for one in subscription.settings.iter().filter(|one| !one.is_default && one.name != TOPICS && one.name != URL) {
+        lines += &match (&one.value, one.name.strip_prefix(HEADERS)) {
+            (Some(value), _) => format!("settings.{} = {}\n", quoted(&one.name), quoted(value)),
+            (None, Some(header)) => {
+                format!("headers.{} = {{}} # To create this header, add value_env or value_file.\n", quoted(header))
+            }
+            (None, None) => "# To create it with a secret that you know, add secret_env or secret_file.\n".to_owned(),
+        };
+    }
+    lines
+}

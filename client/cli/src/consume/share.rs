@@ -1,0 +1,220 @@
+//! `consume --share`: prints records as a worker of a share group, and accepts each once it is written out.
+
+use std::time::Duration;
+
+use highwater_client::admin::{Admin, Operation};
+use highwater_client::{Client, ErrorCode, Isolation, ShareConsumer, ShareRecord};
+use highwater_common::position::{OffsetRange, Position, reset_offsets};
+use highwater_common::subscription;
+use tokio::time::Instant;
+
+use super::membership::StopSignals;
+use super::{ConsumeArguments, Limits, Printer};
+use crate::failure::Failure;
+use crate::{acl, output};
+
+/// The setting that says where a group begins in a topic.
+const START_SETTING: &str = "share.auto.offset.reset";
+/// How long `--exit` waits for records while the lag is not known.
+const UNKNOWN_LAG_WAIT: Duration = Duration::from_secs(5);
+
+/// Prints records as a member of the share group.
+pub(super) async fn run(
+    group: &str,
+    client: &Client,
+    arguments: &ConsumeArguments,
+    deadline: Option<Instant>,
+) -> Result<(), Failure> {
+    let start = check_arguments(group, arguments)?;
+    let limits = Limits::new(arguments, deadline);
+    if limits.records == 0 {
+        return Ok(());
+    }
+    let (admin, topics) = (client.admin(), arguments.topics.all());
+    check_group(&admin, group).await?;
+    for topic in &topics {
+        admin.describe_topic(topic).await.map_err(|error| error.needing(Operation::Read))?;
+    }
+
+    let builder = topics.iter().fold(client.share_consumer(group), |builder, topic| builder.topic(topic));
+    let builder = arguments.connect.share_consumer(builder)?;
+    begin_new_topics(&admin, group, &topics, start).await?;
+    let signals = StopSignals::new()?;
+    let consumer = builder.build().await?;
+    let mut worker = Worker { consumer, printer: Printer::new(arguments), limits, signals };
+    let backlog = arguments.exit.then_some(Backlog { admin: &admin, group, topics: &topics });
+    let worked = worker.work(backlog).await;
+
+    // Records that could not be printed are given back.
+    let Worker { consumer, printer, limits, .. } = worker;
+    let closed = consumer.close().await;
+    worked?;
+    closed?;
+    if arguments.num.is_some() && arguments.idle.is_none() && limits.records > 0 && limits.is_time_over() {
+        return Err(limits.missing_records(&printer));
+    }
+    Ok(())
+}
+
+/// Rejects what only the group decides. Returns where to begin, if the arguments say that.
+fn check_arguments(group: &str, arguments: &ConsumeArguments) -> Result<Option<Position>, Failure> {
+    if arguments.isolation()? == Isolation::ReadCommitted {
+        return Err(Failure::Usage(format!(
+            "all members of a share group have the same isolation: run `highwater group alter {} --set share.isolation.level=read_committed`",
+            acl::quoted(group)
+        )));
+    }
+    match arguments.offset {
+        None => Ok(arguments.from_beginning.then_some(Position::Earliest)),
+        Some(OffsetRange { begin, end: None }) => Ok(Some(begin)),
+        Some(_) => {
+            Err(Failure::Usage("with --share, --offset cannot have an end: stop with --num or --exit".to_owned()))
+        }
+    }
+}
+
+async fn check_group(admin: &Admin, group: &str) -> Result<(), Failure> {
+    match admin.describe_subscription(group).await {
+        Ok(_) => return Err(Failure::Usage(format!("{group} is a push subscription: name another group"))),
+        Err(error) if subscription::is_absent(&error) => {}
+        Err(error) => return Err(error.needing(Operation::Read).into()),
+    }
+    match admin.describe_group(group).await {
+        Ok(found) if !found.is_share_group() => {
+            Err(Failure::Usage(format!("{group} is a consumer group: join it with --group, or name another group")))
+        }
+        Err(error) if error.code() != Some(ErrorCode::GroupIdNotFound) => Err(error.needing(Operation::Read).into()),
+        _ => Ok(()),
+    }
+}
+
+/// Sets where the group begins in the topics that it has not read yet: at `start`, or else as its own setting says, or else
+/// at the first record, as every other `consume` does.
+async fn begin_new_topics(
+    admin: &Admin,
+    group: &str,
+    topics: &[String],
+    start: Option<Position>,
+) -> Result<(), Failure> {
+    let new = new_topics(admin, group, topics).await?;
+    if new.is_empty() {
+        if start.is_some() {
+            eprintln!("highwater: {group} continues where it is: `highwater group reset` moves it");
+        }
+        return Ok(());
+    }
+    if start.is_none() && has_own_start(admin, group).await {
+        return Ok(());
+    }
+
+    let mut offsets = Vec::new();
+    for topic in &new {
+        offsets.extend(reset_offsets(admin, topic, None, start.unwrap_or(Position::Earliest)).await?);
+    }
+    match admin.alter_share_group_offsets(group, &offsets).await {
+        Err(error) if error.code() == Some(ErrorCode::NonEmptyGroup) => {}
+        result => return Ok(result?),
+    }
+    // Another worker may have started at the same time, and set them.
+    let new = new_topics(admin, group, topics).await?.join(", ");
+    if !new.is_empty() {
+        let text = format!("{group} has members, so only its setting {START_SETTING} says where it begins in {new}");
+        if start.is_some() {
+            return Err(Failure::error(format!("{text}: stop them, or leave out --offset")));
+        }
+        eprintln!("highwater: {text}");
+    }
+    Ok(())
+}
+
+async fn new_topics(admin: &Admin, group: &str, topics: &[String]) -> Result<Vec<String>, Failure> {
+    let offsets = match admin.share_group_offsets(group).await {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Vec::new(),
+        offsets => offsets?,
+    };
+    let has_begun = |topic: &String| offsets.iter().any(|one| one.topic == *topic && one.start.is_some());
+    Ok(topics.iter().filter(|topic| !has_begun(topic)).cloned().collect())
+}
+
+/// It has not, as far as a worker knows that may not see the settings. Beginning at the first record then skips nothing.
+async fn has_own_start(admin: &Admin, group: &str) -> bool {
+    let settings = admin.describe_group_configs(group).await.unwrap_or_default();
+    settings.iter().any(|entry| entry.name == START_SETTING && entry.source == "group")
+}
+
+/// With `--exit`, the records that the group has not finished.
+struct Backlog<'a> {
+    admin: &'a Admin,
+    group: &'a str,
+    topics: &'a [String],
+}
+
+impl Backlog<'_> {
+    async fn is_empty(&self, idle: Duration) -> Result<bool, Failure> {
+        let offsets = self.admin.share_group_offsets(self.group).await?;
+        let is_done = |lag: Option<i64>| lag.map_or(idle >= UNKNOWN_LAG_WAIT, |lag| lag == 0);
+        Ok(self.topics.iter().all(|topic| {
+            let lags: Vec<_> = offsets.iter().filter(|one| one.topic == *topic).map(|one| one.lag).collect();
+            if lags.is_empty() { is_done(None) } else { lags.into_iter().all(is_done) }
+        }))
+    }
+}
+
+struct Worker {
+    consumer: ShareConsumer,
+    printer: Printer,
+    limits: Limits,
+    signals: StopSignals,
+}
+
+impl Worker {
+    /// Prints until a limit is reached, the backlog is empty, or a signal arrives.
+    async fn work(&mut self, backlog: Option<Backlog<'_>>) -> Result<(), Failure> {
+        let mut idle_since = Instant::now();
+        while self.limits.records > 0 {
+            let (most, wait) = self.limits.next_poll();
+            let records = self.consumer.poll(most, wait).await?;
+            if !records.is_empty() {
+                self.print(&records)?;
+                for error in self.consumer.commit().await.into_values().filter_map(Result::err) {
+                    eprintln!("highwater: the group may get printed records again: {error}");
+                }
+                self.limits.records_arrived();
+                idle_since = Instant::now();
+            } else if let Some(backlog) = &backlog
+                && backlog.is_empty(idle_since.elapsed()).await?
+            {
+                break;
+            }
+
+            if self.signals.have_arrived() || self.limits.is_time_over() {
+                break;
+            }
+            if output::is_closed() {
+                return Err(Failure::OutputClosed);
+            }
+        }
+        Ok(())
+    }
+
+    /// Prints and accepts records, up to the first one that does not fit the format.
+    fn print(&mut self, records: &[ShareRecord]) -> Result<(), Failure> {
+        let (mut out, mut printed, mut result) = (Vec::new(), 0, Ok(()));
+        for delivery in records {
+            let length = out.len();
+            result = self.printer.print(delivery.record.clone(), &mut out);
+            if result.is_err() {
+                out.truncate(length);
+                break;
+            }
+            printed += 1;
+        }
+
+        output::write(&out)?;
+        for delivery in &records[..printed] {
+            self.consumer.accept(delivery);
+            self.limits.records -= 1;
+        }
+        result
+    }
+}

@@ -1,0 +1,74 @@
+//! `highwater dead-letter`: the records that a share group or a subscription has failed on.
+
+mod list;
+mod resend;
+
+use highwater_common::dead_letters::{DeadLetters, LetterError, LetterRange, Selection};
+use highwater_common::wording;
+
+use crate::connect::Connect;
+use crate::failure::Failure;
+
+/// Commands for dead letters.
+#[derive(clap::Subcommand, Clone, Debug)]
+pub enum DeadLetter {
+    /// List the dead letters of a share group or subscription, with the reason of each.
+    #[command(visible_alias = "ls")]
+    List(list::ListArguments),
+    /// Send the records of dead letters to their group again.
+    Resend(resend::ResendArguments),
+}
+
+/// Runs a command.
+pub(crate) async fn run(command: DeadLetter) -> Result<(), Failure> {
+    match command {
+        DeadLetter::List(arguments) => list::run(arguments).await,
+        DeadLetter::Resend(arguments) => resend::run(arguments).await,
+    }
+}
+
+/// Which letters a command is about.
+#[derive(clap::Args, Clone, Debug)]
+struct Letters {
+    #[command(flatten)]
+    connect: Connect,
+    /// Name of the share group or subscription.
+    group: String,
+    /// Take only these letters, as in 0:17 or 0:17-30, also if they were sent before (default: all that were not sent yet).
+    #[arg(value_name = "LETTER")]
+    chosen: Vec<LetterRange>,
+    /// Read the letters from this topic (default: the one in the settings of the group).
+    #[arg(short, long, value_name = "TOPIC")]
+    topic: Option<String>,
+}
+
+impl Letters {
+    async fn find(&self) -> Result<DeadLetters, Failure> {
+        Ok(DeadLetters::find(&self.connect.client().await?, &self.group, self.topic.as_deref()).await?)
+    }
+
+    fn selection(&self) -> Selection {
+        if self.chosen.is_empty() { Selection::Waiting } else { Selection::Chosen(self.chosen.clone()) }
+    }
+}
+
+fn report_skipped(letters: &DeadLetters, skipped: u64) {
+    if skipped > 0 {
+        let DeadLetters { topic, group, .. } = letters;
+        eprintln!(
+            "skipped {} of {topic}: no letters of {}",
+            wording::count(skipped, "record"),
+            crate::output::escaped(group)
+        );
+    }
+}
+
+impl From<LetterError> for Failure {
+    fn from(error: LetterError) -> Self {
+        match error {
+            LetterError::Client(error) => error.into(),
+            LetterError::NotFound(text) => Self::NotFound(text),
+            LetterError::TimedOut(text) => Self::TimedOut(text),
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! `dead-letter resend`: sends the records of letters to their group again, and says which cannot be sent.
+
+use std::collections::BTreeMap;
+
+use highwater_common::dead_letters::{LetterRange, Outcome, Resender};
+use highwater_common::wording;
+use serde_json::json;
+
+use super::Letters;
+use crate::failure::Failure;
+use crate::{acl, output};
+
+/// The most ranges of letters that the summary names for one reason, and the most reasons.
+const SHOWN: usize = 100;
+
+const EXAMPLES: &str = "\
+Examples:
+  highwater dead-letter resend billing                 send all letters that were not sent yet
+  highwater dead-letter resend billing 0:17 0:20-30    send these
+  highwater dead-letter resend billing 0:3 --copy      produce the letter's copy if the log no longer has the record";
+
+/// Arguments of `dead-letter resend`.
+#[derive(clap::Args, Clone, Debug)]
+#[command(after_help = EXAMPLES)]
+pub struct ResendArguments {
+    #[command(flatten)]
+    letters: Letters,
+    /// Produce the letter's copy where its record cannot be sent; every group of the topic gets that new record.
+    #[arg(long)]
+    copy: bool,
+    /// Print JSON, one object per letter.
+    #[arg(long)]
+    json: bool,
+}
+
+/// What became of all letters.
+#[derive(Default)]
+struct Summary {
+    resent: u64,
+    copied: u64,
+    unsent: u64,
+    /// The letters that were not sent, by outcome and reason.
+    reasons: BTreeMap<(&'static str, String), Vec<LetterRange>>,
+}
+
+/// Runs `dead-letter resend`.
+pub(super) async fn run(arguments: ResendArguments) -> Result<(), Failure> {
+    let letters = arguments.letters.find().await?;
+    let mut resender = letters.resend(&arguments.letters.selection(), arguments.copy).await?;
+    let mut summary = Summary::default();
+    let result = summary.collect(&mut resender, arguments.json).await;
+
+    summary.report(&arguments.letters);
+    super::report_skipped(&letters, resender.skipped());
+    match result {
+        // A reader that has gone must not look like a success.
+        Err(Failure::OutputClosed) => {
+            Err(Failure::error("the output was closed: run this again for the other letters"))
+        }
+        Ok(()) if summary.unsent > 0 => {
+            Err(Failure::error(format!("{} not sent", wording::count(summary.unsent, "letter"))))
+        }
+        Ok(()) if summary.resent + summary.copied == 0 && !arguments.letters.chosen.is_empty() => {
+            Err(Failure::NotFound(format!("none of these is a letter of {}", output::escaped(&letters.group))))
+        }
+        result => result,
+    }
+}
+
+impl Summary {
+    async fn collect(&mut self, resender: &mut Resender, is_json: bool) -> Result<(), Failure> {
+        while let Some(outcomes) = resender.next().await? {
+            for (letter, outcome) in &outcomes {
+                let Some(reason) = outcome.reason() else {
+                    *if *outcome == Outcome::Copied { &mut self.copied } else { &mut self.resent } += 1;
+                    continue;
+                };
+                self.unsent += 1;
+                let key = (outcome.name(), reason.to_owned());
+                if self.reasons.len() < SHOWN || self.reasons.contains_key(&key) {
+                    LetterRange::append(self.reasons.entry(key).or_default(), letter.id());
+                }
+            }
+            for (letter, outcome) in outcomes.iter().filter(|_| is_json) {
+                output::object(&json!({
+                    "letter": letter.id().to_string(), "topic": letter.topic, "partition": letter.partition,
+                    "offset": letter.offset, "result": outcome.name(), "reason": outcome.reason(),
+                }))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn report(&self, letters: &Letters) {
+        eprintln!("sent {} to {} again", wording::count(self.resent, "record"), output::escaped(&letters.group));
+        if self.copied > 0 {
+            eprintln!("produced the copies of {}, which every group gets", wording::count(self.copied, "letter"));
+        }
+
+        let topic = letters.topic.as_ref().map(|topic| format!(" --topic {}", acl::quoted(topic))).unwrap_or_default();
+        let command = format!("highwater dead-letter resend {}{topic}", acl::quoted(&letters.group));
+        for ((outcome, reason), ranges) in &self.reasons {
+            let ids = ranges.iter().take(SHOWN).map(ToString::to_string).collect::<Vec<_>>().join(" ");
+            let more =
+                if ranges.len() > SHOWN { " and more, which `highwater dead-letter list --all` shows" } else { "" };
+            eprintln!("not sent: {ids}{more}: {reason}");
+            match *outcome {
+                "needs_copy" => eprintln!("  to produce the copies, which every group gets: {command} {ids} --copy"),
+                "failed" => {
+                    eprintln!("  some may not be among the waiting letters any more; to try again: {command} {ids}")
+                }
+                _ => {}
+            }
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! A share group: its workers, its lag, and whether its dead letters can be written.
+
+use highwater_client::admin::{Admin, ConfigResource, GroupDescription, ShareGroupOffset};
+use highwater_client::{ErrorCode, Result};
+use highwater_common::dead_letters::{CONSENT_SETTING, GROUP_TOPIC_SETTING};
+use highwater_common::{subscription, wording};
+
+use super::finding::Finding;
+use crate::acl;
+
+const FIRST_START: &str =
+    "It starts where its setting share.auto.offset.reset says: by default at the end, so that it gets only new records";
+
+/// Checks a share group, and its offsets in a topic.
+pub(super) async fn examine(admin: &Admin, described: &GroupDescription, topic: Option<&str>) -> Result<Vec<Finding>> {
+    let group = &described.group;
+    let mut findings = match admin.describe_subscription(group).await {
+        Ok(found) => {
+            let text = format!("{group} is a push subscription, which is {}", subscription::state(&found).name());
+            vec![match subscription::advice(&found) {
+                Some(advice) => Finding::problem("members", text).advice(advice),
+                None => {
+                    Finding::ok("members", text).advice("No client can join it: see `highwater subscription describe`")
+                }
+            }]
+        }
+        Err(error) if subscription::is_absent(&error) => {
+            std::iter::once(members(described, topic)).chain(letters(admin, group).await).collect()
+        }
+        Err(error) => return Err(error),
+    };
+    if let Some(topic) = topic {
+        findings.push(offsets(group, topic, &admin.share_group_offsets(group).await?));
+    }
+    Ok(findings)
+}
+
+fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
+    let GroupDescription { group, members, .. } = described;
+    let text = format!("{group} is a share group with {}", wording::count(members.len(), "member"));
+    let mut assigned = members.iter().flat_map(|member| &member.partitions).filter(|(_, list)| !list.is_empty());
+    match topic {
+        _ if members.is_empty() => Finding::warning("members", text)
+            .advice("Workers that use HTTP are no members. Otherwise no worker runs: start one, and look into its log"),
+        Some(topic) if assigned.all(|(name, _)| name != topic) => {
+            Finding::warning("members", format!("{text}, and none of them reads {topic}"))
+                .advice("Check the topics that the workers subscribe to")
+        }
+        _ => Finding::ok("members", text),
+    }
+}
+
+fn offsets(group: &str, topic: &str, offsets: &[ShareGroupOffset]) -> Finding {
+    let begun: Vec<_> = offsets.iter().filter(|one| one.topic == topic && one.start.is_some()).collect();
+    let reset = format!("`highwater group reset {} --topic {} --to start`", acl::quoted(group), acl::quoted(topic));
+    match begun.iter().map(|one| one.lag).sum::<Option<i64>>() {
+        _ if begun.is_empty() => {
+            Finding::warning("offsets", format!("{group} has not begun to read {topic}")).advice(FIRST_START)
+        }
+        None => Finding::skipped("offsets", format!("the lag of {group} in {topic} is unknown")),
+        Some(0) => {
+            Finding::ok("offsets", format!("{group} has no due record left in {topic}; to get all again, run {reset}"))
+        }
+        Some(lag) => {
+            Finding::ok("offsets", format!("{group} has {} to finish in {topic}", wording::count(lag, "record")))
+        }
+    }
+}
+
+/// Returns nothing if this client may not see the settings.
+async fn letters(admin: &Admin, group: &str) -> Option<Finding> {
+    let settings = admin.describe_group_configs(group).await.ok()?;
+    let topic = settings.into_iter().find(|entry| entry.name == GROUP_TOPIC_SETTING)?.value.unwrap_or_default();
+    let command =
+        |topic: &str| format!("`highwater group alter {} --dead-letter {}`", acl::quoted(group), acl::quoted(topic));
+    if topic.is_empty() {
+        let text = format!("{group} drops records that are rejected or have no attempts left");
+        return Some(Finding::ok("letters", text).advice(format!("To keep them, run {}", command("dlq.NAME"))));
+    }
+
+    let resource = ConfigResource::Topic(topic.clone());
+    let wrong = match admin.describe_configs(&resource, Some(&[CONSENT_SETTING.to_owned()]), false).await {
+        Ok(entries) if entries.iter().any(|entry| entry.value.as_deref() == Some("true")) => {
+            return Some(Finding::ok("letters", format!("{topic} takes the dead letters of {group}")));
+        }
+        Ok(_) => format!("lacks {CONSENT_SETTING}=true"),
+        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => "does not exist".to_owned(),
+        Err(_) => return None,
+    };
+    let text = format!("{topic}, the topic for the dead letters of {group}, {wrong}");
+    Some(Finding::warning("letters", text).advice(format!("Run {}", command(&topic))))
+}

@@ -1,0 +1,141 @@
+//! `subscription describe`: shows the settings of a subscription, and how far each partition is.
+
+use std::collections::BTreeMap;
+
+use highwater_client::ErrorCode;
+use highwater_client::admin::{Admin, PartitionDelivery, ShareGroupOffset, Subscription, SubscriptionSetting};
+use highwater_common::subscription::{advice, state};
+use highwater_common::wording;
+use serde_json::{Value, json};
+
+use super::oldest;
+use crate::connect::Connect;
+use crate::failure::Failure;
+use crate::output;
+
+/// Arguments of `subscription describe`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct DescribeArguments {
+    #[command(flatten)]
+    pub(crate) connect: Connect,
+    /// Name of the subscription.
+    pub(crate) name: String,
+    /// Show the settings that have their default, too.
+    #[arg(short, long)]
+    all: bool,
+    /// Print a JSON object, with all settings.
+    #[arg(long)]
+    json: bool,
+}
+
+/// What is known of one partition.
+#[derive(Default)]
+struct Row<'a> {
+    delivery: Option<&'a PartitionDelivery>,
+    lag: Option<i64>,
+    /// The first offset that is not finished.
+    start: Option<i64>,
+    /// The timestamp of the oldest unfinished record.
+    oldest_ms: Option<i64>,
+}
+
+type Rows<'a> = BTreeMap<(&'a str, i32), Row<'a>>;
+
+/// Runs `subscription describe`.
+pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
+    let client = arguments.connect.client().await?;
+    let subscription = client.admin().describe_subscription(&arguments.name).await?;
+    warn_of_silent_nodes(&subscription);
+    let (mut offsets, topics) = (offsets(&client.admin(), &arguments.name).await, subscription.topics());
+    offsets.retain(|one| topics.contains(&one.topic.as_str()));
+    let oldest = oldest::timestamps(&client, &offsets).await;
+
+    let mut rows = Rows::new();
+    for one in &offsets {
+        let oldest_ms = oldest.get(&(one.topic.clone(), one.partition)).copied();
+        rows.insert((&one.topic, one.partition), Row { delivery: None, lag: one.lag, start: one.start, oldest_ms });
+    }
+    for delivery in &subscription.partitions {
+        rows.entry((&delivery.topic, delivery.partition)).or_default().delivery = Some(delivery);
+    }
+    if arguments.json {
+        output::object(&object(&subscription, &rows))
+    } else {
+        print(&subscription, &rows, arguments.all)
+    }
+}
+
+pub(super) fn warn_of_silent_nodes(subscription: &Subscription) {
+    for (node, error) in &subscription.unanswered {
+        eprintln!("highwater: the state of the partitions on node {node} is unknown: {error}");
+    }
+}
+
+/// Returns the offsets of a subscription. If they cannot be read, standard error says why: the rest is still worth showing.
+pub(super) async fn offsets(admin: &Admin, name: &str) -> Vec<ShareGroupOffset> {
+    admin.share_group_offsets(name).await.unwrap_or_else(|error| {
+        // The group is created with its first queue.
+        if error.code() != Some(ErrorCode::GroupIdNotFound) {
+            eprintln!("highwater: the lag is unknown: {error}");
+        }
+        Vec::new()
+    })
+}
+
+fn total_lag(rows: &Rows<'_>) -> Option<i64> {
+    rows.values().filter_map(|row| row.lag).reduce(i64::saturating_add)
+}
+
+fn object(subscription: &Subscription, rows: &Rows<'_>) -> Value {
+    let partition = |((topic, partition), row): (&(&str, i32), &Row<'_>)| {
+        let delivery = row.delivery;
+        json!({
+            "topic": topic, "partition": partition, "offset": row.start, "lag": row.lag, "oldest_timestamp": row.oldest_ms,
+            "node": delivery.map(|one| one.node), "state": delivery.map(|one| one.state.name()),
+            "in_flight": delivery.map(|one| one.in_flight), "last_error": delivery.and_then(|one| one.last_error.as_ref()),
+            "last_error_timestamp": delivery.and_then(|one| one.last_error_ms),
+        })
+    };
+    let setting = |one: &SubscriptionSetting| json!({ "name": one.name, "value": one.value, "is_default": one.is_default, "is_sensitive": one.is_secret });
+    json!({
+        "subscription": subscription.name, "state": state(subscription).name(), "owner": subscription.owner,
+        "topics": subscription.topics(), "url": subscription.setting("url"), "lag": total_lag(rows),
+        "partitions": rows.iter().map(partition).collect::<Vec<_>>(),
+        "configs": subscription.settings.iter().map(setting).collect::<Vec<_>>(),
+    })
+}
+
+fn print(subscription: &Subscription, rows: &Rows<'_>, shows_defaults: bool) -> Result<(), Failure> {
+    let Subscription { name, owner, .. } = subscription;
+    let lag = total_lag(rows).map(|lag| format!(", {} behind", wording::count(lag, "record"))).unwrap_or_default();
+    output::line(&output::escaped(&format!(
+        "{name}: {}{lag}, with the rights of {owner}",
+        state(subscription).name()
+    )))?;
+
+    let partition = |((topic, partition), row): (&(&str, i32), &Row<'_>)| {
+        let error = row.delivery.and_then(|one| Some((one.last_error.as_ref()?, one.last_error_ms?)));
+        vec![
+            (*topic).to_owned(),
+            partition.to_string(),
+            row.delivery.map_or("-", |one| one.state.name()).to_owned(),
+            output::or_dash(row.lag),
+            output::or_dash(row.start),
+            row.oldest_ms.map_or_else(|| "-".to_owned(), output::time),
+            error.map_or_else(|| "-".to_owned(), |(error, time)| format!("{} {error}", output::time(time))),
+        ]
+    };
+    let names = ["TOPIC", "PARTITION", "STATE", "LAG", "OFFSET", "OLDEST", "LAST-ERROR"];
+    output::table(&names, &rows.iter().map(partition).collect::<Vec<_>>())?;
+
+    let setting = |one: &SubscriptionSetting| {
+        let missing = if one.is_secret { "(secret)" } else { "-" };
+        vec![one.name.clone(), one.value.as_deref().unwrap_or(missing).to_owned()]
+    };
+    let shown = subscription.settings.iter().filter(|one| shows_defaults || !one.is_default);
+    output::table(&["SETTING", "VALUE"], &shown.map(setting).collect::<Vec<_>>())?;
+    if let Some(advice) = advice(subscription) {
+        eprintln!("{advice}");
+    }
+    Ok(())
+}

@@ -1,0 +1,72 @@
+//! `subscription replay`: moves a subscription to another position in all its partitions.
+
+use highwater_common::position::Position;
+use highwater_common::subscription::{ReplayError, replay, replay_offsets, replay_position};
+use serde_json::json;
+use tokio::signal::unix::{SignalKind, signal};
+
+use crate::connect::Connect;
+use crate::failure::Failure;
+use crate::{acl, confirm, now_ms, output};
+
+/// Arguments of `subscription replay`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct ReplayArguments {
+    #[command(flatten)]
+    pub(crate) connect: Connect,
+    /// Name of the subscription.
+    pub(crate) name: String,
+    /// Continue from here: a time ago such as 2h, a time such as 2026-11-24T12:00:00Z, start, end, or -N from the end.
+    #[arg(long, value_name = "POSITION", allow_hyphen_values = true, value_parser = position)]
+    from: Position,
+    /// Show the new offsets without setting them.
+    #[arg(long)]
+    dry_run: bool,
+    /// Skip the confirmation prompt.
+    #[arg(short, long)]
+    yes: bool,
+    /// Print JSON, one object per partition.
+    #[arg(long)]
+    json: bool,
+}
+
+fn position(text: &str) -> Result<Position, String> {
+    replay_position(text, now_ms())
+}
+
+/// Runs `subscription replay`.
+pub(super) async fn run(arguments: ReplayArguments) -> Result<(), Failure> {
+    let (admin, name) = (arguments.connect.client().await?.admin(), &arguments.name);
+    let subscription = admin.describe_subscription(name).await?;
+    let before = super::describe::offsets(&admin, name).await;
+    let after = replay_offsets(&admin, &subscription, arguments.from).await?;
+    let mut rows = Vec::new();
+    for one in &after {
+        let old = before.iter().find(|old| (&old.topic, old.partition) == (&one.topic, one.partition));
+        let old = old.and_then(|old| old.start);
+        if arguments.json {
+            output::object(&json!({
+                "subscription": name, "topic": one.topic, "partition": one.partition, "offset": old, "new_offset": one.offset,
+            }))?;
+        }
+        rows.push(vec![one.topic.clone(), one.partition.to_string(), output::or_dash(old), one.offset.to_string()]);
+    }
+    if !arguments.json {
+        output::table(&["TOPIC", "PARTITION", "OFFSET", "NEW"], &rows)?;
+    }
+    if arguments.dry_run {
+        return Ok(());
+    }
+
+    confirm::destruction(&format!("let subscription {name} continue at these offsets"), arguments.yes)?;
+    // Ctrl-C between the pause and the resumption would leave it paused.
+    let _ignored = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    let resume = format!("`highwater subscription resume {}`", acl::quoted(name));
+    match replay(&admin, name, &after).await {
+        Ok(()) if subscription.is_paused => eprintln!("set the offsets; the subscription stays paused until {resume}"),
+        Ok(()) => eprintln!("subscription {} continues at these offsets", output::escaped(name)),
+        Err(ReplayError::Failed(error)) => return Err(error.into()),
+        Err(paused) => return Err(Failure::error(format!("{paused}; run {resume}"))),
+    }
+    Ok(())
+}
