@@ -1,5 +1,7 @@
 //! The numbers and names that nodes and clients share about queues: outcomes, and the headers of records.
 
+use crate::records::record::Header;
+
 /// What a worker says about a record. The numbers up to [`Self::Renew`] are Kafka's acknowledgement types.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AcknowledgeType {
@@ -53,4 +55,14 @@ pub mod letter {
     pub const MESSAGE: &str = "__dlq.errors.message";
     /// `true` if the letter has the record's key, value and headers. Kafka does not write it.
     pub const IS_COPY: &str = "__dlq.errors.copy";
+}
+
+/// Returns the time at which a record is due, if it has one. The error is the value of a header that is no such time.
+pub fn deliver_at(headers: &[Header]) -> Result<Option<i64>, String> {
+    let Some(header) = headers.iter().rfind(|header| header.key.eq_ignore_ascii_case(DELIVER_AT.as_bytes())) else {
+        return Ok(None);
+    };
+    let value = header.value.as_deref().unwrap_or_default();
+    let time = std::str::from_utf8(value).ok().and_then(|text| text.trim().parse().ok()).filter(|time| *time >= 0);
+    time.map(Some).ok_or_else(|| String::from_utf8_lossy(value.get(..40).unwrap_or(value)).into_owned())
 }

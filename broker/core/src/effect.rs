@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::queue::{QueueId, StoreRequest};
+use crate::queue::{DropReason, Origin, QueueId, StoreRequest};
 use crate::txn::{Verify, WriteMarkers};
 
 /// An effect.
@@ -20,4 +20,8 @@ pub enum Effect {
     /// Tells the leaders of partitions that these queues were reset or deleted. It is sent once: a leader that misses it
     /// learns from its next save (queue rule 6).
     QueuesReplaced(Vec<QueueId>),
+    /// Has the dead letters of a queue written. The origin is that of its group.
+    WriteLetters(Arc<QueueId>, Origin),
+    /// Counts records that have left a queue without being done, and without a dead letter.
+    CountDropped(Arc<QueueId>, DropReason, u64),
 }

@@ -29,5 +29,10 @@ highwater_protocol::plantable! {
     TransactionsBeforeUpgrade: "transactions are allowed before every node supports them",
     OldConnectionCounts: "a request of the older protocol counts although its client has opened a newer connection",
     HangingNotCheckedAgain: "a transaction is aborted as hanging although it began after the coordinators were asked",
+    SettledBeforeSave: "an acknowledgement is confirmed before the coordinator has stored it",
+    LateSaveConfirmsAll: "the answer to an earlier save of a queue confirms later changes, too",
+    QueueBeginsUnsaved: "a queue hands out records before the coordinator has stored where it begins",
+    QueueIgnoresLostRecords: "a queue takes the records that replaced lost ones for finished",
+    QueueDeliversEarly: "a queue hands out a delayed record before its time",
     OpenProducerExpires: "a partition forgets an idle producer with an open transaction",
 }

@@ -165,3 +165,8 @@ const _: () =
 const _: () = assert!(HEARTBEAT_TICKS * 3 <= ELECTION_TICKS, "one or two lost heartbeats must not start an election");
 
 const _: () = assert!(3 * SLOWEST_HEARTBEAT_MS < FENCE_MS, "a late heartbeat must not get a broker fenced");
+
+/// Bytes of loads and saves of queues from which on a request to their coordinator takes no more.
+pub const QUEUE_SAVE_BYTES: usize = 128 << 10;
+/// Combinations of group, topic and reason for which a node counts dropped records.
+pub const DROPPED_COUNTS: usize = 10_000;

@@ -1,6 +1,7 @@
 //! The data machine: the state of one partition of a user topic.
 //!
 //! Its state is the next offset, the log start, the last batches of every idempotent producer, and the open transactions.
+//! The leader also runs the [queues](crate::queue) of the partition, as soft state.
 
 mod admit;
 mod command;
@@ -22,6 +23,7 @@ pub use self::producers::Producer;
 use self::producers::Producers;
 use crate::config::topic::FlushMode;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use crate::queue::{QueueReply, QueueRequest, Queues};
 use crate::txn::partition::Transactions;
 use crate::txn::verification::Verifications;
 use crate::txn::{OpenTransaction, ProducerIdAndEpoch, VerificationId, WriteMarker};
@@ -107,6 +109,8 @@ pub enum Request {
     DescribeProducers,
     /// Adopt the topic's new settings.
     UpdateConfig,
+    /// Use a group's queue of this partition.
+    Queue(QueueRequest),
 }
 
 /// The answer to a request.
@@ -140,6 +144,8 @@ pub enum Reply {
     Noted,
     /// The transaction has ended here.
     MarkerWritten,
+    /// The answer of a queue.
+    Queue(QueueReply),
 }
 
 /// The machine.
@@ -151,6 +157,7 @@ pub struct DataMachine {
     transactions: Transactions,
     flush_mode: FlushMode,
     verifications: Verifications<ProducedBatch>,
+    queues: Queues,
     next_expiry: Option<Monotonic>,
     /// When a batch was last rejected temporarily, by this leader or, as of its election, by the previous one.
     rejected_at: Option<Monotonic>,
@@ -202,11 +209,15 @@ impl Machine for DataMachine {
                 let wait = if out.append.is_some() { Wait::NewEntry } else { Wait::LastFolded };
                 out.replies.push((token, Until::Committed(wait), Reply::ConfigUpdated));
             }
+            Request::Queue(request) => self.queues.decide(at, self.view(), request, token, out),
         }
+        self.wake_queues(at, out);
     }
 
     fn expire(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
+        self.queues.expire(at, self.view(), out);
         self.append_verified(at, out);
+        self.wake_queues(at, out);
         if out.append.is_some() || self.next_expiry.is_none_or(|due| due > at.now) {
             return;
         }
@@ -237,12 +248,13 @@ impl Machine for DataMachine {
     fn deposed(&mut self) {
         self.producers.clear_activity();
         self.verifications.clear();
+        self.queues = Queues::default();
         self.next_expiry = None;
     }
 
     fn deadline(&self) -> Option<Monotonic> {
         let expiry = if self.producers.is_empty() { None } else { self.next_expiry };
-        expiry.into_iter().chain(self.verifications.deadline()).min()
+        expiry.into_iter().chain(self.verifications.deadline()).chain(self.queues.deadline()).min()
     }
 
     fn fold(&mut self, at: EntryId, entry: Entry<'_>) -> Option<View> {
@@ -300,6 +312,7 @@ impl Machine for DataMachine {
             flush_mode: command::flush_mode(snapshot.flush_mode),
             transactions: Transactions::load(snapshot.transactions),
             verifications: Verifications::default(),
+            queues: Queues::default(),
             next_expiry: None,
             rejected_at: None,
         })
@@ -307,6 +320,13 @@ impl Machine for DataMachine {
 }
 
 impl DataMachine {
+    /// Wakes those who wait at a queue, if the decision appends a batch.
+    fn wake_queues(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
+        if !self.queues.is_empty() && matches!(out.append, Some(Append::Batch(_))) {
+            self.queues.wake_for_batch(at, self.view(), out);
+        }
+    }
+
     /// Schedules an early check for idle producers if there are many.
     fn expire_soon_if_crowded(&mut self, now: Monotonic) {
         if self.producers.is_crowded() {

@@ -5,9 +5,28 @@
 //!
 //! Invariant: a record below a queue's end is finished, unless the queue lists it.
 
+mod delayed;
+mod leader;
+mod lock;
+mod messages;
+mod read;
+mod request;
+mod running;
 mod settings;
+mod settle;
+mod state;
 mod stored;
+mod window;
 
+pub use self::delayed::MAX_DELAYED;
+pub use self::leader::MAX_QUEUES;
+pub(crate) use self::leader::Queues;
+pub use self::read::{Batches, MAX_HEADERS, Read, Run};
+pub use self::request::{
+    Action, Claim, DeadRecord, DropReason, Holder, Letters, Limits, LockId, LockTime, Locked, LockedRange, LogState, Mode,
+    QueueError, QueueReply, QueueRequest, Settlement, Verdict, Wanted,
+};
+pub use self::state::MAX_REASON_BYTES;
 pub use self::settings::{LetterSettings, QueueSettings, Start};
 pub use self::stored::{
     DelayedRecord, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation, StoreRequest,

@@ -138,10 +138,10 @@ impl Node {
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> impl Future<Output = Bytes> + Send + use<> {
-        let request = RequestEnvelope::decode(request).ok().and_then(|request| request.request);
+        let mut request = RequestEnvelope::decode(request).ok().and_then(|request| request.request);
         let (mut controlled, mut response) = (None, None);
         let mut pending: Option<PendingResponse> = None;
-        match &request {
+        match &mut request {
             Some(PeerRequest::Controller(request)) => {
                 controlled = Some(self.decide_for_peer(request, sender, clock, outbox))
             }
@@ -154,6 +154,8 @@ impl Node {
             Some(PeerRequest::Verify(request)) => pending = Some(self.verify(request, clock, outbox)),
             Some(PeerRequest::WriteMarkers(request)) => pending = Some(self.write_markers(request, clock, outbox)),
             Some(PeerRequest::Known(request)) => pending = Some(self.known_transactions(request, clock, outbox)),
+            Some(PeerRequest::StoreQueues(messages)) => pending = Some(self.store_queues(std::mem::take(messages), clock, outbox)),
+            Some(PeerRequest::QueuesReplaced(messages)) => self.queues_replaced(messages, clock, outbox),
             None => {}
         }
         let controller = Arc::clone(self.controller());

@@ -13,6 +13,7 @@ use highwater_core::controller::image::{Image, Topic};
 use highwater_core::data;
 use highwater_core::effect::Effect;
 use highwater_core::group::{self, partition_of};
+use highwater_core::queue::StoreRequest;
 use highwater_core::txn::{self, ListedPartition, TRANSACTIONS_TOPIC, TxnMachine, Verify, WriteMarkers};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
@@ -51,22 +52,31 @@ impl Node {
     pub fn take_requests(&self, clock: Clock, outbox: &mut dyn Outbox) -> Vec<OutgoingRequest> {
         let mut pending_effects = self.context.pending_effects.take();
         while !pending_effects.is_empty() {
+            let mut to_store = Vec::new();
             for effect in pending_effects {
-                self.deliver_effect(effect, clock, outbox);
+                self.deliver_effect(effect, &mut to_store, clock, outbox);
+            }
+            if !to_store.is_empty() {
+                self.send_to_coordinators(to_store, outbox);
             }
             pending_effects = self.context.pending_effects.take();
         }
         self.context.requests.take()
     }
 
-    fn deliver_effect(&self, effect: PendingEffect, clock: Clock, outbox: &mut dyn Outbox) {
+    /// Delivers an effect or an answer. Loads and saves of queues join `to_store`, to be sent together.
+    fn deliver_effect(&self, effect: PendingEffect, to_store: &mut Vec<StoreRequest>, clock: Clock, outbox: &mut dyn Outbox) {
         match effect {
             PendingEffect::Effect(from, Effect::Verify(verify)) => self.ask_coordinator(from, &verify, outbox),
             PendingEffect::Effect(from, Effect::WriteMarkers(markers)) => self.send_markers(from, markers, outbox),
             PendingEffect::Effect(_, Effect::LogAbort(id, reason)) => {
                 tracing::info!(transactional_id = &*id, reason, "aborted a transaction")
             }
-            PendingEffect::Effect(_, Effect::StoreQueue(_) | Effect::QueuesReplaced(_)) => {}
+            PendingEffect::Effect(_, Effect::StoreQueue(request)) => to_store.push(request),
+            PendingEffect::Effect(_, Effect::QueuesReplaced(ids)) => self.announce_replaced(ids, outbox),
+            PendingEffect::Effect(_, Effect::WriteLetters(id, origin)) => self.note_letters(id, origin, outbox),
+            PendingEffect::Effect(_, Effect::CountDropped(id, reason, records)) => self.count_dropped(&id, reason, records),
+            PendingEffect::QueueStored(id, fence, answer) => self.queue_stored(id, fence, answer, clock, outbox),
             // If these replicas no longer lead, their successors ask again.
             PendingEffect::Verified(to, producer, verification, answer) => {
                 if let Some(replica) = self.data(to.0, to.1) {

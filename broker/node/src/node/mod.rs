@@ -18,6 +18,7 @@ pub(crate) mod peer_input;
 pub(crate) mod peer_list;
 pub(crate) mod periodic;
 pub(crate) mod producer_ids;
+pub(crate) mod queues;
 pub(crate) mod quorum;
 pub(crate) mod recover_cluster;
 pub(crate) mod retention;
@@ -62,6 +63,7 @@ use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::peer_list::PeerList;
 use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
+use crate::node::queues::NodeQueues;
 use crate::node::recover_cluster::finish_rejoin;
 use crate::peer::queue::PeerQueue;
 use crate::replica::Replica;
@@ -95,6 +97,7 @@ pub struct Node {
     pub(crate) hanging: Mutex<HangingCheck>,
     pub(crate) deleted_topics: DeletedTopics,
     pub(crate) progress_saves: ProgressSaves,
+    pub(crate) queues: NodeQueues,
 }
 
 impl Node {
@@ -146,6 +149,7 @@ impl Node {
             hanging: Mutex::default(),
             deleted_topics: DeletedTopics::default(),
             progress_saves: ProgressSaves::default(),
+            queues: NodeQueues::default(),
         });
         node.start_controller(clock, outbox)?;
         node.update_peers(clock.now, outbox);

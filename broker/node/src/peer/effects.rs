@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use highwater_core::effect::Effect;
+use highwater_core::queue::{Fence, QueueId, StoreAnswer};
 use highwater_core::txn::{ProducerIdAndEpoch, VerificationId};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
@@ -20,6 +21,8 @@ pub(crate) enum PendingEffect {
     Verified(PartitionId, ProducerIdAndEpoch, VerificationId, Result<DecisionNumber, ErrorCode>),
     /// Partitions that have ended a transaction, for this partition of the coordinator's topic.
     MarkersWritten(PartitionId, Arc<str>, DecisionNumber, Vec<PartitionId>),
+    /// A coordinator's answer to the load or save of a queue that has this fence.
+    QueueStored(QueueId, Fence, StoreAnswer),
 }
 
 /// All pending effects of a node.

@@ -7,6 +7,7 @@ use highwater_storage::log::Snapshot;
 use highwater_storage::transfer::{Manifest, TransferFile};
 use prost::{Message, Oneof};
 
+pub use super::queues::{QueueMessage, QueueMessages, StoreAnswers};
 pub use super::transactions::{
     KnownRequest, KnownResponse, VerifyRequest, VerifyResponse, WriteMarkersRequest, WriteMarkersResponse,
 };
@@ -15,7 +16,7 @@ pub use super::transactions::{
 #[derive(Clone, PartialEq, Message)]
 pub struct RequestEnvelope {
     /// The request.
-    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10")]
+    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12")]
     pub request: Option<PeerRequest>,
 }
 
@@ -52,6 +53,12 @@ pub enum PeerRequest {
     /// What is on your disk? With `true`, list all replicas, and not only those of moving partitions.
     #[prost(bool, tag = "10")]
     Usage(bool),
+    /// Load or save these queues, whose groups have the same coordinator.
+    #[prost(message, tag = "11")]
+    StoreQueues(QueueMessages),
+    /// These queues were reset or deleted. There is no response.
+    #[prost(message, tag = "12")]
+    QueuesReplaced(QueueMessages),
 }
 
 /// Asks for a piece of a segment transfer.
@@ -92,7 +99,7 @@ pub struct Piece {
 #[derive(Clone, PartialEq, Message)]
 pub struct ResponseEnvelope {
     /// The response; `None` if the receiver does not know the request or cannot answer it.
-    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10")]
+    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11")]
     pub response: Option<PeerResponse>,
 }
 
@@ -129,6 +136,9 @@ pub enum PeerResponse {
     /// What is on its disk.
     #[prost(message, tag = "10")]
     Usage(NodeUsage),
+    /// The coordinator's answers.
+    #[prost(message, tag = "11")]
+    QueuesStored(StoreAnswers),
 }
 
 /// A node's release, and what is on its disk.

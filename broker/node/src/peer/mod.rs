@@ -5,6 +5,7 @@ pub(crate) mod effects;
 pub mod frame;
 pub mod messages;
 pub(crate) mod queue;
+pub(crate) mod queues;
 pub(crate) mod requests;
 pub(crate) mod throttle;
 pub(crate) mod transactions;

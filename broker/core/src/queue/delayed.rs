@@ -1,0 +1,78 @@
+//! The records of a queue that wait for their time. They are outside the window, so that they hold back no others.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeBounds;
+
+use super::stored::DelayedRecord;
+
+/// With this many delayed records, a queue reads no new ones.
+pub const MAX_DELAYED: usize = 100_000;
+
+/// Delayed records, and which of them the coordinator does not know as they are.
+#[derive(Default)]
+pub(super) struct Delayed {
+    by_offset: BTreeMap<i64, DelayedRecord>,
+    /// Times and offsets.
+    by_time: BTreeSet<(i64, i64)>,
+    /// The offsets that were added or removed since the last confirmed save, with the number of that change.
+    unsaved: BTreeMap<i64, u64>,
+}
+
+impl Delayed {
+    pub(super) fn load(records: Vec<DelayedRecord>) -> Self {
+        Self {
+            by_time: records.iter().map(|record| (record.not_before, record.offset)).collect(),
+            by_offset: records.into_iter().map(|record| (record.offset, record)).collect(),
+            unsaved: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the records that a save must add, and the offsets that it must remove (queue rule 2).
+    pub(super) fn save(&self) -> (Vec<DelayedRecord>, Vec<i64>) {
+        let added = self.unsaved.keys().filter_map(|offset| self.by_offset.get(offset)).copied();
+        let removed = self.unsaved.keys().filter(|offset| !self.by_offset.contains_key(offset)).copied();
+        (added.collect(), removed.collect())
+    }
+
+    /// Notes that the coordinator has all changes up to this one.
+    pub(super) fn confirm(&mut self, change: u64) {
+        self.unsaved.retain(|_, own| *own > change);
+    }
+
+    pub(super) fn unsaved(&self) -> usize {
+        self.unsaved.len()
+    }
+
+    /// Returns how many more records may be delayed.
+    pub(super) fn room(&self) -> usize {
+        MAX_DELAYED.saturating_sub(self.by_offset.len())
+    }
+
+    pub(super) fn has(&self, offset: i64) -> bool {
+        self.by_offset.contains_key(&offset)
+    }
+
+    /// Returns the time and the offset of the record that is due first.
+    pub(super) fn next(&self) -> Option<(i64, i64)> {
+        self.by_time.first().copied()
+    }
+
+    /// Returns the first offsets within a range.
+    pub(super) fn within(&self, offsets: impl RangeBounds<i64>, most: usize) -> Vec<i64> {
+        self.by_offset.range(offsets).map(|(offset, _)| *offset).take(most).collect()
+    }
+
+    pub(super) fn insert(&mut self, record: DelayedRecord, change: u64) {
+        self.remove(record.offset, change);
+        self.by_offset.insert(record.offset, record);
+        self.by_time.insert((record.not_before, record.offset));
+        self.unsaved.insert(record.offset, change);
+    }
+
+    pub(super) fn remove(&mut self, offset: i64, change: u64) -> Option<DelayedRecord> {
+        let record = self.by_offset.remove(&offset)?;
+        self.by_time.remove(&(record.not_before, offset));
+        self.unsaved.insert(offset, change);
+        Some(record)
+    }
+}

@@ -1,0 +1,137 @@
+//! All queues that the leader of one partition runs.
+
+use std::collections::BTreeMap;
+
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::{Monotonic, Offset};
+
+use super::request::{Action, QueueError, QueueReply, QueueRequest};
+use super::running::{RunningQueue, Step};
+use super::stored::Origin;
+use crate::controller::image::Image;
+use crate::data::Reply;
+use crate::group::time::Deadlines;
+use crate::machine::{LeaderContext, Outcome, Token, Wait};
+use crate::view::View;
+
+/// Most queues of one partition in the leader's memory. Each produce looks at all of them.
+pub const MAX_QUEUES: usize = 10_000;
+
+/// Soft state of the data machine.
+#[derive(Default)]
+pub(crate) struct Queues {
+    by_group: BTreeMap<String, RunningQueue>,
+    deadlines: Deadlines,
+    /// Numbers the messages to coordinators (queue rule 1).
+    sequence: u64,
+}
+
+impl Queues {
+    /// Decides a request. `view` is as of the last folded entry.
+    pub(crate) fn decide(
+        &mut self,
+        at: &LeaderContext<'_>,
+        view: View,
+        request: QueueRequest,
+        token: Token,
+        out: &mut Outcome<Reply>,
+    ) {
+        let QueueRequest { id, origin, cluster, action } = request;
+        let mut step = Step { at, view, sequence: &mut self.sequence, out };
+        let group = id.group.as_str();
+
+        let loads = matches!(action, Action::Peek(..) | Action::Wait { .. } | Action::SettleEach(_));
+        if loads || matches!(action, Action::Lock(..) | Action::Settle(..)) {
+            if let Err(error) = check_caller(&cluster.image, group, origin) {
+                return step.reply(token, QueueReply::Failed(error));
+            }
+            // The name has passed from a subscription to a group of workers, or the other way.
+            let is_other = |queue: &&mut RunningQueue| queue.is_of_subscription() != (origin == Origin::Subscription);
+            if let Some(queue) = self.by_group.get_mut(group).filter(is_other) {
+                queue.end(&QueueError::new(ErrorCode::InvalidRecordState, "the group was deleted"), &QueueReply::Done, &mut step);
+                self.by_group.remove(group);
+            }
+        }
+        if loads && !self.by_group.contains_key(group) && self.by_group.len() < MAX_QUEUES {
+            self.by_group.insert(group.to_owned(), RunningQueue::new(id.clone(), origin, at.now));
+        }
+
+        let Some(queue) = self.by_group.get_mut(group) else {
+            return step.reply(token, without_queue(group, &action, loads));
+        };
+        if origin == Origin::Http && loads {
+            queue.loader = origin;
+        }
+        queue.decide(origin, &cluster, action, token, &mut step);
+        let due = queue.follow_up(&mut step);
+        self.schedule(group, due);
+    }
+
+    /// Wakes a waiter of each queue once the new entry is committed. `view` is as of the entry before it.
+    pub(crate) fn wake_for_batch(&mut self, at: &LeaderContext<'_>, view: View, out: &mut Outcome<Reply>) {
+        // Whether the batch is readable for a group shows when the waiter looks.
+        let after = Offset(view.high_watermark.0 + 1);
+        let view = View { high_watermark: after, last_stable_offset: after, ..view };
+        for (group, queue) in &mut self.by_group {
+            let due = queue.wake(view, Wait::NewEntry, at.now, out);
+            if due.is_some() && self.deadlines.get(group).is_none_or(|known| Some(known) > due) {
+                self.deadlines.set(group, due);
+            }
+        }
+    }
+
+    pub(crate) fn expire(&mut self, at: &LeaderContext<'_>, view: View, out: &mut Outcome<Reply>) {
+        while let Some((_, group)) = self.deadlines.first().filter(|(due, _)| *due <= at.now).cloned() {
+            self.deadlines.set(&group, None);
+            if let Some(queue) = self.by_group.get_mut(&group) {
+                let due = queue.follow_up(&mut Step { at, view, sequence: &mut self.sequence, out });
+                self.schedule(&group, due.max(at.now.after_ms(1)));
+            }
+        }
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Monotonic> {
+        self.deadlines.first().map(|(due, _)| *due)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_group.is_empty()
+    }
+
+    /// Sets the deadline of a queue unless it has an earlier one, or removes the queue if it is over.
+    fn schedule(&mut self, group: &str, due: Monotonic) {
+        if self.by_group.get(group).is_some_and(|queue| queue.is_over) {
+            self.by_group.remove(group);
+            self.deadlines.set(group, None);
+        } else if self.deadlines.get(group).is_none_or(|known| known > due) {
+            self.deadlines.set(group, Some(due));
+        }
+    }
+}
+
+/// Checks that only a subscription uses the queues with its name (queue rule 9).
+fn check_caller(image: &Image, group: &str, origin: Origin) -> Result<(), QueueError> {
+    let message = match (image.subscription(group).is_some(), origin == Origin::Subscription) {
+        (true, false) => format!("{group} is a push subscription: choose another name for the group"),
+        (false, true) => format!("subscription {group} does not exist"),
+        _ => return Ok(()),
+    };
+    Err(QueueError::new(ErrorCode::GroupIdNotFound, message))
+}
+
+/// Returns the reply to a request about a queue that is not in the memory.
+fn without_queue(group: &str, action: &Action, loads: bool) -> QueueReply {
+    let (code, message) = match action {
+        _ if loads => (
+            ErrorCode::PolicyViolation,
+            format!("{MAX_QUEUES} groups use this partition as a queue, which is the limit: one that is idle for 10 minutes makes room"),
+        ),
+        Action::Settle(..) => (
+            ErrorCode::UnknownTopicOrPartition,
+            format!("group {group} has no locks on this leader of the partition: the records are delivered again"),
+        ),
+        Action::Lock(..) => return QueueReply::Loading,
+        _ => return QueueReply::Done,
+    };
+    QueueReply::Failed(QueueError::new(code, message))
+}

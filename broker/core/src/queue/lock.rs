@@ -1,0 +1,182 @@
+//! Hands out records: says what to read, and locks what was read.
+
+use highwater_protocol::ids::{Monotonic, Offset};
+
+use super::read::{Read, Run};
+use super::request::{DropReason, Holder, Limits, LockTime, LockedRange, Mode, Wanted};
+use super::state::QueueState;
+use super::window::{RESENT, Span, State};
+use crate::machine::LeaderContext;
+use crate::view::View;
+
+/// The reason in the dead letter of a record that is older than the maximum age.
+pub(super) const TOO_OLD: &str = "too old";
+
+/// The records that one take has locked so far.
+struct Taking {
+    limits: Limits,
+    state: State,
+    ranges: Vec<LockedRange>,
+    records: usize,
+    /// Base offset of the batch of the last record.
+    batch: i64,
+}
+
+impl QueueState {
+    /// Returns what to read for a number of records, if any is available.
+    pub(super) fn peek(&self, view: &View, max_records: usize) -> Option<Wanted> {
+        let first = self.first_available(view)?;
+        let reach = first.saturating_add(count(max_records.clamp(1, self.settings.window)));
+        let new = self.end.filter(|end| *end < reach && self.room_for_new() > 0);
+        let below = match new {
+            Some(end) => reach.min(end + count(self.room_for_new())),
+            None => {
+                let last = self.window.within(first, reach - 1).filter(|span| span.is_available()).last();
+                reach.min(last.map_or(first, |span| span.last) + 1)
+            }
+        };
+        Some(Wanted {
+            offsets: Offset(first)..Offset(below).min(self.readable_end(view)),
+            reads_committed: self.settings.reads_committed,
+            needs_timestamps: self.settings.max_age_ms.is_some(),
+        })
+    }
+
+    /// Locks available records among those that were read, and no others (queue rule 8).
+    pub(super) fn lock(&mut self, holder: Holder, limits: Limits, read: &Read, at: &LeaderContext<'_>) -> Vec<LockedRange> {
+        let until = self.lock_end(limits.lock, at);
+        let mut taking = Taking { limits, state: State::Locked(holder, until), ranges: Vec::new(), records: 0, batch: -1 };
+        let mut next = read.offsets.start;
+        for run in &read.runs {
+            self.skip(next, run.first);
+            if !self.lock_run(run, &mut taking, at) {
+                return taking.ranges;
+            }
+            next = run.last + 1;
+        }
+        self.skip(next, read.offsets.end);
+        taking.ranges
+    }
+
+    /// Returns when a lock ends that starts now, and sets the timer.
+    pub(super) fn lock_end(&mut self, time: LockTime, at: &LeaderContext<'_>) -> Option<Monotonic> {
+        let until = at.now.after_ms(match time {
+            LockTime::OfGroup => self.settings.lock_ms,
+            LockTime::Millis(ms) => ms,
+            LockTime::Unlimited => return None,
+        });
+        self.next_timeout = Some(self.next_timeout.map_or(until, |known| known.min(until)));
+        Some(until)
+    }
+
+    /// Finishes offsets that have no record for this group.
+    fn skip(&mut self, first: i64, below: i64) {
+        let passes_end = self.end.is_some_and(|end| (first..below).contains(&end));
+        if passes_end {
+            self.end = Some(below);
+        }
+        if !self.window.remove(first, below - 1, Span::is_available).is_empty() || passes_end {
+            self.change();
+        }
+    }
+
+    /// Locks, delays or gives up the available records of a run. Returns whether the take may go on.
+    fn lock_run(&mut self, run: &Run, taking: &mut Taking, at: &LeaderContext<'_>) -> bool {
+        let age_ms = at.wall.0.saturating_sub(run.timestamp.max(run.deliver_at));
+        let is_old = run.timestamp > 0 && self.settings.max_age_ms.is_some_and(|max| age_ms > 0 && age_ms.unsigned_abs() > max);
+        let mut is_early = run.deliver_at > at.wall.0;
+        if planted!(QueueDeliversEarly) {
+            is_early = false;
+        }
+
+        while let Some(mut span) = self.next_available(run) {
+            if is_early {
+                self.take_out(&span);
+                self.delay(&span, run.deliver_at);
+                continue;
+            }
+            if is_old && span.not_before != RESENT {
+                self.take_out(&span);
+                self.give_up(span, DropReason::Age, TOO_OLD);
+                continue;
+            }
+
+            let isolated = self.isolated_records(&span, run, taking.limits.mode);
+            let most = match isolated {
+                Some(_) if taking.records > 0 => 0,
+                Some(most) => most.min(taking.room(run)),
+                None => taking.room(run),
+            };
+            if most == 0 {
+                return false;
+            }
+            span.last = span.first + count(span.records().min(most)) - 1;
+            self.take_out(&span);
+            taking.add(&span, run);
+            self.window.insert(Span { state: taking.state.clone(), ..span });
+            if isolated.is_some() {
+                return false;
+            }
+        }
+        self.end.is_some_and(|end| end > run.last)
+    }
+
+    /// Returns the first records of a run that are available, in the window or after it.
+    fn next_available(&self, run: &Run) -> Option<Span> {
+        if let Some(span) = self.window.within(run.first, run.last).find(|span| span.is_available()) {
+            return Some(Span { first: span.first.max(run.first), last: span.last.min(run.last), ..span.clone() });
+        }
+        let end = self.end.filter(|end| (run.first..=run.last).contains(end) && self.room_for_new() > 0)?;
+        Some(Span::new(end, run.last.min(end + count(self.room_for_new()) - 1)))
+    }
+
+    /// Removes available records from the window, or moves the end past them.
+    fn take_out(&mut self, span: &Span) {
+        self.window.remove(span.first, span.last, Span::is_available);
+        self.end = self.end.max(Some(span.last + 1));
+    }
+
+    /// Returns how many of some records may be taken, and no others with them, if they have failed often. So one bad record does
+    /// not use up the attempts of its whole batch.
+    fn isolated_records(&self, span: &Span, run: &Run, mode: Mode) -> Option<usize> {
+        let limit = self.settings.attempt_limit.filter(|_| mode != Mode::Driver)?;
+        let halvings = span.attempts.checked_sub(limit.div_ceil(2).max(2))? + 1;
+        let is_last = span.attempts + 1 >= limit;
+        Some(if is_last { 1 } else { run.batch_records.checked_shr(halvings).unwrap_or(0).max(1) })
+    }
+}
+
+impl Taking {
+    /// Returns how many records of a run may be added.
+    fn room(&self, run: &Run) -> usize {
+        let left = self.limits.max_records.saturating_sub(self.records);
+        match self.limits.mode {
+            Mode::Batches(_) if left > 0 || run.batch == self.batch => usize::MAX,
+            _ => left,
+        }
+    }
+
+    fn add(&mut self, span: &Span, run: &Run) {
+        let Span { first, last, attempts, not_before, .. } = *span;
+        let range = LockedRange { first, last, attempts, not_before: not_before.max(0), is_resent: not_before == RESENT };
+        let is_full = |before: &LockedRange| match self.limits.mode {
+            Mode::Batches(size) => run.batch != self.batch && before.last - before.first + 1 >= count(size),
+            Mode::Records | Mode::Driver => false,
+        };
+        let continues = |before: &LockedRange| {
+            before.last + 1 == first && LockedRange { first, last, ..*before } == range && !is_full(before)
+        };
+        let merges = self.ranges.last().is_some_and(continues);
+        match self.ranges.last_mut().filter(|_| merges) {
+            Some(before) => before.last = last,
+            None => self.ranges.push(range),
+        }
+        self.records += span.records();
+        self.batch = run.batch;
+    }
+}
+
+/// Converts a number of records into a distance between offsets.
+pub(super) fn count(records: usize) -> i64 {
+    i64::try_from(records).unwrap_or(i64::MAX)
+}

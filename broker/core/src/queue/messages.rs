@@ -1,0 +1,106 @@
+//! The loads, saves and checks of one queue that its coordinator has not answered, and what it has confirmed.
+
+use std::collections::VecDeque;
+
+use highwater_protocol::ids::Monotonic;
+
+/// How long to wait for an answer before asking again. The time doubles, up to eight times as long.
+const ANSWER_MS: u64 = 400;
+/// How soon to ask again after the coordinator was unavailable, and the same once it has been so for a while.
+const RETRY_MS: [u64; 2] = [50, 500];
+/// Number of messages without an answer after which the longer of these counts.
+const QUICK_RETRIES: u32 = 40;
+/// Most messages whose answers still count.
+const KEPT: usize = 8;
+/// For how long after a confirmed message the queue is taken as not reset (queue rule 6).
+const FRESH_MS: u64 = 5_000;
+
+/// One message is in flight at a time, unless it had to be repeated (queue rule 3).
+#[derive(Default)]
+pub(super) struct Messages {
+    sent: VecDeque<Sent>,
+    /// Number of messages since the last answer.
+    tries: u32,
+    /// When the next message is due, if the last one has no answer.
+    repeat_at: Option<Monotonic>,
+    /// The last change that the coordinator has stored.
+    pub(super) saved: u64,
+    fresh_until: Option<Monotonic>,
+}
+
+#[derive(Clone, Copy)]
+struct Sent {
+    sequence: u64,
+    /// The last change that it holds.
+    change: u64,
+    at: Monotonic,
+}
+
+impl Messages {
+    /// Whether a message may be sent now.
+    pub(super) fn may_send(&self, now: Monotonic) -> bool {
+        self.repeat_at.is_none_or(|due| due <= now)
+    }
+
+    /// Returns when a message has to be repeated, if one has no answer.
+    pub(super) fn repeat_at(&self) -> Option<Monotonic> {
+        self.repeat_at
+    }
+
+    pub(super) fn is_fresh(&self, now: Monotonic) -> bool {
+        self.fresh_until.is_some_and(|until| now < until)
+    }
+
+    /// Stops believing earlier answers, and those that are on their way.
+    pub(super) fn doubt(&mut self) {
+        self.fresh_until = None;
+        self.forget_sent();
+    }
+
+    /// Stops waiting for answers.
+    pub(super) fn forget_sent(&mut self) {
+        (self.repeat_at, self.tries) = (None, 0);
+        self.sent.clear();
+    }
+
+    pub(super) fn note_sent(&mut self, sequence: u64, change: u64, now: Monotonic) {
+        if self.sent.len() == KEPT {
+            self.sent.pop_front();
+        }
+        self.sent.push_back(Sent { sequence, change, at: now });
+        self.repeat_at = Some(now.after_ms(ANSWER_MS << (self.sent.len() - 1).min(3)));
+        self.tries += 1;
+    }
+
+    /// Whether an answer to this message still counts.
+    pub(super) fn expects(&self, sequence: u64) -> bool {
+        self.sent.iter().any(|sent| sent.sequence == sequence)
+    }
+
+    pub(super) fn is_newest(&self, sequence: u64) -> bool {
+        self.sent.back().is_some_and(|sent| sent.sequence == sequence)
+    }
+
+    /// Notes that a message did not reach the coordinator, or not as the coordinator.
+    pub(super) fn note_failed(&mut self, sequence: u64, now: Monotonic) {
+        if self.is_newest(sequence) {
+            self.repeat_at = Some(now.after_ms(RETRY_MS[usize::from(self.tries > QUICK_RETRIES)]));
+        }
+        self.sent.retain(|sent| sent.sequence != sequence);
+    }
+
+    /// Notes the answer to a message. It confirms only what that message held (queue rule 2).
+    pub(super) fn note_confirmed(&mut self, sequence: u64) {
+        let newest = self.sent.back().map_or(0, |sent| sent.change);
+        while let Some(sent) = self.sent.pop_front_if(|sent| sent.sequence <= sequence) {
+            self.saved = self.saved.max(sent.change);
+            self.fresh_until = Some(sent.at.after_ms(FRESH_MS));
+        }
+        if planted!(LateSaveConfirmsAll) {
+            self.saved = newest.max(self.saved);
+        }
+        if self.sent.is_empty() {
+            self.forget_sent();
+        }
+    }
+}

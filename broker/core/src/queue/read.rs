@@ -1,0 +1,160 @@
+//! What a read of the log has found, as far as a queue needs to know: which offsets have records, and when they are due.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use highwater_protocol::ids::{LeaderEpoch, Offset};
+use highwater_protocol::queue::deliver_at;
+use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError};
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::outline::outlines;
+use highwater_protocol::records::record::records;
+
+use super::request::{LockedRange, Wanted};
+use crate::config::topic::TopicConfig;
+
+/// Most runs of one read. A batch may have millions of records.
+const MAX_RUNS: usize = 10_000;
+/// Most headers that are decoded in one batch.
+pub const MAX_HEADERS: usize = 1_000_000;
+
+/// The records between two offsets. Offsets without a run are markers, aborted records, or holes of compaction.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Read {
+    /// The offsets that were read.
+    pub offsets: Range<i64>,
+    /// The term in which the read began.
+    pub term: LeaderEpoch,
+    /// The committed log start after the read.
+    pub log_start: Offset,
+    /// The records, in ascending order.
+    pub runs: Vec<Run>,
+}
+
+/// Consecutive records of one batch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Run {
+    /// First offset.
+    pub first: i64,
+    /// Last offset.
+    pub last: i64,
+    /// Base offset of the batch.
+    pub batch: i64,
+    /// Number of records in the batch.
+    pub batch_records: usize,
+    /// Their timestamp, if it was asked for and they have one. Else 0 or less.
+    pub timestamp: i64,
+    /// When they are due, or 0.
+    pub deliver_at: i64,
+}
+
+/// Verified batches of the log.
+pub struct Batches {
+    /// Whole batches.
+    pub bytes: Bytes,
+    /// The offset at which the next read continues.
+    pub next: Offset,
+    /// The producers and offsets of the aborted transactions among them.
+    pub aborted: Vec<(i64, Range<Offset>)>,
+}
+
+impl Batches {
+    /// Returns the batches, which share the memory.
+    pub fn all(&self) -> impl Iterator<Item = Batch> + use<> {
+        let mut rest = self.bytes.clone();
+        std::iter::from_fn(move || Batch::split_off(&mut rest).ok())
+    }
+
+    /// Whether [`Read::of`] has to decompress.
+    pub fn are_costly(&self, wanted: &Wanted, config: &TopicConfig) -> bool {
+        let is_compressed = |header: &BatchHeader| header.compression().is_ok_and(|codec| codec != Compression::None);
+        self.all().any(|batch| is_compressed(&batch.header) && needs_records(&batch.header, wanted, config))
+    }
+
+    /// Returns the batches from the first to the last one that has locked records.
+    pub fn of_ranges(&self, ranges: &[LockedRange]) -> Bytes {
+        let (Some(lowest), Some(highest)) = (ranges.first(), ranges.last()) else { return Bytes::new() };
+        let (mut start, mut end) = (0, 0);
+        for batch in self.all().take_while(|batch| batch.header.base_offset <= highest.last) {
+            end += batch.bytes.len();
+            if batch.header.next_offset().0 <= lowest.first {
+                start = end;
+            }
+        }
+        self.bytes.slice(start..end)
+    }
+
+    fn is_aborted(&self, header: &BatchHeader) -> bool {
+        let is_it = |(producer, offsets): &(i64, Range<Offset>)| {
+            *producer == header.producer_id && offsets.contains(&Offset(header.base_offset))
+        };
+        header.is_transactional() && self.aborted.iter().any(is_it)
+    }
+}
+
+impl Read {
+    /// Finds the records in the batches that were read for `wanted`.
+    pub fn of(batches: &Batches, wanted: &Wanted, config: &TopicConfig, term: LeaderEpoch, log_start: Offset) -> Self {
+        let mut read = Self { offsets: wanted.offsets.start.0..batches.next.0, term, log_start, runs: Vec::new() };
+        for batch in batches.all() {
+            let header = &batch.header;
+            if header.is_control() || header.count == 0 || batches.is_aborted(header) {
+                continue;
+            }
+
+            let whole = Run {
+                first: header.base_offset.max(read.offsets.start),
+                last: header.next_offset().0 - 1,
+                batch: header.base_offset,
+                batch_records: header.count.unsigned_abs() as usize,
+                timestamp: 0,
+                deliver_at: 0,
+            };
+            let before = read.runs.len();
+            if !needs_records(header, wanted, config) || read.add_records(&batch, whole, config).is_err() {
+                // A batch that does not decode is handed out as it is, and fails where everybody can see it.
+                read.runs.truncate(before);
+                read.runs.push(whole);
+            }
+
+            if let Some(last) = read.runs.get(MAX_RUNS - 1) {
+                read.offsets.end = last.last + 1;
+                read.runs.truncate(MAX_RUNS);
+                break;
+            }
+        }
+        read
+    }
+
+    /// Adds a run for each record of a batch.
+    fn add_records(&mut self, batch: &Batch, whole: Run, config: &TopicConfig) -> Result<(), RecordsError> {
+        let mut next = whole.first;
+        let mut add = |offset: i64, timestamp: i64, deliver_at: i64| {
+            // The offsets inside a batch are the producer's word.
+            if (next..=whole.last).contains(&offset) {
+                self.runs.push(Run { first: offset, last: offset, timestamp, deliver_at, ..whole });
+                next = offset + 1;
+            }
+            self.runs.len() < MAX_RUNS
+        };
+        if !config.delays_delivery {
+            return outlines(batch, config.max_decompressed_bytes, |record| add(record.offset, record.timestamp, 0));
+        }
+
+        for record in records(batch, config.max_decompressed_bytes)?.with_header_limit(MAX_HEADERS) {
+            let record = record?;
+            // Produce has checked the header, unless the record is older than the setting.
+            let due = deliver_at(&record.headers).ok().flatten().unwrap_or(0);
+            if !add(record.offset, record.timestamp, due) {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether the header of a batch does not say enough.
+fn needs_records(header: &BatchHeader, wanted: &Wanted, config: &TopicConfig) -> bool {
+    let has_holes = header.next_offset().0 - header.base_offset != i64::from(header.count);
+    has_holes || wanted.needs_timestamps || config.delays_delivery
+}

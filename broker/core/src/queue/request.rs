@@ -1,0 +1,319 @@
+//! Requests to the queues of a partition's leader, and its replies.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+
+use super::read::Read;
+use super::stored::{Fence, Generation, Origin, QueueId, StoreAnswer};
+use crate::cluster::Cluster;
+use crate::view::View;
+
+/// A request about one queue. Its first use loads the queue.
+pub struct QueueRequest {
+    /// The queue.
+    pub id: Arc<QueueId>,
+    /// What kind of caller asks.
+    pub origin: Origin,
+    /// The topics and settings in force. A data machine does not have them.
+    pub cluster: Arc<Cluster>,
+    /// What to do.
+    pub action: Action,
+}
+
+/// The kinds of [`QueueRequest`]. To take records: `Peek`, read them without the replica's lock, then `Lock`.
+pub enum Action {
+    /// Asks what to read for at most so many records. The view is the published one.
+    Peek(View, usize),
+    /// Begins a queue at this offset, after [`QueueReply::FindStart`].
+    Begin(Offset),
+    /// Locks what is still available of the records that were read, and finishes the offsets that have none.
+    Lock(Holder, Limits, Read),
+    /// Waits until the queue is loaded and, if `for_records`, until a `Peek` may find something.
+    Wait {
+        /// Identifies the wait for `EndWait`.
+        waiter: u64,
+        /// Whether to wait for records, too.
+        for_records: bool,
+    },
+    /// Ends a wait.
+    EndWait(u64),
+    /// Settles records that a holder has locked, all or none. They must be in ascending order. The reply waits for a save.
+    Settle(Holder, Vec<Settlement>),
+    /// Settles single records, each on its own. The reply waits for a save.
+    SettleEach(Vec<(Offset, Claim)>),
+    /// Ends all locks of a holder.
+    Release(Holder),
+    /// Asks which records wait for their dead letters. The reply waits until that is saved.
+    Letters,
+    /// Finishes records whose letters were written, or dropped.
+    LettersDone {
+        /// The generation of [`Letters`].
+        generation: Generation,
+        /// The records.
+        offsets: Vec<i64>,
+        /// Whether the letters were given up.
+        are_dropped: bool,
+    },
+    /// The coordinator's answer to the message with this fence.
+    Stored(Fence, StoreAnswer, LogState),
+    /// The coordinator says that the queue was reset or deleted.
+    Replaced,
+}
+
+/// What the log holds when the answer to a load arrives.
+#[derive(Clone, Copy, Debug)]
+pub struct LogState {
+    /// The published view.
+    pub view: View,
+    /// Where the loaded queue's epoch ends in the log. Later offsets belong to other records (queue rule 5).
+    pub epoch_end: Offset,
+}
+
+/// Whoever holds locks: a share session, one request over HTTP, or a subscription's task. Unique within a process.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Holder(pub u64);
+
+/// How much to take, and for how long.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Limits {
+    /// Most records. [`Mode::Batches`] may exceed it.
+    pub max_records: usize,
+    /// Most bytes to read. The first batch is read however large it is.
+    pub max_bytes: usize,
+    /// How to choose records.
+    pub mode: Mode,
+    /// How long the locks last.
+    pub lock: LockTime,
+}
+
+/// How to choose records.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Mode {
+    /// Whole batches, in ranges of about this many records (Kafka's `batch_optimized`).
+    Batches(usize),
+    /// No more than asked for (Kafka's `record_limit`).
+    Records,
+    /// The same, for a caller that isolates failing records itself.
+    Driver,
+}
+
+/// How long a lock lasts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LockTime {
+    /// As the group's settings say.
+    OfGroup,
+    /// This many ms.
+    Millis(u64),
+    /// Until it is settled or released. Its end is no failed attempt.
+    Unlimited,
+}
+
+/// What became of some records.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Settlement {
+    /// First offset.
+    pub first: i64,
+    /// Last offset.
+    pub last: i64,
+    /// What became of them.
+    pub verdict: Verdict,
+}
+
+/// What a holder says about a record.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Verdict {
+    /// It is finished.
+    Done,
+    /// The client found no record at its offset.
+    Gap,
+    /// The attempt has failed. It is delivered again if it has attempts left.
+    Release {
+        /// After how long; `None` for the group's back-off.
+        delay_ms: Option<u64>,
+        /// Why, for the dead letter. May be empty.
+        reason: String,
+    },
+    /// The attempt has failed, and the holder keeps the lock to try again at this time, in ms since 1970.
+    Failed {
+        /// The end of the back-off.
+        not_before: i64,
+    },
+    /// It is given up, for this reason.
+    Reject(String),
+    /// It is given up for its age.
+    Expired,
+    /// It was not attempted.
+    Return,
+    /// The lock starts again.
+    Renew(LockTime),
+}
+
+/// What somebody without a session says about one record.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Claim {
+    /// A verdict under a lock. [`Verdict::Done`] counts after the lock has ended, too: the caller has checked that the log
+    /// has the same record as in the lock's term.
+    Locked(LockId, Verdict),
+    /// Deliver the finished record once more. The caller has checked that the log has it.
+    Resend,
+}
+
+/// Names the locks of one holder in one queue, on any leader.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct LockId {
+    /// The queue's generation.
+    pub generation: Generation,
+    /// The leader's term.
+    pub term: LeaderEpoch,
+    /// The holder.
+    pub holder: Holder,
+}
+
+/// Locked records with the same history.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct LockedRange {
+    /// First offset.
+    pub first: i64,
+    /// Last offset. Each offset from the first to this one has a record.
+    pub last: i64,
+    /// Number of attempts that have failed before this one.
+    pub attempts: u32,
+    /// The time of the last [`Verdict::Failed`], or 0.
+    pub not_before: i64,
+    /// Whether they were sent again by hand, so that their age does not count.
+    pub is_resent: bool,
+}
+
+/// The result of [`Action::Lock`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Locked {
+    /// The records, in ascending order. There may be none.
+    pub ranges: Vec<LockedRange>,
+    /// Names their locks.
+    pub lock: LockId,
+}
+
+/// Records that wait for their dead letters.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Letters {
+    /// The queue's generation.
+    pub generation: Generation,
+    /// The records, in ascending order.
+    pub records: Vec<DeadRecord>,
+}
+
+/// A record that was given up.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DeadRecord {
+    /// Its offset.
+    pub offset: i64,
+    /// How often it was delivered.
+    pub attempts: u32,
+    /// Why it was given up.
+    pub reason: Arc<str>,
+}
+
+/// The answer to a [`QueueRequest`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum QueueReply {
+    /// The request is done, or the wait is over.
+    Done,
+    /// The queue cannot be used yet: wait, and ask again.
+    Loading,
+    /// The queue has not begun: find the first record from this time on, and send [`Action::Begin`].
+    FindStart(Timestamp),
+    /// No record is available.
+    Nothing,
+    /// Read these offsets.
+    Read(Wanted),
+    /// The locks.
+    Locked(Locked),
+    /// The result for each record of [`Action::SettleEach`].
+    Settled(Vec<Result<(), QueueError>>),
+    /// The records that wait for their letters.
+    Letters(Letters),
+    /// The request has failed.
+    Failed(QueueError),
+}
+
+/// What to read for a take.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Wanted {
+    /// The offsets. The first is available.
+    pub offsets: Range<Offset>,
+    /// Whether aborted records are left out.
+    pub reads_committed: bool,
+    /// Whether the age of each record matters.
+    pub needs_timestamps: bool,
+}
+
+/// Why a request to a queue has failed.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct QueueError {
+    /// Kafka's error code.
+    pub code: ErrorCode,
+    /// What has happened, and what to do.
+    pub message: String,
+}
+
+/// How records have left a queue without being done, and without a dead letter.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum DropReason {
+    /// A worker has rejected them.
+    Rejected,
+    /// They had no attempts left.
+    Attempts,
+    /// They were older than the maximum age.
+    Age,
+    /// Retention or DeleteRecords came first.
+    Retention,
+    /// A client has reported them as a gap.
+    Gap,
+    /// Their letters could not be written.
+    Letter,
+}
+
+impl QueueError {
+    /// Returns an error.
+    pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+        Self { code, message: message.into() }
+    }
+}
+
+impl DropReason {
+    /// Returns its name in metrics.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Rejected => "rejected",
+            Self::Attempts => "attempts",
+            Self::Age => "age",
+            Self::Retention => "retention",
+            Self::Gap => "gap",
+            Self::Letter => "letter",
+        }
+    }
+}
+
+impl LockId {
+    /// Returns the bytes that a worker gets.
+    pub fn to_bytes(self) -> Vec<u8> {
+        let Generation { term, offset } = self.generation;
+        [&term.to_be_bytes()[..], &offset.to_be_bytes(), &self.term.0.to_be_bytes(), &self.holder.0.to_be_bytes()].concat()
+    }
+
+    /// Reads what [`Self::to_bytes`] has written.
+    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (coordinator_term, rest) = bytes.split_first_chunk()?;
+        let (offset, rest) = rest.split_first_chunk()?;
+        let (term, holder) = rest.split_first_chunk()?;
+        Some(Self {
+            generation: Generation { term: i32::from_be_bytes(*coordinator_term), offset: i64::from_be_bytes(*offset) },
+            term: LeaderEpoch(i32::from_be_bytes(*term)),
+            holder: Holder(u64::from_be_bytes(holder.try_into().ok()?)),
+        })
+    }
+}

@@ -1,0 +1,365 @@
+//! One queue on its leader: loads and saves it, and keeps the requests that wait for that or for records.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Weak};
+
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::{Monotonic, Timestamp};
+
+use super::messages::Messages;
+use super::request::{Action, LockId, Locked, LogState, QueueError, QueueReply};
+use super::settings::{QueueSettings, Start};
+use super::state::QueueState;
+use super::stored::{Fence, Origin, QueueId, StoreAnswer, StoreOperation, StoreRequest, StoreResult};
+use crate::cluster::Cluster;
+use crate::controller::image::Image;
+use crate::data::Reply;
+use crate::effect::Effect;
+use crate::machine::{LeaderContext, Outcome, Token, Until, Wait};
+use crate::view::View;
+
+/// How long a request waits for the coordinator.
+const COORDINATOR_WAIT_MS: u64 = 5_000;
+/// After how long an unused queue leaves the memory.
+const IDLE_MS: u64 = 600_000;
+/// After how long the next waiter is woken, if the last one has left records.
+const WAKE_MS: u64 = 50;
+
+/// What a step of a queue sees and changes beside the queue.
+pub(super) struct Step<'a, 'b> {
+    pub(super) at: &'a LeaderContext<'b>,
+    /// The view as of the last folded entry.
+    pub(super) view: View,
+    /// The last sequence number of this leader.
+    pub(super) sequence: &'a mut u64,
+    pub(super) out: &'a mut Outcome<Reply>,
+}
+
+impl Step<'_, '_> {
+    /// Replies at once: the state of a queue is in no entry of this log.
+    pub(super) fn reply(&mut self, token: Token, reply: QueueReply) {
+        self.out.replies.push((token, Until::Appended(Wait::LastFolded), Reply::Queue(reply)));
+    }
+
+    fn effect(&mut self, effect: Effect) {
+        self.out.effects.push((Until::Appended(Wait::LastFolded), effect));
+    }
+}
+
+/// A queue in the memory of its leader.
+pub(super) struct RunningQueue {
+    id: Arc<QueueId>,
+    /// The kind of caller that loads it.
+    pub(super) loader: Origin,
+    /// `None` until it is loaded.
+    state: Option<QueueState>,
+    /// The image that the state's settings are from.
+    image: Weak<Image>,
+    messages: Messages,
+    /// Since when a load or a check has been needed.
+    asking_since: Option<Monotonic>,
+    waiters: VecDeque<Waiter>,
+    wake_at: Option<Monotonic>,
+    unsaved: VecDeque<UnsavedReply>,
+    used_at: Monotonic,
+    /// Whether the queue has to leave the memory. Its next use loads it again.
+    pub(super) is_over: bool,
+}
+
+struct Waiter {
+    id: u64,
+    token: Token,
+    /// Whether it waits until the queue is ready. Otherwise it waits for records.
+    for_ready: bool,
+}
+
+/// A reply that waits until a change is saved.
+struct UnsavedReply {
+    token: Token,
+    reply: QueueReply,
+    change: u64,
+    until: Monotonic,
+}
+
+impl RunningQueue {
+    pub(super) fn new(id: Arc<QueueId>, loader: Origin, now: Monotonic) -> Self {
+        Self {
+            id,
+            loader,
+            state: None,
+            image: Weak::new(),
+            messages: Messages::default(),
+            asking_since: Some(now),
+            waiters: VecDeque::new(),
+            wake_at: None,
+            unsaved: VecDeque::new(),
+            used_at: now,
+            is_over: false,
+        }
+    }
+
+    pub(super) fn decide(&mut self, caller: Origin, cluster: &Cluster, action: Action, token: Token, step: &mut Step<'_, '_>) {
+        if let Some(state) = &mut self.state {
+            if self.image.as_ptr() != Arc::as_ptr(&cluster.image) {
+                state.settings = QueueSettings::of(cluster, &self.id, state.origin);
+            }
+            state.advance(step.at);
+        }
+        self.image = Arc::downgrade(&cluster.image);
+
+        let reply = match action {
+            Action::Stored(fence, answer, log) => {
+                self.receive(fence, answer, log, cluster, step);
+                QueueReply::Done
+            }
+            Action::Replaced => {
+                self.messages.doubt();
+                self.asking_since.get_or_insert(step.at.now);
+                QueueReply::Done
+            }
+            Action::EndWait(id) => {
+                if let Some(waiter) = self.waiters.iter().position(|waiter| waiter.id == id) {
+                    step.reply(self.waiters[waiter].token, QueueReply::Done);
+                    self.waiters.remove(waiter);
+                }
+                QueueReply::Done
+            }
+            Action::Wait { waiter, for_records } => {
+                self.used_at = step.at.now;
+                let for_ready = !self.prepare(step.at.now);
+                let needs_start = self.state.as_ref().is_some_and(|state| state.end.is_none());
+                if (for_ready || for_records) && !needs_start {
+                    return self.waiters.push_back(Waiter { id: waiter, token, for_ready });
+                }
+                QueueReply::Done
+            }
+            action => {
+                self.used_at = step.at.now;
+                let waits_for_save = matches!(action, Action::Settle(..) | Action::SettleEach(_) | Action::Letters);
+                let reply = self.work(caller, action, step.at);
+                let change = self.state.as_ref().map_or(0, |state| state.changes);
+                let mut is_unsaved = change > self.messages.saved && !matches!(reply, QueueReply::Failed(_));
+                if planted!(SettledBeforeSave) {
+                    is_unsaved = false;
+                }
+                if waits_for_save && is_unsaved {
+                    let until = step.at.now.after_ms(COORDINATOR_WAIT_MS);
+                    return self.unsaved.push_back(UnsavedReply { token, reply, change, until });
+                }
+                reply
+            }
+        };
+        step.reply(token, reply);
+    }
+
+    /// Decides a request about records.
+    fn work(&mut self, caller: Origin, action: Action, at: &LeaderContext<'_>) -> QueueReply {
+        let is_ready = matches!(action, Action::Peek(..) | Action::Lock(..)) && self.prepare(at.now);
+        let Some(state) = &mut self.state else { return QueueReply::Loading };
+        match action {
+            Action::Peek(view, max_records) if is_ready => {
+                state.trim(view.log_start);
+                state.peek(&view, max_records).map_or(QueueReply::Nothing, QueueReply::Read)
+            }
+            Action::Peek(..) if state.end.is_none() => {
+                let age_ms = if let Start::Age(age_ms) = state.settings.start { age_ms } else { u64::MAX };
+                QueueReply::FindStart(Timestamp(at.wall.0.saturating_sub_unsigned(age_ms).max(0)))
+            }
+            Action::Lock(holder, limits, read) if is_ready && read.term == at.epoch => {
+                state.trim(read.log_start);
+                let lock = LockId { generation: state.generation, term: at.epoch, holder };
+                QueueReply::Locked(Locked { ranges: state.lock(holder, limits, &read, at), lock })
+            }
+            Action::Begin(start) => {
+                if state.end.is_none() {
+                    state.begin(start);
+                }
+                QueueReply::Done
+            }
+            Action::Settle(holder, settlements) => {
+                state.settle(holder, &settlements, caller, at).map_or_else(QueueReply::Failed, |()| QueueReply::Done)
+            }
+            Action::SettleEach(claims) => {
+                QueueReply::Settled(claims.iter().map(|(offset, claim)| state.settle_claim(offset.0, claim, at)).collect())
+            }
+            Action::Release(holder) => {
+                state.release(holder, at);
+                QueueReply::Done
+            }
+            Action::Letters => QueueReply::Letters(state.letters()),
+            Action::LettersDone { generation, offsets, are_dropped } => {
+                if generation == state.generation {
+                    state.finish_letters(&offsets, are_dropped);
+                }
+                QueueReply::Done
+            }
+            _ => QueueReply::Loading,
+        }
+    }
+
+    /// Returns whether records may be handed out. If the coordinator has to be asked first, sees to that.
+    fn prepare(&mut self, now: Monotonic) -> bool {
+        let is_ready = self.is_ready(now);
+        if !is_ready && self.state.as_ref().is_none_or(|state| state.end.is_some()) {
+            self.asking_since.get_or_insert(now);
+        }
+        is_ready
+    }
+
+    fn is_ready(&self, now: Monotonic) -> bool {
+        let mut has_begun = self.state.as_ref().is_some_and(|state| state.end.is_some() && state.began <= self.messages.saved);
+        if planted!(QueueBeginsUnsaved) {
+            has_begun = self.state.as_ref().is_some_and(|state| state.end.is_some());
+        }
+        has_begun && self.messages.is_fresh(now)
+    }
+
+    /// Handles an answer of the coordinator.
+    fn receive(&mut self, fence: Fence, answer: StoreAnswer, log: LogState, cluster: &Cluster, step: &mut Step<'_, '_>) {
+        let (sequence, at) = (fence.sequence, step.at);
+        if fence.term != at.epoch.0 || !self.messages.expects(sequence) {
+            return;
+        }
+        match answer.result {
+            Some(StoreResult::Loaded(loaded)) if self.state.is_none() => {
+                // Answers to other loads must not count as answers to saves.
+                self.messages.note_confirmed(sequence);
+                self.messages.forget_sent();
+                let settings = QueueSettings::of(cluster, &self.id, loaded.origin());
+                self.state = Some(QueueState::load(loaded, settings, log));
+                self.confirmed(step);
+            }
+            Some(StoreResult::Saved(())) => {
+                self.messages.note_confirmed(sequence);
+                self.confirmed(step);
+            }
+            Some(StoreResult::Replaced(())) => {
+                let error = QueueError::new(ErrorCode::InvalidRecordState, "the group was reset or deleted meanwhile");
+                self.end(&error, &QueueReply::Done, step);
+            }
+            Some(StoreResult::Fenced(())) if self.messages.is_newest(sequence) => {
+                let error = QueueError::new(ErrorCode::FencedLeaderEpoch, "the partition has a newer leader");
+                self.end(&error, &QueueReply::Failed(error.clone()), step);
+            }
+            Some(StoreResult::NoGroup(message)) if self.messages.is_newest(sequence) => {
+                let error = QueueError::new(ErrorCode::GroupIdNotFound, message);
+                self.end(&error, &QueueReply::Failed(error.clone()), step);
+            }
+            _ => self.messages.note_failed(sequence, at.now),
+        }
+    }
+
+    /// Sends the replies that waited for what the coordinator has confirmed.
+    fn confirmed(&mut self, step: &mut Step<'_, '_>) {
+        let Some(state) = &mut self.state else { return };
+        state.delayed.confirm(self.messages.saved);
+        while let Some(UnsavedReply { token, reply, .. }) = self.unsaved.pop_front_if(|one| one.change <= self.messages.saved) {
+            step.reply(token, reply);
+        }
+        if state.window.has_dead() {
+            step.effect(Effect::WriteLetters(Arc::clone(&self.id), state.origin));
+        }
+
+        let needs_start = state.end.is_none();
+        if needs_start || self.is_ready(step.at.now) {
+            self.asking_since = None;
+            self.answer_waiters(|waiter| waiter.for_ready, &QueueReply::Done, step);
+        }
+    }
+
+    /// Gives up the queue: what is not saved is delivered again.
+    pub(super) fn end(&mut self, error: &QueueError, for_waiters: &QueueReply, step: &mut Step<'_, '_>) {
+        self.is_over = true;
+        self.answer_waiters(|_| true, for_waiters, step);
+        for unsaved in self.unsaved.drain(..) {
+            step.reply(unsaved.token, QueueReply::Failed(error.clone()));
+        }
+    }
+
+    fn answer_waiters(&mut self, is_meant: impl Fn(&Waiter) -> bool, reply: &QueueReply, step: &mut Step<'_, '_>) {
+        self.waiters.retain(|waiter| {
+            if is_meant(waiter) {
+                step.reply(waiter.token, reply.clone());
+            }
+            !is_meant(waiter)
+        });
+    }
+
+    /// Does everything that follows from a request or from the time. Returns when it has to be called again.
+    pub(super) fn follow_up(&mut self, step: &mut Step<'_, '_>) -> Monotonic {
+        let now = step.at.now;
+        self.state.iter_mut().for_each(|state| state.advance(step.at));
+        self.time_out(step);
+        self.send(step);
+        self.wake(step.view, Wait::Entry(step.at.folded), now, step.out);
+        for (reason, records) in self.state.iter_mut().flat_map(|state| state.dropped.drain(..)) {
+            step.effect(Effect::CountDropped(Arc::clone(&self.id), reason, records));
+        }
+
+        if self.used_at.after_ms(IDLE_MS) <= now {
+            let is_busy = |state: &QueueState| state.window.has_locks() || state.window.has_dead();
+            let has_work = self.messages.repeat_at().is_some() || self.state.as_ref().is_some_and(is_busy);
+            self.is_over |= self.waiters.is_empty() && !has_work;
+            self.used_at = now;
+        }
+        let deadlines = [
+            self.state.as_ref().and_then(|state| state.deadline(step.at)),
+            self.messages.repeat_at(),
+            self.asking_since.map(|since| since.after_ms(COORDINATOR_WAIT_MS)),
+            self.unsaved.front().map(|unsaved| unsaved.until),
+            self.wake_at,
+        ];
+        deadlines.into_iter().flatten().fold(self.used_at.after_ms(IDLE_MS), Monotonic::min)
+    }
+
+    /// Fails the requests that have waited too long for the coordinator. Their changes may still be saved.
+    fn time_out(&mut self, step: &mut Step<'_, '_>) {
+        let now = step.at.now;
+        let error = |code| {
+            let seconds = COORDINATOR_WAIT_MS / 1000;
+            QueueError::new(code, format!("the coordinator of the group did not answer within {seconds} s: try again"))
+        };
+        while let Some(unsaved) = self.unsaved.pop_front_if(|unsaved| unsaved.until <= now) {
+            step.reply(unsaved.token, QueueReply::Failed(error(ErrorCode::RequestTimedOut)));
+        }
+        if self.asking_since.is_some_and(|since| since.after_ms(COORDINATOR_WAIT_MS) <= now) {
+            let failed = QueueReply::Failed(error(ErrorCode::CoordinatorNotAvailable));
+            self.answer_waiters(|waiter| waiter.for_ready, &failed, step);
+            self.asking_since = None;
+            self.is_over |= self.state.is_none();
+        }
+    }
+
+    /// Sends a load, a save or a check, if one is needed and none is on its way.
+    fn send(&mut self, step: &mut Step<'_, '_>) {
+        if self.is_over || !self.messages.may_send(step.at.now) {
+            return;
+        }
+        let (operation, change) = match &self.state {
+            None => (StoreOperation::Load(self.loader.into()), 0),
+            Some(state) if state.changes > self.messages.saved => (StoreOperation::Save(state.save(step.at.epoch)), state.changes),
+            Some(state) if self.asking_since.is_some() => (StoreOperation::Check(state.generation), state.changes),
+            Some(_) => return self.messages.forget_sent(),
+        };
+        *step.sequence += 1;
+        let fence = Fence { term: step.at.epoch.0, sequence: *step.sequence };
+        self.messages.note_sent(fence.sequence, change, step.at.now);
+        step.effect(Effect::StoreQueue(StoreRequest { id: QueueId::clone(&self.id), fence, operation }));
+    }
+
+    /// Wakes one waiter once an entry is committed, if `view` has records for it. Returns when to wake the next one.
+    pub(super) fn wake(&mut self, view: View, entry: Wait, now: Monotonic, out: &mut Outcome<Reply>) -> Option<Monotonic> {
+        let waiter = self.waiters.iter().position(|waiter| !waiter.for_ready);
+        let has_records = |_: &usize| self.state.as_ref().is_some_and(|state| state.first_available(&view).is_some());
+        let woken = waiter.filter(has_records).and_then(|waiter| self.waiters.remove(waiter));
+        // The woken one may take nothing, because its client has left or is over its quota.
+        self.wake_at = (woken.is_some() && !self.waiters.is_empty()).then(|| now.after_ms(WAKE_MS));
+        out.replies.extend(woken.map(|waiter| (waiter.token, Until::Committed(entry), Reply::Queue(QueueReply::Done))));
+        self.wake_at
+    }
+
+    /// Whether it was loaded for a subscription, or is being loaded for one.
+    pub(super) fn is_of_subscription(&self) -> bool {
+        self.state.as_ref().map_or(self.loader, |state| state.origin) == Origin::Subscription
+    }
+}

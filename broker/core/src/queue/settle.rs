@@ -1,0 +1,156 @@
+//! Takes the verdicts of workers. They change the state at once, and nothing is rolled back (queue rule 4).
+
+use highwater_protocol::error_code::ErrorCode;
+
+use super::delayed::MAX_DELAYED;
+use super::lock::{TOO_OLD, count};
+use super::request::{Claim, DropReason, Holder, LockId, LockTime, QueueError, Settlement, Verdict};
+use super::state::QueueState;
+use super::stored::Origin;
+use super::window::{Span, State};
+use crate::machine::LeaderContext;
+
+impl QueueState {
+    /// Settles all records, or none.
+    pub(super) fn settle(
+        &mut self,
+        holder: Holder,
+        settlements: &[Settlement],
+        caller: Origin,
+        at: &LeaderContext<'_>,
+    ) -> Result<(), QueueError> {
+        let mut next = 0;
+        for Settlement { first, last, verdict } in settlements {
+            if *first < next || first > last || self.end.is_none_or(|end| *last >= end) {
+                let message = format!("offsets {first} to {last} are not in ascending order, or were not handed out");
+                return Err(QueueError::new(ErrorCode::InvalidRequest, message));
+            }
+            if matches!(verdict, Verdict::Renew(_)) && caller == Origin::Members && !self.settings.may_renew {
+                return Err(wrong_state("the group has share.renew.acknowledge.enable=false".to_owned()));
+            }
+            // Offsets without records are never locked.
+            if *verdict != Verdict::Gap {
+                self.check_held(holder, *first, *last)?;
+            }
+            next = last + 1;
+        }
+        for Settlement { first, last, verdict } in settlements {
+            self.apply(holder, *first, *last, verdict, at);
+        }
+        Ok(())
+    }
+
+    /// Settles one record for a caller without a session.
+    pub(super) fn settle_claim(&mut self, offset: i64, claim: &Claim, at: &LeaderContext<'_>) -> Result<(), QueueError> {
+        let Claim::Locked(LockId { generation, term, holder }, verdict) = claim else { return self.send_again(offset) };
+        if *generation != self.generation {
+            return Err(wrong_state(format!("the group was reset after it handed out offset {offset}")));
+        }
+        if *verdict == Verdict::Done {
+            return self.finish(offset);
+        }
+        if *term != at.epoch {
+            return Err(not_held(offset));
+        }
+        self.check_held(*holder, offset, offset)?;
+        self.apply(*holder, offset, offset, verdict, at);
+        Ok(())
+    }
+
+    /// Ends all locks of a holder.
+    pub(super) fn release(&mut self, holder: Holder, at: &LeaderContext<'_>) {
+        for span in self.window.remove_all(|span| span.is_held_by(holder)) {
+            if span.state == State::Locked(holder, None) {
+                self.window.insert(Span { state: State::Available, ..span });
+            } else {
+                self.fail(span, None, "the consumer closed or lost its connection", at.wall);
+            }
+        }
+    }
+
+    fn check_held(&self, holder: Holder, first: i64, last: i64) -> Result<(), QueueError> {
+        let mut next = first;
+        for span in self.window.within(first, last) {
+            if span.first > next || !span.is_held_by(holder) {
+                break;
+            }
+            next = span.last + 1;
+        }
+        if next > last { Ok(()) } else { Err(not_held(next)) }
+    }
+
+    fn apply(&mut self, holder: Holder, first: i64, last: i64, verdict: &Verdict, at: &LeaderContext<'_>) {
+        for span in self.window.remove(first, last, |span| span.is_held_by(holder)) {
+            let attempted = Span { attempts: span.attempts.saturating_add(1), ..span.clone() };
+            match verdict {
+                Verdict::Done => drop(self.change()),
+                Verdict::Gap => {
+                    self.change();
+                    self.count_dropped(DropReason::Gap, span.records() as u64);
+                }
+                Verdict::Release { delay_ms, reason } => self.fail(span, *delay_ms, reason, at.wall),
+                Verdict::Failed { not_before } => {
+                    self.change();
+                    self.window.insert(Span { not_before: (*not_before).max(0), ..attempted });
+                }
+                Verdict::Reject(reason) => self.give_up(attempted, DropReason::Rejected, reason),
+                Verdict::Expired => self.give_up(span, DropReason::Age, TOO_OLD),
+                Verdict::Return => self.window.insert(Span { state: State::Available, ..span }),
+                Verdict::Renew(time) => self.renew(span, holder, *time, at),
+            }
+        }
+    }
+
+    fn renew(&mut self, span: Span, holder: Holder, time: LockTime, at: &LeaderContext<'_>) {
+        let until = self.lock_end(time, at);
+        self.window.insert(Span { state: State::Locked(holder, until), ..span });
+    }
+
+    /// Finishes a record, whoever has it now.
+    fn finish(&mut self, offset: i64) -> Result<(), QueueError> {
+        let end = self.end.ok_or_else(|| not_held(offset))?;
+        if offset < end {
+            // The number of the next change, if this is one.
+            let was_delayed = self.delayed.remove(offset, self.changes + 1).is_some();
+            if !self.window.remove(offset, offset, |_| true).is_empty() || was_delayed {
+                self.change();
+            }
+            return Ok(());
+        }
+
+        // An earlier leader handed it out, and locks are not saved. The records before it stay unfinished.
+        if offset - end > count(self.room() + self.settings.window) || self.window.records() > 2 * self.settings.window {
+            return Err(not_held(offset));
+        }
+        if offset > end {
+            self.window.insert(Span::new(end, offset - 1));
+        }
+        self.end = Some(offset + 1);
+        self.change();
+        Ok(())
+    }
+
+    fn send_again(&mut self, offset: i64) -> Result<(), QueueError> {
+        let is_in_window = self.window.within(offset, offset).any(|span| !span.is_dead());
+        if is_in_window || self.delayed.has(offset) || self.end.is_none_or(|end| offset >= end) {
+            return Ok(());
+        }
+        if self.delayed.room() == 0 {
+            let message = format!("the queue has {MAX_DELAYED} records that wait: send this one again once workers have taken some");
+            return Err(QueueError::new(ErrorCode::PolicyViolation, message));
+        }
+        self.window.remove(offset, offset, Span::is_dead);
+        self.resend(offset);
+        Ok(())
+    }
+}
+
+fn not_held(offset: i64) -> QueueError {
+    wrong_state(format!(
+        "offset {offset} is not locked for this caller: it was settled, its lock timed out, or the partition has a new leader"
+    ))
+}
+
+fn wrong_state(message: String) -> QueueError {
+    QueueError::new(ErrorCode::InvalidRecordState, message)
+}

@@ -1,0 +1,248 @@
+//! The state of a loaded queue, and the ways in which its records change.
+
+use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset, Timestamp};
+
+use super::delayed::Delayed;
+use super::request::{DeadRecord, DropReason, Letters, LogState};
+use super::settings::{QueueSettings, Start};
+use super::stored::{DelayedRecord, Generation, Loaded, Origin, Save, StoredQueue};
+use super::window::{RESENT, Span, State, Window};
+use crate::machine::LeaderContext;
+use crate::view::View;
+
+/// Longest back-off of a group.
+const MAX_BACKOFF_MS: u64 = 3_600_000;
+/// Longest reason that a worker gives for a dead letter, in bytes. It is part of each save until the letter is written.
+pub const MAX_REASON_BYTES: usize = 200;
+/// Room for what the node puts before such a reason.
+const REASON_PREFIX_BYTES: usize = 30;
+
+/// What a group has done with the records of a partition.
+///
+/// Invariant: no record is both in the window and delayed, and all of them are below the end.
+pub(super) struct QueueState {
+    pub(super) generation: Generation,
+    /// Who created the group.
+    pub(super) origin: Origin,
+    pub(super) settings: QueueSettings,
+    /// The offset from which no record was handed out. `None` until the queue has begun.
+    pub(super) end: Option<i64>,
+    pub(super) window: Window,
+    pub(super) delayed: Delayed,
+    /// Counts the changes that have to be saved.
+    pub(super) changes: u64,
+    /// The change that must be saved before anything is handed out (queue rule 7).
+    pub(super) began: u64,
+    /// No lock ends before this time.
+    pub(super) next_timeout: Option<Monotonic>,
+    /// Dropped records that were not reported yet.
+    pub(super) dropped: Vec<(DropReason, u64)>,
+}
+
+impl QueueState {
+    pub(super) fn load(loaded: Loaded, settings: QueueSettings, log: LogState) -> Self {
+        let origin = loaded.origin();
+        let StoredQueue { end, epoch, unfinished } = loaded.queue;
+        let mut state = Self {
+            generation: loaded.generation,
+            origin,
+            settings,
+            end: None,
+            window: Window::load(unfinished),
+            delayed: Delayed::load(loaded.delayed),
+            changes: 0,
+            began: 0,
+            next_timeout: None,
+            dropped: Vec::new(),
+        };
+        if end < 0 {
+            let start = match state.settings.start {
+                Start::Earliest => log.view.log_start,
+                Start::Latest => state.readable_end(&log.view),
+                Start::Offset(offset) => Offset(offset),
+                Start::Age(_) => return state,
+            };
+            state.begin(start.clamp(log.view.log_start, log.view.high_watermark));
+        } else if epoch < 0 {
+            state.begin(Offset(end).clamp(log.view.log_start, log.view.high_watermark));
+        } else {
+            state.end = Some(end);
+            state.forget_from(log.epoch_end);
+        }
+        state
+    }
+
+    /// Returns the state for the coordinator.
+    pub(super) fn save(&self, term: LeaderEpoch) -> Save {
+        let (delayed, undelayed) = self.delayed.save();
+        let queue = StoredQueue { end: self.end.unwrap_or(-1), epoch: term.0, unfinished: self.window.save() };
+        Save { generation: self.generation, queue, delayed, undelayed }
+    }
+
+    pub(super) fn begin(&mut self, start: Offset) {
+        self.end = Some(start.0);
+        self.began = self.change();
+    }
+
+    /// Forgets what the queue knows about records that the log has lost: others have their offsets now (queue rule 5).
+    fn forget_from(&mut self, lost: Offset) {
+        if planted!(QueueIgnoresLostRecords) || self.end.is_none_or(|end| end <= lost.0) {
+            return;
+        }
+        self.begin(lost);
+        self.window.remove(lost.0, i64::MAX, |_| true);
+        for offset in self.delayed.within(lost.0.., usize::MAX) {
+            self.delayed.remove(offset, self.changes);
+        }
+    }
+
+    /// Counts a change, and returns its number.
+    pub(super) fn change(&mut self) -> u64 {
+        self.changes += 1;
+        self.changes
+    }
+
+    pub(super) fn readable_end(&self, view: &View) -> Offset {
+        if self.settings.reads_committed { view.last_stable_offset } else { view.high_watermark }
+    }
+
+    /// Returns how many more records the window takes. Unsaved delayed records count, so that a save stays small.
+    pub(super) fn room(&self) -> usize {
+        self.settings.window.saturating_sub(self.window.records() + self.delayed.unsaved())
+    }
+
+    /// Returns how many records after the end may be taken.
+    pub(super) fn room_for_new(&self) -> usize {
+        if self.delayed.room() == 0 { 0 } else { self.room() }
+    }
+
+    /// Returns the lowest offset that may be taken, if it can be read.
+    pub(super) fn first_available(&self, view: &View) -> Option<i64> {
+        let new = || self.end.filter(|_| self.room_for_new() > 0);
+        self.window.first_available().or_else(new).filter(|first| *first < self.readable_end(view).0)
+    }
+
+    /// Drops what the log no longer has. Locked records stay, since their holders have them.
+    pub(super) fn trim(&mut self, log_start: Offset) {
+        let Some(end) = self.end else { return };
+        let in_window: usize = self.window.remove(0, log_start.0 - 1, Span::is_available).iter().map(Span::records).sum();
+        let delayed = self.delayed.within(..log_start.0, self.room());
+        let lost = (in_window + delayed.len()) as u64 + (log_start.0 - end).max(0).unsigned_abs();
+        if lost == 0 {
+            return;
+        }
+
+        let change = self.change();
+        for offset in delayed {
+            self.delayed.remove(offset, change);
+        }
+        self.end = Some(end.max(log_start.0));
+        self.count_dropped(DropReason::Retention, lost);
+    }
+
+    /// Does what is due: ends locks, moves delayed records into the window, and drops letters that have no topic any more.
+    pub(super) fn advance(&mut self, at: &LeaderContext<'_>) {
+        if self.next_timeout.is_some_and(|timeout| timeout <= at.now) {
+            let until = |span: &Span| if let State::Locked(_, until) = span.state { until } else { None };
+            for span in self.window.remove_all(|span| until(span).is_some_and(|until| until <= at.now)) {
+                self.fail(span, None, "the lock timed out", at.wall);
+            }
+            self.next_timeout = self.window.all().filter_map(until).min();
+        }
+
+        while let Some((not_before, offset)) = self.delayed.next()
+            && not_before <= at.wall.0
+            && self.room() > 0
+        {
+            let change = self.change();
+            let attempts = self.delayed.remove(offset, change).expect("the next record is delayed").attempts;
+            self.window.insert(Span { attempts, not_before: not_before.min(0), ..Span::new(offset, offset) });
+        }
+
+        if self.window.has_dead() && self.settings.letters.is_none() {
+            for span in self.window.remove_all(Span::is_dead) {
+                self.change();
+                self.count_dropped(DropReason::Letter, span.records() as u64);
+            }
+        }
+    }
+
+    /// Returns when [`Self::advance`] has something to do.
+    pub(super) fn deadline(&self, at: &LeaderContext<'_>) -> Option<Monotonic> {
+        // The wall clock may be set meanwhile.
+        let wait_ms = |(not_before, _): (i64, i64)| not_before.saturating_sub(at.wall.0).clamp(1, 60_000).unsigned_abs();
+        let due = self.delayed.next().filter(|_| self.room() > 0).map(|next| at.now.after_ms(wait_ms(next)));
+        due.into_iter().chain(self.next_timeout).min()
+    }
+
+    /// Counts a failed attempt of records that were removed from the window, and makes them available, delayed or dead.
+    pub(super) fn fail(&mut self, mut span: Span, delay_ms: Option<u64>, reason: &str, wall: Timestamp) {
+        span.attempts = span.attempts.saturating_add(1);
+        if self.settings.attempt_limit.is_some_and(|limit| span.attempts >= limit) {
+            let reason = format!("no attempts left: {reason}");
+            return self.give_up(span, DropReason::Attempts, reason.trim_end_matches(": "));
+        }
+
+        let backoff_ms = self.settings.backoff_ms.saturating_mul(1 << (span.attempts - 1).min(32));
+        match delay_ms.unwrap_or(backoff_ms.min(MAX_BACKOFF_MS.max(self.settings.backoff_ms))) {
+            0 => {
+                self.change();
+                self.window.insert(Span { state: State::Available, ..span });
+            }
+            delay_ms => self.delay(&span, wall.0.saturating_add_unsigned(delay_ms)),
+        }
+    }
+
+    /// Lets records that were removed from the window wait.
+    pub(super) fn delay(&mut self, span: &Span, not_before: i64) {
+        let change = self.change();
+        for offset in span.first..=span.last {
+            self.delayed.insert(DelayedRecord { offset, attempts: span.attempts, not_before }, change);
+        }
+    }
+
+    /// Delivers a finished record again, with all its attempts.
+    pub(super) fn resend(&mut self, offset: i64) {
+        self.delay(&Span::new(offset, offset), RESENT);
+    }
+
+    /// Makes dead letters of records that were removed from the window, or drops them.
+    pub(super) fn give_up(&mut self, span: Span, why: DropReason, reason: &str) {
+        self.change();
+        if self.settings.letters.is_none() {
+            return self.count_dropped(why, span.records() as u64);
+        }
+        let reason = &reason[..reason.floor_char_boundary(MAX_REASON_BYTES + REASON_PREFIX_BYTES)];
+        self.window.insert(Span { state: State::Dead(reason.into()), not_before: 0, ..span });
+    }
+
+    pub(super) fn count_dropped(&mut self, why: DropReason, records: u64) {
+        match self.dropped.iter_mut().find(|(known, _)| *known == why) {
+            Some((_, count)) => *count += records,
+            None => self.dropped.push((why, records)),
+        }
+    }
+
+    pub(super) fn letters(&self) -> Letters {
+        let mut records = Vec::new();
+        for span in self.window.all() {
+            if let State::Dead(reason) = &span.state {
+                let record = |offset| DeadRecord { offset, attempts: span.attempts, reason: reason.clone() };
+                records.extend((span.first..=span.last).map(record));
+            }
+        }
+        Letters { generation: self.generation, records }
+    }
+
+    pub(super) fn finish_letters(&mut self, offsets: &[i64], are_dropped: bool) {
+        for offset in offsets {
+            if self.window.remove(*offset, *offset, Span::is_dead).is_empty() {
+                continue;
+            }
+            self.change();
+            if are_dropped {
+                self.count_dropped(DropReason::Letter, 1);
+            }
+        }
+    }
+}

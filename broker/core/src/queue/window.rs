@@ -1,0 +1,167 @@
+//! The unfinished records of a queue that are not delayed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use highwater_protocol::ids::Monotonic;
+
+use super::request::Holder;
+use super::stored::StoredRange;
+
+/// Stands in place of a time for a record that was sent again by hand: it is due at once, whatever its age.
+pub(super) const RESENT: i64 = -1;
+
+/// Ranges of records, by their first offset.
+///
+/// Invariant: the ranges do not overlap, and the counts are their sums.
+#[derive(Default)]
+pub(super) struct Window {
+    spans: BTreeMap<i64, Span>,
+    records: usize,
+    available: usize,
+    dead: usize,
+}
+
+/// Consecutive records with the same state.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Span {
+    pub(super) first: i64,
+    pub(super) last: i64,
+    /// Number of failed attempts.
+    pub(super) attempts: u32,
+    /// As in [`StoredRange`], or [`RESENT`].
+    pub(super) not_before: i64,
+    pub(super) state: State,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum State {
+    Available,
+    /// Locked by a holder, perhaps until some time.
+    Locked(Holder, Option<Monotonic>),
+    /// Given up for this reason. The letter is not written yet.
+    Dead(Arc<str>),
+}
+
+impl Span {
+    /// Returns records that were never handed out.
+    pub(super) fn new(first: i64, last: i64) -> Self {
+        Self { first, last, attempts: 0, not_before: 0, state: State::Available }
+    }
+
+    pub(super) fn records(&self) -> usize {
+        usize::try_from(self.last - self.first + 1).expect("a span has records")
+    }
+
+    pub(super) fn is_available(&self) -> bool {
+        self.state == State::Available
+    }
+
+    pub(super) fn is_dead(&self) -> bool {
+        matches!(self.state, State::Dead(_))
+    }
+
+    pub(super) fn is_held_by(&self, holder: Holder) -> bool {
+        matches!(self.state, State::Locked(own, _) if own == holder)
+    }
+}
+
+impl Window {
+    pub(super) fn load(ranges: Vec<StoredRange>) -> Self {
+        let mut window = Self::default();
+        for StoredRange { first, last, attempts, not_before, dead } in ranges {
+            let state = dead.map_or(State::Available, |reason| State::Dead(reason.into()));
+            window.insert(Span { first, last, attempts, not_before, state });
+        }
+        window
+    }
+
+    /// Returns the ranges to store. Locked records are available there.
+    pub(super) fn save(&self) -> Vec<StoredRange> {
+        let mut ranges: Vec<StoredRange> = Vec::new();
+        for &Span { first, last, attempts, not_before, ref state } in self.spans.values() {
+            let dead = if let State::Dead(reason) = state { Some(&**reason) } else { None };
+            let continues = |before: &&mut StoredRange| {
+                (before.last + 1, before.attempts, before.not_before) == (first, attempts, not_before)
+                    && before.dead.as_deref() == dead
+            };
+            match ranges.last_mut().filter(continues) {
+                Some(before) => before.last = last,
+                None => ranges.push(StoredRange { first, last, attempts, not_before, dead: dead.map(str::to_owned) }),
+            }
+        }
+        ranges
+    }
+
+    pub(super) fn records(&self) -> usize {
+        self.records
+    }
+
+    pub(super) fn has_dead(&self) -> bool {
+        self.dead > 0
+    }
+
+    pub(super) fn has_locks(&self) -> bool {
+        self.records > self.available + self.dead
+    }
+
+    pub(super) fn first_available(&self) -> Option<i64> {
+        (self.available > 0).then(|| self.spans.values().find(|span| span.is_available()))?.map(|span| span.first)
+    }
+
+    /// Returns the spans that have any of these offsets.
+    pub(super) fn within(&self, first: i64, last: i64) -> impl Iterator<Item = &Span> {
+        let before = self.spans.range(..first).next_back().filter(|(_, span)| span.last >= first);
+        before.into_iter().chain(self.spans.range(first..)).map(|(_, span)| span).take_while(move |span| span.first <= last)
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = &Span> {
+        self.spans.values()
+    }
+
+    /// Adds records that the window does not have.
+    pub(super) fn insert(&mut self, span: Span) {
+        assert!(self.within(span.first, span.last).next().is_none(), "{span:?} is in the window already");
+        self.records += span.records();
+        self.available += if span.is_available() { span.records() } else { 0 };
+        self.dead += if span.is_dead() { span.records() } else { 0 };
+
+        let before = self.spans.range_mut(..span.first).next_back().map(|(_, before)| before);
+        let continues = |before: &&mut Span| {
+            (before.last + 1, before.attempts, before.not_before) == (span.first, span.attempts, span.not_before)
+                && before.state == span.state
+        };
+        match before.filter(continues) {
+            Some(before) => before.last = span.last,
+            None => drop(self.spans.insert(span.first, span)),
+        }
+    }
+
+    /// Removes and returns the records between two offsets whose span is wanted.
+    pub(super) fn remove(&mut self, first: i64, last: i64, is_wanted: impl Fn(&Span) -> bool) -> Vec<Span> {
+        if first > last {
+            return Vec::new();
+        }
+        let mut removed: Vec<Span> = self.within(first, last).filter(|span| is_wanted(span)).cloned().collect();
+        for span in &mut removed {
+            self.spans.remove(&span.first);
+            if span.first < first {
+                self.spans.insert(span.first, Span { last: first - 1, ..span.clone() });
+                span.first = first;
+            }
+            if span.last > last {
+                self.spans.insert(last + 1, Span { first: last + 1, ..span.clone() });
+                span.last = last;
+            }
+            self.records -= span.records();
+            self.available -= if span.is_available() { span.records() } else { 0 };
+            self.dead -= if span.is_dead() { span.records() } else { 0 };
+        }
+        removed
+    }
+
+    /// Removes and returns all spans that are wanted.
+    pub(super) fn remove_all(&mut self, is_wanted: impl Fn(&Span) -> bool) -> Vec<Span> {
+        self.remove(0, i64::MAX, is_wanted)
+    }
+}
