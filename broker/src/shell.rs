@@ -23,6 +23,7 @@ use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
 use crate::config::Config;
 use crate::events::EventLog;
+use crate::queue::Queues;
 use crate::read::Reads;
 use crate::read::sessions::Sessions;
 use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers};
@@ -39,6 +40,7 @@ pub(crate) struct Shell {
     pub(crate) reads: Reads,
     pub(crate) heavy: HeavyTasks,
     pub(crate) sessions: Mutex<Sessions>,
+    pub(crate) queues: Queues,
     pub(crate) broad_requests: BroadRequests,
     pub(crate) authorizer: Authorizer,
     pub(crate) meters: Meters,

@@ -8,6 +8,7 @@ mod api_versions;
 pub(crate) mod cluster;
 mod configs;
 pub(crate) mod groups;
+mod queues;
 pub(crate) mod leaders;
 mod records;
 pub(crate) mod request;

@@ -4,7 +4,7 @@ use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 
 use super::request::route::{Route, audited, plain, unread};
-use super::{access, api_versions, cluster, configs, groups, records, topics, transactions};
+use super::{access, api_versions, cluster, configs, groups, queues, records, topics, transactions};
 
 /// Makes a route of each line: `key => way to call(handler) [rights that it may ask for];`
 macro_rules! routes {
@@ -79,10 +79,14 @@ const ROUTES: &[Route] = routes! {
     DescribeShareGroupOffsets => plain(groups::share_offsets::describe) [Describe Group, Describe Topic];
     AlterShareGroupOffsets => audited(groups::share_offsets::alter) [Read Group, Read Topic];
     DeleteShareGroupOffsets => audited(groups::share_offsets::delete) [Delete Group, Read Topic];
+    ShareFetch => plain(queues::share_fetch::handle) [Read Group, Read Topic];
+    ShareAcknowledge => plain(queues::share_acknowledge::handle) [Read Group, Read Topic];
     DescribeNodes => plain(cluster::nodes::describe::handle) [Describe Cluster];
     AlterNodes => audited(cluster::nodes::alter::handle) [Alter Cluster];
     DescribeEvents => plain(cluster::events::describe) [Describe Cluster];
     DescribeLags => plain(records::lags::describe) [Describe Topic];
+    ReceiveRecords => plain(queues::receive::handle) [Read Group, Read Topic];
+    SettleRecords => plain(queues::settle::handle) [Read Group, Read Topic, AlterConfigs Group];
 };
 
 /// Returns the keys that are served.

@@ -221,4 +221,34 @@ pub(crate) const TAIL_PATIENCE: Duration = Duration::from_secs(1);
 pub(crate) const SEARCHES: usize = 16;
 pub(crate) const SEARCH_MATCH_BYTES: usize = 8 << 20;
 
+/// Reads of one take from a queue that find no record to hand out, before it lets others work.
+pub(crate) const QUEUE_READS: usize = 64;
+/// Bytes of records in one response from queues, unless the first batch is larger. They are in memory until the client reads them.
+pub(crate) const QUEUE_RESPONSE_BYTES: usize = 4 << 20;
+/// Memory that counts for decompressing the batches of one take.
+pub(crate) const QUEUE_DECODE_BYTES: usize = 16 << 20;
+/// How long a request waits for a queue to load, if its own wait is shorter. The queue itself gives up before.
+pub(crate) const QUEUE_LOAD_WAIT: Duration = Duration::from_secs(6);
+/// Partitions that do not exist, which a share session remembers.
+pub(crate) const SESSION_UNKNOWN_PARTITIONS: usize = 1000;
+/// For workers without a session: the time of a lock, the longest wait and the longest delay, and the records of one settlement.
+pub(crate) const QUEUE_LOCK_MS: std::ops::RangeInclusive<u64> = 1000..=3_600_000;
+pub(crate) const RECEIVE_WAIT_MS: u64 = 60_000;
+pub(crate) const SETTLE_DELAY_MS: u64 = 7 * 86_400_000;
+pub(crate) const SETTLE_RECORDS: usize = 10_000;
+/// Queues that write dead letters at a time, and the letters and bytes of one write.
+pub(crate) const LETTER_WRITES: usize = 16;
+pub(crate) const LETTERS_AT_ONCE: usize = 500;
+pub(crate) const LETTER_BYTES: usize = 4 << 20;
+/// How long such a write may take, and the shortest and the longest pause after it has failed.
+pub(crate) const LETTER_WAIT: Duration = Duration::from_secs(10);
+pub(crate) const LETTER_RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));
+/// Failed writes after which the node warns, and drops the letters of a group that has chosen that.
+pub(crate) const DROPPED_LETTER_TRIES: u32 = 5;
+/// Producers of dead letters, and for how long they are kept without any letter.
+pub(crate) const LETTER_PRODUCERS: usize = 32;
+pub(crate) const LETTER_IDLE: Duration = Duration::from_secs(30);
+/// Combinations of group and topic for which a node counts dead letters.
+pub(crate) const LETTER_COUNTS: usize = 10_000;
+
 const _: () = assert!(READ_BYTES >= SENDFILE_BYTES, "a read must hold at least what is not worth a sendfile");

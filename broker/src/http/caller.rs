@@ -6,9 +6,8 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::header::{AUTHORIZATION, HOST};
 use axum::http::request::Parts;
-use futures_util::FutureExt as _;
 use highwater_client::Client;
-use highwater_client::embedded::{Connector, explain_denial};
+use highwater_client::embedded::explain_denial;
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
@@ -19,7 +18,6 @@ use super::extract::header;
 use super::login::{Login, Secret, login_listeners};
 use super::session::BrowserSession;
 use super::{Port, browser};
-use crate::base::limits::HTTP_CONNECT_TIME;
 use crate::config::HttpOpen;
 use crate::security::access::{Requester, Resource};
 use crate::security::{Access, Session};
@@ -152,17 +150,7 @@ impl Caller {
     pub(crate) async fn client(&self) -> Result<Client, HttpError> {
         let delegate = Delegate { shell: Arc::clone(&self.shell), stopping: self.port.stopping.clone() };
         let caller = Delegation { principal: self.session.principal.clone(), address: self.address };
-        let (peers, runtime) = (self.port.peers.clone(), tokio::runtime::Handle::current());
-        // A task of its own opens each connection. On the thread of a search, which has the lowest priority, the handshake
-        // would time out whenever the host is busy.
-        let open = move |node_id| runtime.spawn(delegate.clone().open(peers.clone(), node_id, caller.clone()));
-        let connector = Connector {
-            home: self.shell.node.identity().node_id,
-            user: self.name().to_owned(),
-            open: Box::new(move |node_id| Box::pin(open(node_id).map(|opened| opened?))),
-        };
-        let builder = Client::builder("").client_id(CLIENT_ID).connect_timeout(HTTP_CONNECT_TIME).create_topics(false);
-        Ok(builder.connect_through(connector).await?)
+        Ok(delegate.client(self.port.peers.clone(), caller, CLIENT_ID).await?)
     }
 
     /// Whether ACLs let the caller do this with something that it did not name.

@@ -134,6 +134,6 @@ pub(crate) fn write(page: &mut Page, shell: &Shell, groups: &GroupLags) {
 }
 
 /// Escapes a label's value for Prometheus.
-fn escape_label(text: &str) -> String {
+pub(super) fn escape_label(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod lag;
 mod process;
+mod queues;
 pub(crate) mod transactions;
 
 use std::collections::BTreeMap;
@@ -27,6 +28,7 @@ pub(crate) fn text(shell: &Shell, groups: &GroupLags, transactions: &[Descriptio
     write_partitions(&mut page, shell);
     shell.metrics.traffic.write(&mut page, &shell.node);
     lag::write(&mut page, shell, groups);
+    queues::write(&mut page, shell);
     transactions::write(&mut page, shell, transactions);
     page.0
 }

@@ -4,14 +4,16 @@
 
 use std::io;
 
-use highwater_client::embedded::Duplex;
+use futures_util::FutureExt as _;
+use highwater_client::Client;
+use highwater_client::embedded::{Connector, Duplex};
 use highwater_node::Lane;
 use prost::Message;
 
 use super::PeerPort;
 use super::hello::{Hello, read_message, write_message};
 use super::tls::PeerStream;
-use crate::base::limits::{DELEGATED_BUFFER_BYTES, TUNNEL_CHECK};
+use crate::base::limits::{DELEGATED_BUFFER_BYTES, HTTP_CONNECT_TIME, TUNNEL_CHECK};
 use crate::server::delegated::{Delegate, Delegation};
 
 /// The part of a [`Hello`] that asks for a tunnel.
@@ -75,6 +77,21 @@ impl PeerPort {
 }
 
 impl Delegate {
+    /// Returns a new client that acts for a caller on every node. It connects to other nodes when it needs them.
+    pub(crate) async fn client(&self, peers: Option<PeerPort>, caller: Delegation, client_id: &str) -> highwater_client::Result<Client> {
+        let (delegate, runtime, user) = (self.clone(), tokio::runtime::Handle::current(), caller.session().user().to_owned());
+        // A task of its own opens each connection. On the thread of a search, which has the lowest priority, the handshake
+        // would time out whenever the host is busy.
+        let open = move |node_id| runtime.spawn(delegate.clone().open(peers.clone(), node_id, caller.clone()));
+        let connector = Connector {
+            home: self.shell.node.identity().node_id,
+            user,
+            open: Box::new(move |node_id| Box::pin(open(node_id).map(|opened| opened?))),
+        };
+        let builder = Client::builder("").client_id(client_id).connect_timeout(HTTP_CONNECT_TIME).create_topics(false);
+        builder.connect_through(connector).await
+    }
+
     /// Opens a connection to a node: in memory to this one, and through its port for peers to another.
     pub(crate) async fn open(
         self,

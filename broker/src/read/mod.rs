@@ -13,8 +13,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use highwater_core::queue::Wanted;
 use highwater_core::view::View;
-use highwater_node::Partition;
+use highwater_node::{Partition, find_wanted};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{Offset, Timestamp};
 use highwater_protocol::message::fetch_response::AbortedTransaction;
@@ -78,6 +79,17 @@ impl Reads {
         found.map_err(|error| self.report(partition, error))
     }
 
+    /// Finds the batches that a queue wants, or else the next one below `end`.
+    pub(crate) fn find_wanted(
+        &self,
+        partition: &Arc<dyn Partition>,
+        wanted: &Wanted,
+        end: Offset,
+        max_bytes: usize,
+    ) -> Result<Option<Slice>, ErrorCode> {
+        find_wanted(partition.reader(), wanted, end, max_bytes).map_err(|error| self.report(partition, error))
+    }
+
     /// Finds the first record with this timestamp or a later one.
     pub(crate) fn find_timestamp(
         &self,
@@ -102,6 +114,17 @@ impl Reads {
     /// Reads and verifies a slice. Blocks the thread while it waits for the disk.
     pub(crate) fn bytes(&self, partition: &Arc<dyn Partition>, slice: &Slice) -> Result<Bytes, ErrorCode> {
         slice.read_verified().map_err(|error| self.report(partition, error))
+    }
+
+    /// Reads and verifies a slice. Another thread waits for the disk, within the memory limit.
+    pub(crate) async fn bytes_later(&self, partition: &Arc<dyn Partition>, slice: Slice) -> Result<Bytes, ErrorCode> {
+        if let Some(read) = slice.read_resident() {
+            return read.map_err(|error| self.report(partition, error));
+        }
+        self.metrics.cold_reads.fetch_add(1, Ordering::Relaxed);
+        let _memory = self.cold_memory.take(slice.length).await;
+        let read = tokio::task::spawn_blocking(move || slice.read_verified()).await;
+        read.map_err(|_| ErrorCode::KafkaStorageError)?.map_err(|error| self.report(partition, error))
     }
 
     /// Returns a slice as part of a response. A large one that is verified and in the page cache joins `slices` instead of

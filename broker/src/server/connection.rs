@@ -34,6 +34,9 @@ use crate::base::memory::Permit;
 use crate::security::{Session, SessionEnd};
 use crate::shell::{RemoteClient, Shell};
 
+/// The requests that return records.
+const FETCHES: [ApiKey; 3] = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::ReceiveRecords];
+
 thread_local! {
     /// Connections without a buffer read into this one, so that ten thousand idle connections need no ten thousand
     /// buffers.
@@ -143,6 +146,7 @@ pub(crate) async fn serve(
     let ended = guarded.await.unwrap_or(CloseReason::Handler);
     connection.stream.close();
     connection.actions.run(&connection.shell.notifiers);
+    connection.shell.queues.sessions.close_connection(&connection.shell, client.connection.number);
     let client = client.address;
     match ended {
         CloseReason::ByClient | CloseReason::Stopping => tracing::debug!(%client, reason = %ended, "connection closed"),
@@ -237,7 +241,7 @@ impl Connection {
                 self.pending.push_back(PendingRequest { answer, is_fetch: false, _memory: memory });
                 continue;
             }
-            let is_fetch = frame.starts_with(&ApiKey::Fetch.number().to_be_bytes());
+            let is_fetch = FETCHES.iter().any(|key| frame.starts_with(&key.number().to_be_bytes()));
             self.client.has_fetched |= is_fetch;
             match api::handle(&self.shell, self.client, &self.session, &self.mute, frame, &mut self.actions) {
                 Ok(answer) => self.pending.push_back(PendingRequest { answer, is_fetch, _memory: memory }),

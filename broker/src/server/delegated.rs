@@ -13,6 +13,9 @@ use super::transport::Transport;
 use crate::security::Session;
 use crate::shell::Shell;
 
+/// The principal of a node that acts for itself, and may do everything. Those of all clients begin with `User:`.
+pub(crate) const NODE_PRINCIPAL: &str = "Node:highwater";
+
 /// The caller that a connection acts for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Delegation {
@@ -23,7 +26,8 @@ pub(crate) struct Delegation {
 
 impl Delegation {
     pub(crate) fn session(&self) -> Session {
-        Session { principal: self.principal.clone(), ..Session::anonymous(self.address.ip()) }
+        let is_administrator = self.principal == NODE_PRINCIPAL;
+        Session { principal: self.principal.clone(), is_administrator, ..Session::anonymous(self.address.ip()) }
     }
 }
 

@@ -39,6 +39,7 @@ use crate::base::{limits, random};
 use crate::config::Config;
 use crate::peer::tls::PeerTls;
 use crate::peer::{PeerPort, ServingNode, connect_alone};
+use crate::queue::Queues;
 use crate::read::Reads;
 use crate::read::sessions::Sessions;
 use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers, announce_changes};
@@ -89,6 +90,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         budget,
         heavy: HeavyTasks::new(),
         sessions: Mutex::new(Sessions::new(config.fetch_sessions, first_session)),
+        queues: Queues::default(),
         broad_requests: BroadRequests::new(),
         certificates,
         authorizer: Authorizer::new(config.security.clone()),
@@ -110,8 +112,10 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     start_background_tasks(&shell, &mut tasks);
 
     accept_clients(&shell, kafka.sockets, &stopped, &mut tasks)?;
+    let delegate = Delegate { shell: Arc::clone(&shell), stopping: stopped };
+    tasks.push(tokio::spawn(crate::letters::run(delegate.clone(), peers.clone())));
     if let Some(port) = &peers {
-        port.accept_tunnels(Delegate { shell: Arc::clone(&shell), stopping: stopped });
+        port.accept_tunnels(delegate);
     }
     started.get_or_init(|| Arc::clone(&shell));
 

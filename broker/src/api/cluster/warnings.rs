@@ -2,7 +2,12 @@
 //!
 //! Each warning is one sentence that names the node and the way out. It is computed when it is asked for, so it ends with its cause.
 
+use std::collections::BTreeMap;
+
 use crate::shell::Shell;
+
+/// Most groups that the warnings of one kind name.
+const WARNED_GROUPS: usize = 20;
 
 /// Returns all warnings of this node.
 pub(crate) fn current(shell: &Shell) -> Vec<String> {
@@ -24,7 +29,16 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
             "keeps its old certificate, and would not start with the new files ({reason}): repair them, and it reads them again"
         )
     }));
+    warnings.extend(unwritten_letters(shell));
     warnings.iter().map(|warning| format!("node {} {warning}", config.node_id)).collect()
+}
+
+/// Returns a warning for each of the first groups whose dead letters cannot be written.
+fn unwritten_letters(shell: &Shell) -> Vec<String> {
+    let unwritten = shell.queues.unwritten_letters.lock();
+    let by_group: BTreeMap<&str, &str> = unwritten.iter().map(|(id, (_, reason))| (id.group.as_str(), reason.as_str())).collect();
+    let warning = |(group, reason)| format!("cannot write the dead letters of group {group}, and keeps their records: {reason}");
+    by_group.into_iter().take(WARNED_GROUPS).map(warning).collect()
 }
 
 /// Logs, once at the start, what the cluster has and this node does not enforce.

@@ -3,14 +3,17 @@
 
 use bytes::{Bytes, BytesMut};
 use highwater_core::config::topic::TopicConfig;
+use highwater_core::queue::MAX_HEADERS;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
+use highwater_protocol::queue::{DELIVER_AT, deliver_at};
 use highwater_protocol::records::batch::{
     Batch, BatchHeader, HEADER_BYTES, RecordsError, stamp_create_time, stamp_max_timestamp, validate,
 };
 use highwater_protocol::records::builder::recompress;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::outline::outlines_of;
+use highwater_protocol::records::record::records;
 use highwater_protocol::records::timestamps::timestamp_range;
 
 use super::produce::ProduceError;
@@ -19,6 +22,9 @@ use super::produce::ProduceError;
 const NAMED_RECORDS: usize = 100;
 /// Bytes that may be decompressed on a thread that serves sockets. This takes about a millisecond.
 const INFLATED_HERE: usize = 1 << 20;
+
+/// Times of delivery below this one, in 1973, are meant as seconds or as a duration.
+const SECONDS_NOT_MS: i64 = 100_000_000_000;
 
 /// How much work [`prepare`] may do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,7 +75,8 @@ pub(super) fn prepare(
         WorkLimit::Small => config.max_decompressed_bytes.min(INFLATED_HERE),
         WorkLimit::Unlimited => config.max_decompressed_bytes,
     };
-    let look = match check_records(&batch, &header, config, wall, limit) {
+    let checked = check_delays(&batch, &header, config, wall, limit);
+    let look = match checked.and_then(|()| check_records(&batch, &header, config, wall, limit)) {
         Err(BatchError::Records(RecordsError::TooLarge(_))) if limit < config.max_decompressed_bytes => {
             return Ok(PreparedBatch::Heavy(batch, header));
         }
@@ -97,6 +104,8 @@ pub(super) enum BatchError {
     Records(RecordsError),
     /// Positions of records without a key, in a compacted topic.
     Keyless(Vec<i32>),
+    /// The position of a record whose time of delivery cannot be kept, and why.
+    Undeliverable(i32, String),
 }
 
 impl From<RecordsError> for BatchError {
@@ -114,8 +123,36 @@ impl BatchError {
                 let message = format!("record {first} has no key, and the topic is compacted");
                 ProduceError { code: ErrorCode::InvalidRecord, message, records, log_start }
             }
+            Self::Undeliverable(record, reason) => {
+                let message = format!("the header {DELIVER_AT} of record {record} {reason}");
+                ProduceError { code: ErrorCode::InvalidRecord, message, records: vec![record], log_start }
+            }
         }
     }
+}
+
+/// Checks the times at which records are due, if the topic delays records.
+fn check_delays(batch: &[u8], header: &BatchHeader, config: &TopicConfig, wall: Timestamp, limit: usize) -> Result<(), BatchError> {
+    if !config.delays_delivery {
+        return Ok(());
+    }
+    let batch = Batch { header: *header, bytes: Bytes::copy_from_slice(batch) };
+    for (position, record) in (0..).zip(records(&batch, limit)?.with_header_limit(MAX_HEADERS)) {
+        let record = record?;
+        // Retention counts from the record's timestamp.
+        let written = if config.log_append_time || record.timestamp < 0 { wall.0 } else { record.timestamp };
+        let is_too_late = |due: i64| config.retention_ms >= 0 && due > wall.0 && due.saturating_sub(written) >= config.retention_ms;
+        let reason = match deliver_at(&record.headers) {
+            Err(text) => format!("is {text:?}, not a time in ms since 1970 such as {}", wall.0),
+            Ok(Some(due)) if due > 0 && due < SECONDS_NOT_MS => format!("is {due}, which is not in ms since 1970: now is {}", wall.0),
+            Ok(Some(due)) if is_too_late(due) => {
+                format!("is {due}, when retention.ms={} has deleted the record: choose an earlier time, or raise that", config.retention_ms)
+            }
+            Ok(_) => continue,
+        };
+        return Err(BatchError::Undeliverable(position, reason));
+    }
+    Ok(())
 }
 
 /// Result of checking a batch's records.

@@ -116,7 +116,7 @@ impl RequestContext {
         self.is_limited.then(|| self.shell.authorizer.viewer(&self.session))
     }
 
-    pub(super) fn requester(&self) -> Requester<'_> {
+    pub(crate) fn requester(&self) -> Requester<'_> {
         Requester { session: &self.session, client_id: self.client_id.as_deref().unwrap_or_default(), key: self.key }
     }
 

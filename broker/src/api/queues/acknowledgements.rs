@@ -1,0 +1,124 @@
+//! What ShareFetch and ShareAcknowledge share: the checks of a request, its acknowledgements, and new leaders.
+
+use std::collections::BTreeMap;
+
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+use highwater_core::queue::{LockTime, Origin, QueueError, Settlement, Verdict};
+use highwater_node::Leader;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::queue::AcknowledgeType;
+use tokio::time::Instant;
+
+use super::{PartitionId, check_group, invalid, open};
+use crate::api::leaders::changing::new_leader;
+use crate::api::request::RequestContext;
+use crate::api::request::rights::Rights;
+use crate::queue::ShareSession;
+
+/// Longest member id, in bytes: a UUID with hyphens.
+const MAX_MEMBER_ID_BYTES: usize = 36;
+
+/// The first and the last offset, and one acknowledgement type for all offsets or one for each.
+pub(super) type Batch = (i64, i64, Vec<i8>);
+
+/// Acknowledgements that have taken effect, and wait for their save.
+pub(super) struct Acknowledgements(BTreeMap<PartitionId, BoxFuture<'static, Result<(), QueueError>>>);
+
+/// Checks who sends a request. Returns the group and the member.
+pub(super) fn check_member<'a>(
+    rights: &Rights<'_>,
+    group: Option<&'a str>,
+    member: Option<&'a str>,
+) -> Result<(&'a str, &'a str), QueueError> {
+    check_group(rights, group)?;
+    let member = member.filter(|member| (1..=MAX_MEMBER_ID_BYTES).contains(&member.len()));
+    group.zip(member).ok_or_else(|| invalid(format!("a member id has 1 to {MAX_MEMBER_ID_BYTES} characters")))
+}
+
+/// Explains an error of a share session.
+pub(super) fn session_error(code: ErrorCode) -> QueueError {
+    let message = match code {
+        ErrorCode::ShareSessionLimitReached => "this node has group.share.max.share.sessions sessions: try again later",
+        ErrorCode::ShareSessionNotFound => "the member has no share session on this node: open one with epoch 0",
+        _ => "the epoch is not the next one of the share session: open a new one with epoch 0",
+    };
+    QueueError::new(code, message)
+}
+
+/// Returns the leader to name for a partition with this error, if any.
+pub(super) async fn leader_for(context: &RequestContext, (topic_id, partition): PartitionId, code: i16, until: Instant) -> Option<Leader> {
+    let has_moved = matches!(ErrorCode::from_number(code), ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
+    if has_moved { new_leader(&context.shell, "", topic_id, partition, until).await } else { None }
+}
+
+impl Acknowledgements {
+    /// Settles the records of each partition, all or none. A partition may be named more than once.
+    pub(super) fn submit(
+        rights: &Rights<'_>,
+        session: &ShareSession,
+        named: impl Iterator<Item = (PartitionId, Vec<Batch>)>,
+        may_renew: bool,
+    ) -> Self {
+        let mut by_partition: BTreeMap<PartitionId, Vec<Batch>> = BTreeMap::new();
+        for (partition, batches) in named {
+            by_partition.entry(partition).or_default().extend(batches);
+        }
+        let submit = |(partition, batches): (PartitionId, Vec<Batch>)| {
+            let saved = open(rights, &session.group, partition, Origin::Members)
+                .and_then(|queue| Ok(queue.settle(session.holder, settlements(&batches, may_renew)?)));
+            (partition, async move { saved?.await.map_err(for_share_consumer) }.boxed())
+        };
+        Self(by_partition.into_iter().map(submit).collect())
+    }
+
+    pub(super) async fn results(self) -> BTreeMap<PartitionId, Result<(), QueueError>> {
+        let mut results = BTreeMap::new();
+        for (partition, saved) in self.0 {
+            results.insert(partition, saved.await);
+        }
+        results
+    }
+}
+
+/// Replaces the codes that Java's share consumer would take for a failure of its own.
+pub(super) fn for_share_consumer(error: QueueError) -> QueueError {
+    match error.code {
+        ErrorCode::GroupIdNotFound | ErrorCode::PolicyViolation => QueueError { code: ErrorCode::UnknownServerError, ..error },
+        _ => error,
+    }
+}
+
+/// Checks the batches of one partition, and returns a settlement for each stretch of offsets with the same type.
+fn settlements(batches: &[Batch], may_renew: bool) -> Result<Vec<Settlement>, QueueError> {
+    let (mut settlements, mut previous) = (Vec::new(), -1);
+    for &(first, last, ref types) in batches {
+        if first > last || first <= previous {
+            return Err(invalid(format!("offsets {first} to {last} are not in ascending order")));
+        }
+        if types.len() != 1 && types.len() as u64 != last.abs_diff(first) + 1 {
+            return Err(invalid(format!("offsets {first} to {last} have {} acknowledgement types", types.len())));
+        }
+        previous = last;
+
+        let mut next = first;
+        for same in types.chunk_by(|one, other| one == other) {
+            let end = if types.len() == 1 { last } else { next.saturating_add_unsigned(same.len() as u64 - 1) };
+            settlements.push(Settlement { first: next, last: end, verdict: verdict(same[0], may_renew)? });
+            next = end.saturating_add(1);
+        }
+    }
+    Ok(settlements)
+}
+
+fn verdict(number: i8, may_renew: bool) -> Result<Verdict, QueueError> {
+    match AcknowledgeType::from_number(number) {
+        Some(AcknowledgeType::Gap) => Ok(Verdict::Gap),
+        Some(AcknowledgeType::Accept) => Ok(Verdict::Done),
+        Some(AcknowledgeType::Release) => Ok(Verdict::Release { delay_ms: None, reason: "released".to_owned() }),
+        Some(AcknowledgeType::Reject) => Ok(Verdict::Reject("rejected".to_owned())),
+        Some(AcknowledgeType::Renew) if may_renew => Ok(Verdict::Renew(LockTime::OfGroup)),
+        Some(AcknowledgeType::Renew) => Err(invalid("only a request with IsRenewAck renews locks")),
+        Some(AcknowledgeType::Resend) | None => Err(invalid(format!("unknown acknowledgement type {number}"))),
+    }
+}

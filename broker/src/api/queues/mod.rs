@@ -1,0 +1,68 @@
+//! Taking and settling the records of queues: for share consumers, and for workers without a session.
+
+mod acknowledgements;
+pub(super) mod receive;
+pub(super) mod settle;
+pub(super) mod share_acknowledge;
+pub(super) mod share_fetch;
+mod taking;
+
+use highwater_core::controller::image::ResourceType;
+use highwater_core::controller::topics::is_internal;
+use highwater_core::queue::{MAX_GROUP_ID_BYTES, Origin, QueueError};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use uuid::Uuid;
+
+use super::request::RequestContext;
+use super::request::rights::Rights;
+use crate::queue::Queue;
+use crate::security::access::Resource;
+
+/// A topic id and a partition's number.
+type PartitionId = (Uuid, i32);
+
+/// Checks that the cluster has queues, and that the client may use those of a group.
+fn check_group(rights: &Rights<'_>, group: Option<&str>) -> Result<(), QueueError> {
+    if rights.image.share_version() == 0 {
+        let message = "queues need share.version 1: upgrade all nodes, then run `highwater cluster upgrade finish`";
+        return Err(QueueError::new(ErrorCode::UnsupportedVersion, message));
+    }
+    let wrong_id = || invalid(format!("a group id has 1 to {MAX_GROUP_ID_BYTES} bytes"));
+    let group = group.ok_or_else(wrong_id)?;
+    let denied = |code| QueueError::new(code, "the client may not read from the group");
+    rights.require(Operation::Read, Resource::Group(group)).map_err(denied)?;
+    if (1..=MAX_GROUP_ID_BYTES).contains(&group.len()) { Ok(()) } else { Err(wrong_id()) }
+}
+
+/// Returns a queue on this node, if the client may read its topic.
+fn open(rights: &Rights<'_>, group: &str, (topic_id, partition): PartitionId, origin: Origin) -> Result<Queue, QueueError> {
+    let topic = rights.image.topic_by_id(topic_id);
+    let topic = topic.ok_or_else(|| QueueError::new(ErrorCode::UnknownTopicId, "no topic has this id"))?;
+    let denied = |code| QueueError::new(code, "the client may not read from the topic");
+    rights.require(Operation::Read, Resource::Topic(&topic.name)).map_err(denied)?;
+    if is_internal(&topic.name) {
+        // Java's share consumer takes the codes that would fit better for its own failure.
+        return Err(QueueError::new(ErrorCode::TopicAuthorizationFailed, format!("{} is internal, and is no queue", topic.name)));
+    }
+    if rights.image.partition(topic_id, partition).is_none() {
+        return Err(QueueError::new(ErrorCode::UnknownTopicOrPartition, format!("{} has no partition {partition}", topic.name)));
+    }
+    Queue::open(&rights.context.shell, group, topic_id, partition, origin)
+}
+
+/// Returns how long the locks of a group last, as responses say it.
+fn lock_ms(context: &RequestContext, group: &str) -> i32 {
+    let cluster = context.shell.node.cluster();
+    let own = cluster.image.settings(ResourceType::Group, group);
+    i32::try_from(cluster.group_config.share.for_group(own).lock_ms).unwrap_or(i32::MAX)
+}
+
+fn invalid(message: impl Into<String>) -> QueueError {
+    QueueError::new(ErrorCode::InvalidRequest, message)
+}
+
+/// Returns the code and the message of a result, as responses have them.
+fn error_fields(result: Result<(), QueueError>) -> (i16, Option<String>) {
+    result.map_or_else(|error| (error.code.number(), Some(error.message)), |()| (0, None))
+}

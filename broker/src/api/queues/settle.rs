@@ -1,0 +1,122 @@
+//! SettleRecords (key 32005), version 0: settles single records by the locks that ReceiveRecords has named, or sends
+//! finished ones again. Each record has its own result.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+use highwater_core::queue::{Claim, LockId, LockTime, MAX_REASON_BYTES, Origin, QueueError, Verdict};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::ids::Offset;
+use highwater_protocol::message::settle_records_request::RecordToSettle;
+use highwater_protocol::message::settle_records_response::SettleResult;
+use highwater_protocol::message::{SettleRecordsRequest, SettleRecordsResponse};
+use highwater_protocol::queue::AcknowledgeType;
+
+use super::receive::lock_time;
+use super::{PartitionId, check_group, error_fields, invalid, open};
+use crate::api::request::rights::Rights;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
+use crate::security::EventKind;
+use crate::security::access::Resource;
+
+/// The positions of records in a request, and what it says about them.
+type Claims = (Vec<usize>, Vec<(Offset, Claim)>);
+
+pub(crate) fn handle(context: &RequestContext, request: SettleRecordsRequest, _: &mut Actions) -> Answer {
+    let owned_context = context.clone();
+    context.respond_later(async move {
+        let mut response = SettleRecordsResponse::default();
+        match settle(&owned_context, &request).await {
+            Ok(results) => {
+                let fields = results.into_iter().map(error_fields);
+                response.results = fields.map(|(error_code, error_message)| SettleResult { error_code, error_message }).collect();
+            }
+            Err(error) => (response.error_code, response.error_message) = error_fields(Err(error)),
+        }
+        response
+    })
+}
+
+async fn settle(context: &RequestContext, request: &SettleRecordsRequest) -> Result<Vec<Result<(), QueueError>>, QueueError> {
+    let (image, group) = (context.shell.image(), request.group_id.as_str());
+    let rights = context.rights(&image);
+    check_group(&rights, Some(group))?;
+    if request.records.len() > SETTLE_RECORDS {
+        return Err(invalid(format!("a request settles at most {SETTLE_RECORDS} records, not {}", request.records.len())));
+    }
+    let origin = origin(&rights, request)?;
+
+    let mut results = vec![Ok(()); request.records.len()];
+    let mut by_partition: BTreeMap<PartitionId, Claims> = BTreeMap::new();
+    for (position, record) in request.records.iter().enumerate() {
+        match claim(record) {
+            Ok(claim) => {
+                let (positions, claims) = by_partition.entry((record.topic_id, record.partition)).or_default();
+                positions.push(position);
+                claims.push((Offset(record.offset), claim));
+            }
+            Err(error) => results[position] = Err(error),
+        }
+    }
+    let mut settling = Vec::new();
+    for (partition, (positions, claims)) in by_partition {
+        let queue = open(&rights, group, partition, origin);
+        settling.push(async move {
+            let settled = async { queue?.settle_each(claims).await }.await;
+            settled.unwrap_or_else(|error| vec![Err(error); positions.len()]).into_iter().zip(positions)
+        });
+    }
+    for (result, position) in join_all(settling).await.into_iter().flatten() {
+        results[position] = result;
+    }
+
+    let resent = request.records.iter().zip(&results).filter(|(record, result)| is_resend(record) && result.is_ok()).count();
+    if resent > 0 {
+        let event = context.requester().event(EventKind::Change).with("resource", format!("group:{group}"));
+        context.shell.audit.record(event.with("change", format!("resend records={resent}")).with("result", "NONE"));
+    }
+    Ok(results)
+}
+
+/// Returns as whom the client acts. Only somebody who may change a subscription may send its records again.
+fn origin(rights: &Rights<'_>, request: &SettleRecordsRequest) -> Result<Origin, QueueError> {
+    let group = request.group_id.as_str();
+    if rights.image.subscription(group).is_none() || !request.records.iter().all(is_resend) {
+        // Unlike a receive, this creates no group.
+        return Ok(Origin::Members);
+    }
+    let denied = |code| QueueError::new(code, "the client may not change the subscription");
+    rights.require(Operation::AlterConfigs, Resource::Group(group)).map_err(denied)?;
+    Ok(Origin::Subscription)
+}
+
+fn is_resend(record: &RecordToSettle) -> bool {
+    record.outcome == AcknowledgeType::Resend.number()
+}
+
+fn claim(record: &RecordToSettle) -> Result<Claim, QueueError> {
+    let RecordToSettle { duration_ms, reason, .. } = record;
+    if reason.len() > MAX_REASON_BYTES {
+        return Err(invalid(format!("a reason has at most {MAX_REASON_BYTES} bytes, not {}", reason.len())));
+    }
+    let explained = |what: &str| if reason.is_empty() { what.to_owned() } else { format!("{what}: {reason}") };
+    let verdict = match AcknowledgeType::from_number(record.outcome) {
+        Some(AcknowledgeType::Resend) => return Ok(Claim::Resend),
+        Some(AcknowledgeType::Accept) => Verdict::Done,
+        Some(AcknowledgeType::Release) => {
+            let delay_ms = u64::try_from(*duration_ms).ok();
+            if *duration_ms < -1 || delay_ms.is_some_and(|ms| ms > SETTLE_DELAY_MS) {
+                return Err(invalid(format!("a delay lasts 0 to {SETTLE_DELAY_MS} ms, not {duration_ms}")));
+            }
+            Verdict::Release { delay_ms, reason: explained("released") }
+        }
+        Some(AcknowledgeType::Reject) => Verdict::Reject(explained("rejected")),
+        Some(AcknowledgeType::Renew) if *duration_ms == -1 => Verdict::Renew(LockTime::OfGroup),
+        Some(AcknowledgeType::Renew) => Verdict::Renew(lock_time(*duration_ms)?),
+        Some(AcknowledgeType::Gap) | None => return Err(invalid(format!("unknown outcome {}", record.outcome))),
+    };
+    let lock = LockId::from_bytes(&record.lock).ok_or_else(|| invalid("this is not a lock that a node has handed out"))?;
+    Ok(Claim::Locked(lock, verdict))
+}

@@ -1,0 +1,172 @@
+//! ShareFetch (key 78), versions 1 and 2: settles records, then locks and returns others. Version 2 added an exact limit on
+//! the number of records (KIP-1206), and the renewal of locks (KIP-1222).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_core::queue::{Limits, LockTime, Mode, Origin, QueueError};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::share_fetch_response::{
+    AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchableTopicResponse,
+};
+use highwater_protocol::message::{ShareFetchRequest, ShareFetchResponse};
+use highwater_protocol::wire::Payload;
+use tokio::time::Instant;
+
+use super::acknowledgements::{Acknowledgements, check_member, for_share_consumer, leader_for, session_error};
+use super::taking::{Taking, Takings};
+use super::{PartitionId, error_fields, invalid, lock_ms};
+use crate::api::leaders::changing::endpoints;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::NEW_LEADER_WAIT;
+use crate::queue::{ShareSession, Taken};
+
+/// The acquire mode in which MaxRecords is exact.
+const RECORD_LIMIT: i8 = 1;
+
+/// A request whose acknowledgements have taken effect.
+struct Fetch {
+    session: Arc<ShareSession>,
+    acknowledgements: Acknowledgements,
+    /// The partitions that the request names. Each is in the response.
+    named: Vec<PartitionId>,
+    /// The partitions to take records from.
+    partitions: Vec<PartitionId>,
+}
+
+pub(crate) fn handle(context: &RequestContext, mut request: ShareFetchRequest, _: &mut Actions) -> Answer {
+    let (begun, owned_context) = (begin(context, &mut request), context.clone());
+    context.respond_later(async move {
+        let error = match begun {
+            Ok(fetch) => return answer(&owned_context, &request, fetch).await,
+            Err(error) => error,
+        };
+        // Clients ask again at once.
+        if error.code == ErrorCode::ShareSessionLimitReached {
+            tokio::time::sleep(max_wait(&request)).await;
+        }
+        rejection(error)
+    })
+}
+
+/// Checks a request, finds its session, and submits its acknowledgements.
+fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fetch, QueueError> {
+    let (shell, epoch) = (&context.shell, request.share_session_epoch);
+    let image = shell.image();
+    let rights = context.rights(&image);
+    let member = check_member(&rights, request.group_id.as_deref(), request.member_id.as_deref())?;
+    let amounts = [request.max_wait_ms, request.min_bytes, request.max_bytes, request.max_records];
+    if request.is_renew_ack && amounts != [0; 4] {
+        return Err(invalid("with IsRenewAck, MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0"));
+    }
+
+    let (mut named, mut acknowledged) = (Vec::new(), Vec::new());
+    for topic in std::mem::take(&mut request.topics) {
+        for partition in topic.partitions {
+            let batches = partition.acknowledgement_batches.into_iter();
+            let batches: Vec<_> = batches.map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types)).collect();
+            named.push((topic.topic_id, partition.partition_index));
+            acknowledged.extend((!batches.is_empty()).then_some(((topic.topic_id, partition.partition_index), batches)));
+        }
+    }
+    let session = match epoch {
+        0 if !acknowledged.is_empty() => return Err(invalid("a request that opens a share session cannot acknowledge records")),
+        0 => shell.queues.sessions.open(shell, member, context.client.connection.number),
+        _ => shell.queues.sessions.resume(member, epoch),
+    };
+    let session = session.map_err(session_error)?;
+
+    let acknowledgements = Acknowledgements::submit(&rights, &session, acknowledged.into_iter(), request.is_renew_ack);
+    let forgotten = request.forgotten_topics_data.iter();
+    let forgotten = forgotten.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)));
+    let exists = |(topic_id, partition)| image.partition(topic_id, partition).is_some();
+    let mut partitions = session.update(named.iter().copied(), forgotten, exists);
+    if epoch == -1 {
+        shell.queues.sessions.close(shell, &session);
+    }
+    if epoch == -1 || request.is_renew_ack || request.max_records <= 0 {
+        partitions.clear();
+        named.clear();
+    }
+    Ok(Fetch { session, acknowledgements, named, partitions })
+}
+
+async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fetch) -> ShareFetchResponse {
+    let Fetch { session, acknowledgements, named, partitions } = fetch;
+    let size = |number: i32| usize::try_from(number).unwrap_or(0);
+    let mode = if request.share_acquire_mode == RECORD_LIMIT { Mode::Records } else { Mode::Batches(size(request.batch_size)) };
+    let taking = Taking {
+        context,
+        group: &session.group,
+        origin: Origin::Members,
+        partitions,
+        holder: session.holder,
+        limits: Limits { max_records: size(request.max_records), max_bytes: size(request.max_bytes), mode, lock: LockTime::OfGroup },
+        min_bytes: size(request.min_bytes),
+        max_wait: max_wait(request),
+        session: Some(&session),
+    };
+    let Takings { partitions: taken, throttle_time_ms, .. } = match taking.run().await {
+        Ok(takings) => takings,
+        Err(error) => return rejection(error),
+    };
+
+    let mut all: BTreeMap<PartitionId, PartitionData> = named.into_iter().map(|partition| (partition, without_records())).collect();
+    all.extend(taken.into_iter().map(|(partition, result)| (partition, partition_data(result))));
+    for (partition, result) in acknowledgements.results().await {
+        let data = all.entry(partition).or_insert_with(without_records);
+        (data.acknowledge_error_code, data.acknowledge_error_message) = error_fields(result);
+    }
+
+    let acquisition_lock_timeout_ms = lock_ms(context, &session.group);
+    let mut response = ShareFetchResponse { throttle_time_ms, acquisition_lock_timeout_ms, ..ShareFetchResponse::default() };
+    let until = Instant::now() + NEW_LEADER_WAIT;
+    for ((topic_id, partition_index), mut data) in all {
+        data.partition_index = partition_index;
+        if let Some(leader) = leader_for(context, (topic_id, partition_index), data.error_code, until).await {
+            data.current_leader = LeaderIdAndEpoch { leader_id: leader.node_id, leader_epoch: leader.epoch.0 };
+            response.node_endpoints = endpoints(context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack });
+        } else if data.error_code != 0 {
+            data.current_leader = LeaderIdAndEpoch { leader_id: -1, leader_epoch: -1 };
+        }
+        match response.responses.last_mut().filter(|topic| topic.topic_id == topic_id) {
+            Some(topic) => topic.partitions.push(data),
+            None => response.responses.push(ShareFetchableTopicResponse { topic_id, partitions: vec![data] }),
+        }
+    }
+    response
+}
+
+fn partition_data(result: Result<Taken, QueueError>) -> PartitionData {
+    match result {
+        Ok(Taken { records, ranges, .. }) => {
+            let acquired = ranges.iter().map(|range| AcquiredRecords {
+                first_offset: range.first,
+                last_offset: range.last,
+                delivery_count: i16::try_from(range.attempts.saturating_add(1)).unwrap_or(i16::MAX),
+            });
+            PartitionData { records: Some(Payload::Bytes(records)), acquired_records: acquired.collect(), ..PartitionData::default() }
+        }
+        // The queue is still loading, and the client asks again.
+        Err(error) if error.code == ErrorCode::CoordinatorNotAvailable => without_records(),
+        Err(error) => {
+            let (error_code, error_message) = error_fields(Err(for_share_consumer(error)));
+            PartitionData { error_code, error_message, ..without_records() }
+        }
+    }
+}
+
+fn without_records() -> PartitionData {
+    PartitionData { records: Some(Payload::default()), ..PartitionData::default() }
+}
+
+fn rejection(error: QueueError) -> ShareFetchResponse {
+    let (error_code, error_message) = error_fields(Err(error));
+    ShareFetchResponse { error_code, error_message, ..ShareFetchResponse::default() }
+}
+
+fn max_wait(request: &ShareFetchRequest) -> Duration {
+    Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0))
+}

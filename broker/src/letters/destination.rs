@@ -1,0 +1,108 @@
+//! The topics that dead letters go to, and the producers that write them.
+
+use std::collections::HashMap;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use highwater_client::admin::NewTopic;
+use highwater_client::{Acks, Client, ErrorCode, Producer};
+use highwater_core::controller::topics::is_internal;
+use highwater_core::queue::LetterSettings;
+use parking_lot::Mutex;
+use uuid::Uuid;
+
+use crate::base::limits::{LETTER_BYTES, LETTER_PRODUCERS, LETTER_WAIT};
+use crate::peer::PeerPort;
+use crate::queue::Queue;
+use crate::server::delegated::{Delegate, Delegation, NODE_PRINCIPAL};
+
+/// The client id of these producers, in quotas and in the audit log.
+const CLIENT_ID: &str = "dead-letters";
+/// The setting by which a topic consents to the letters of any group.
+const CONSENT: &str = "errors.deadletterqueue.group.enable";
+
+/// A topic for letters, with a producer that has the writer's rights.
+pub(super) struct Destination {
+    pub(super) topic: String,
+    pub(super) partitions: i32,
+    pub(super) producer: Producer,
+    key: Key,
+}
+
+/// A topic that is created again or gets more partitions gets another producer, whose metadata is right at once.
+type Key = (Delegation, Uuid, i32);
+
+/// The producers that were used lately.
+pub(super) struct Destinations {
+    delegate: Delegate,
+    peers: Option<PeerPort>,
+    producers: Mutex<HashMap<Key, Producer>>,
+}
+
+impl Destinations {
+    pub(super) fn new(delegate: Delegate, peers: Option<PeerPort>) -> Self {
+        Self { delegate, peers, producers: Mutex::default() }
+    }
+
+    /// Checks that a queue's letters may go to their topic now. The error says why not, and what to do.
+    pub(super) async fn get(&self, queue: &Queue, settings: &LetterSettings) -> Result<Destination, String> {
+        let (shell, name) = (&self.delegate.shell, settings.topic.as_str());
+        if name == queue.topic() || is_internal(name) {
+            return Err(format!("they cannot go to {name}, which the group reads or which is internal: choose another topic"));
+        }
+        let (principal, host) = settings.owner.clone().unwrap_or((NODE_PRINCIPAL.to_owned(), Ipv4Addr::LOCALHOST.into()));
+        let writer = Delegation { principal, address: SocketAddr::new(host, 0) };
+        let needs_consent = settings.owner.is_none();
+        let creates = || shell.setting("errors.deadletterqueue.auto.create.topics.enable").trim().eq_ignore_ascii_case("true");
+        if needs_consent && shell.image().topic(name).is_none() && creates() {
+            let created = self.client(&writer).await?.admin().create_topic(NewTopic::new(name).config(CONSENT, "true"), false).await;
+            if let Some(error) = created.err().filter(|error| error.code() != Some(ErrorCode::TopicAlreadyExists)) {
+                return Err(error.to_string());
+            }
+        }
+
+        let image = shell.image();
+        let Some(topic) = image.topic(name) else {
+            let consent = if needs_consent { format!(" --config {CONSENT}=true") } else { String::new() };
+            return Err(format!("topic {name} does not exist: run `highwater topic create {name}{consent}`"));
+        };
+        let config = image.topic_config(name, shell.config.node_id, shell.node.static_config());
+        if needs_consent && !config.takes_dead_letters {
+            return Err(format!("topic {name} does not take dead letters: run `highwater topic alter {name} --set {CONSENT}=true`"));
+        }
+
+        let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
+        let key = (writer, topic.id, partitions);
+        Ok(Destination { topic: name.to_owned(), partitions, producer: self.producer(&key).await?, key })
+    }
+
+    /// Drops the producer of a destination after a failure.
+    pub(super) fn forget(&self, destination: &Destination) {
+        self.producers.lock().remove(&destination.key);
+    }
+
+    /// Drops all producers, and so their connections to other nodes.
+    pub(super) fn close(&self) {
+        self.producers.lock().clear();
+    }
+
+    async fn producer(&self, key: &Key) -> Result<Producer, String> {
+        if let Some(known) = self.producers.lock().get(key) {
+            return Ok(known.clone());
+        }
+        // A letter may be written twice anyway, so partitions need not remember a producer id for it.
+        let builder = self.client(&key.0).await?.producer().idempotent(false).acks(Acks::All).linger(Duration::ZERO);
+        let builder = builder.delivery_timeout(LETTER_WAIT).max_block(LETTER_WAIT);
+        let producer = builder.max_request_bytes(2 * LETTER_BYTES).max_buffered_bytes(4 * LETTER_BYTES).build();
+        let mut producers = self.producers.lock();
+        if producers.len() >= LETTER_PRODUCERS {
+            producers.clear();
+        }
+        producers.insert(key.clone(), producer.clone());
+        Ok(producer)
+    }
+
+    async fn client(&self, writer: &Delegation) -> Result<Client, String> {
+        self.delegate.client(self.peers.clone(), writer.clone(), CLIENT_ID).await.map_err(|error| error.to_string())
+    }
+}

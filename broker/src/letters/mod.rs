@@ -1,0 +1,143 @@
+//! Writes the dead letters of share groups and subscriptions (KIP-1191), for the queues that this node leads.
+//!
+//! Invariant: a record stays in its queue until its letter is written with `acks=all`, unless the group has chosen to drop
+//! it. So a new leader may write a letter again, but none is missing (queue rule 10).
+
+mod destination;
+mod letter;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use highwater_client::ErrorCode;
+use highwater_core::queue::{LetterSettings, Letters, Origin, QueueId};
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+
+use self::destination::Destinations;
+use crate::base::limits::{DROPPED_LETTER_TRIES, LETTER_COUNTS, LETTER_IDLE, LETTER_RETRY, LETTER_WRITES};
+use crate::peer::PeerPort;
+use crate::queue::Queue;
+use crate::server::delegated::Delegate;
+use crate::shell::Shell;
+
+struct Writer {
+    shell: Arc<Shell>,
+    destinations: Destinations,
+    writes: Semaphore,
+    /// The queues that have a task, and whether more letters were announced since it last looked.
+    busy: Mutex<BTreeMap<Arc<QueueId>, bool>>,
+}
+
+/// Runs a task for each queue that has letters to write.
+pub(crate) async fn run(delegate: Delegate, peers: Option<PeerPort>) {
+    let shell = Arc::clone(&delegate.shell);
+    let destinations = Destinations::new(delegate, peers);
+    let writer = Arc::new(Writer { shell, destinations, writes: Semaphore::new(LETTER_WRITES), busy: Mutex::default() });
+    let mut tasks = JoinSet::new();
+    loop {
+        let mut announced = writer.shell.node.queues_with_letters();
+        let mut due = tokio::time::timeout(LETTER_IDLE, &mut announced).await;
+        if due.is_err() {
+            writer.destinations.close();
+            due = Ok(announced.await);
+        }
+        while tasks.try_join_next().is_some() {}
+        for (id, origin) in due.into_iter().flatten().flatten() {
+            if writer.busy.lock().insert(Arc::clone(&id), true).is_none() {
+                tasks.spawn(Arc::clone(&writer).serve(id, origin));
+            }
+        }
+    }
+}
+
+impl Writer {
+    async fn serve(self: Arc<Self>, id: Arc<QueueId>, origin: Origin) {
+        while self.is_announced(&id) {
+            if let Ok(queue) = Queue::open(&self.shell, &id.group, id.topic_id, id.partition, origin) {
+                self.write_all(&queue).await;
+            }
+            self.shell.queues.unwritten_letters.lock().remove(&id);
+        }
+    }
+
+    /// Returns whether a queue's task has to look again. If not, the queue no longer has a task.
+    fn is_announced(&self, id: &Arc<QueueId>) -> bool {
+        let mut busy = self.busy.lock();
+        let is_announced = busy.get_mut(id).is_some_and(std::mem::take);
+        if !is_announced {
+            busy.remove(id);
+        }
+        is_announced
+    }
+
+    /// Writes letters until the queue has none, or is led elsewhere. After an error, the queue announces them again.
+    async fn write_all(&self, queue: &Queue) {
+        let mut failures = 0;
+        while let Ok(Some(letters)) = queue.letters().await {
+            // Without a topic for them, the queue drops its letters.
+            let Some(settings) = queue.settings().letters else { continue };
+            let Err(reason) = self.write_some(queue, &letters, &settings).await else {
+                self.shell.queues.unwritten_letters.lock().remove(&queue.id);
+                failures = 0;
+                continue;
+            };
+
+            failures += 1;
+            let drops = settings.drops_on_failure && failures >= DROPPED_LETTER_TRIES;
+            if failures == DROPPED_LETTER_TRIES {
+                let (group, topic, partition) = (&queue.id.group, queue.topic(), queue.id.partition);
+                let next = if drops { "dropping them" } else { "the queue keeps the records, and stops when it is full" };
+                tracing::warn!(group, topic, partition, reason, "failed to write dead letters; {next}");
+            }
+            self.shell.queues.unwritten_letters.lock().insert(Arc::clone(&queue.id), (letters.records.len(), reason));
+            if drops {
+                queue.finish_letters(letters.generation, letters.records.iter().map(|record| record.offset).collect(), true);
+                failures = 0;
+            }
+            let (shortest, longest) = LETTER_RETRY;
+            tokio::time::sleep(longest.min(shortest * (1 << failures.min(16)))).await;
+        }
+    }
+
+    /// Writes the first letters, and finishes their records. The error says what is wrong, and what to do.
+    async fn write_some(&self, queue: &Queue, letters: &Letters, settings: &LetterSettings) -> Result<(), String> {
+        let _write = self.writes.acquire().await;
+        let destination = self.destinations.get(queue, settings).await?;
+        let copies = letter::read_copies(&self.shell, queue, &letters.records, settings.copies).await?;
+
+        let mut deliveries = Vec::new();
+        for (dead, copy) in letters.records.iter().zip(copies) {
+            let has_copy = copy.is_some();
+            deliveries.push((dead, has_copy, destination.producer.enqueue(letter::build(queue, &destination, dead, copy)).await));
+        }
+        let (mut written, mut failure) = (Vec::new(), None);
+        for (dead, has_copy, delivery) in deliveries {
+            let mut result = async { delivery?.await }.await;
+            if has_copy && result.as_ref().is_err_and(is_too_large) {
+                result = destination.producer.send(letter::build(queue, &destination, dead, None)).await;
+            }
+            match result {
+                Ok(_) => written.push(dead.offset),
+                Err(error) => failure = Some(error.to_string()),
+            }
+        }
+
+        self.count(&queue.id, written.len());
+        queue.finish_letters(letters.generation, written, false);
+        failure.inspect(|_| self.destinations.forget(&destination)).map_or(Ok(()), Err)
+    }
+
+    fn count(&self, id: &QueueId, letters: usize) {
+        let mut counts = self.shell.queues.written_letters.lock();
+        if counts.len() > LETTER_COUNTS {
+            counts.pop_first();
+        }
+        *counts.entry((id.group.clone(), id.topic_id)).or_default() += letters as u64;
+    }
+}
+
+fn is_too_large(error: &highwater_client::Error) -> bool {
+    matches!(error.code(), Some(ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge))
+}

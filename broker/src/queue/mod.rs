@@ -1,0 +1,227 @@
+//! The only way to the queues of the partitions that this node leads, for share consumers, workers over HTTP and push. It
+//! checks no rights, and charges no quotas.
+
+mod sessions;
+mod take;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+
+use highwater_core::data::{self, DataMachine};
+use highwater_core::queue::{
+    Action, Claim, Generation, Holder, Letters, Origin, QueueError, QueueId, QueueReply, QueueSettings, Settlement, Verdict,
+};
+use highwater_core::view::View;
+use highwater_node::{Partition, Rejection, Replica, Serving};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Offset;
+use parking_lot::Mutex;
+use uuid::Uuid;
+
+pub(crate) use self::sessions::{ShareSession, ShareSessions};
+pub(crate) use self::take::{Found, Taken};
+use crate::base::actions::Actions;
+use crate::shell::Shell;
+
+/// What all queues of a node share.
+#[derive(Default)]
+pub(crate) struct Queues {
+    /// The last number of a holder or of a wait.
+    last_number: AtomicU64,
+    /// Counts the requests that take records, so that their partitions take turns.
+    turns: AtomicUsize,
+    pub(crate) sessions: ShareSessions,
+    /// The number of dead letters that were written, by group and topic id.
+    pub(crate) written_letters: Mutex<BTreeMap<(String, Uuid), u64>>,
+    /// The queues whose letters cannot be written, with their number and the reason.
+    pub(crate) unwritten_letters: Mutex<BTreeMap<Arc<QueueId>, (usize, String)>>,
+}
+
+impl Queues {
+    pub(crate) fn new_holder(&self) -> Holder {
+        Holder(self.new_number())
+    }
+
+    /// Returns a number that spreads evenly over any number of partitions, however many clients take turns.
+    pub(crate) fn next_turn(&self) -> usize {
+        self.turns.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x9E37_79B9) >> 12
+    }
+
+    fn new_number(&self) -> u64 {
+        self.last_number.fetch_add(1, Ordering::Relaxed) + 1
+    }
+}
+
+/// One group's queue of a partition that has a replica on this node.
+#[derive(Clone)]
+pub(crate) struct Queue {
+    shell: Arc<Shell>,
+    replica: Arc<Replica<DataMachine>>,
+    pub(crate) id: Arc<QueueId>,
+    origin: Origin,
+}
+
+/// Ends a wait in the machine when its future is dropped.
+struct WaitGuard<'a>(&'a Queue, Option<u64>);
+
+impl Drop for WaitGuard<'_> {
+    fn drop(&mut self) {
+        if let Some(waiter) = self.1 {
+            drop(self.0.ask(Action::EndWait(waiter)));
+        }
+    }
+}
+
+impl Queue {
+    pub(crate) fn open(
+        shell: &Arc<Shell>,
+        group: &str,
+        topic_id: Uuid,
+        partition: i32,
+        origin: Origin,
+    ) -> Result<Self, QueueError> {
+        let replica = shell.node.data(topic_id, partition).ok_or_else(not_leader)?;
+        let id = Arc::new(QueueId { group: group.to_owned(), topic_id, partition });
+        Ok(Self { shell: Arc::clone(shell), replica, id, origin })
+    }
+
+    /// Returns the name of the topic.
+    pub(crate) fn topic(&self) -> &str {
+        &self.replica.key().topic
+    }
+
+    pub(crate) fn partition(&self) -> Arc<dyn Partition> {
+        Arc::clone(&self.replica) as Arc<dyn Partition>
+    }
+
+    /// Returns the size to which a batch of the topic may be decompressed.
+    pub(crate) fn max_decompressed_bytes(&self) -> usize {
+        self.replica.config().max_decompressed_bytes
+    }
+
+    /// Returns the settings in force, for a group of this queue's origin.
+    pub(crate) fn settings(&self) -> QueueSettings {
+        QueueSettings::of(&self.shell.node.cluster(), &self.id, self.origin)
+    }
+
+    /// Completes when a take may find something. Of those who wait at a queue, one is woken at a time.
+    pub(crate) async fn wait(&self) -> Result<(), QueueError> {
+        self.wait_for(true).await
+    }
+
+    /// Completes when the queue is loaded.
+    pub(crate) async fn loaded(&self) -> Result<(), QueueError> {
+        self.wait_for(false).await
+    }
+
+    async fn wait_for(&self, for_records: bool) -> Result<(), QueueError> {
+        let waiter = self.shell.queues.new_number();
+        let mut guard = WaitGuard(self, Some(waiter));
+        let reply = self.ask(Action::Wait { waiter, for_records }).await;
+        guard.1 = None;
+        reply.map(drop)
+    }
+
+    /// Settles locked records, all or none. That takes effect at the call, and the future completes once it is saved.
+    pub(crate) fn settle(
+        &self,
+        holder: Holder,
+        mut settlements: Vec<Settlement>,
+    ) -> impl Future<Output = Result<(), QueueError>> + Send + use<> {
+        settlements.sort_by_key(|settlement| settlement.first);
+        let reply = self.ask(Action::Settle(holder, settlements));
+        async move {
+            match reply.await? {
+                QueueReply::Loading => Err(QueueError::new(
+                    ErrorCode::InvalidRecordState,
+                    "the locks have ended, because the partition has a new leader or the group was reset",
+                )),
+                _ => Ok(()),
+            }
+        }
+    }
+
+    /// Settles records for callers without a session. Returns the result of each, once it is saved.
+    pub(crate) async fn settle_each(&self, claims: Vec<(Offset, Claim)>) -> Result<Vec<Result<(), QueueError>>, QueueError> {
+        let (mut results, mut checked) = (Vec::new(), Vec::new());
+        for (offset, claim) in claims {
+            let result = self.check_claim(offset, &claim).await;
+            checked.extend(result.is_ok().then_some((offset, claim)));
+            results.push(result);
+        }
+        if checked.is_empty() {
+            return Ok(results);
+        }
+
+        loop {
+            if let QueueReply::Settled(settled) = self.ask(Action::SettleEach(checked.clone())).await? {
+                let open = results.iter_mut().filter(|result| result.is_ok());
+                open.zip(settled).for_each(|(result, settled)| *result = settled);
+                return Ok(results);
+            }
+            self.loaded().await?;
+        }
+    }
+
+    /// Checks that the log has the record that a claim is about.
+    async fn check_claim(&self, offset: Offset, claim: &Claim) -> Result<(), QueueError> {
+        let view = self.serving()?.view;
+        match claim {
+            Claim::Locked(lock, Verdict::Done) => {
+                let end = self.replica.reader().epoch_end(lock.term, view.high_watermark);
+                if offset.0 < 0 || offset >= end.map_or(view.log_start, |(_, end)| end) {
+                    let message = format!("the log does not have the record that was handed out as offset {}", offset.0);
+                    return Err(QueueError::new(ErrorCode::InvalidRecordState, message));
+                }
+            }
+            Claim::Resend if !self.has_record(offset).await? => {
+                let (topic, partition) = (self.topic(), self.id.partition);
+                let message = format!("partition {partition} of {topic} has no record at offset {}", offset.0);
+                return Err(QueueError::new(ErrorCode::OffsetOutOfRange, message));
+            }
+            Claim::Locked(..) | Claim::Resend => {}
+        }
+        Ok(())
+    }
+
+    /// Ends all locks of a holder.
+    pub(crate) fn release(&self, holder: Holder) {
+        drop(self.ask(Action::Release(holder)));
+    }
+
+    /// Returns the records that wait for their dead letters, if there are any.
+    pub(crate) async fn letters(&self) -> Result<Option<Letters>, QueueError> {
+        let QueueReply::Letters(letters) = self.ask(Action::Letters).await? else { return Ok(None) };
+        Ok(Some(letters).filter(|letters| !letters.records.is_empty()))
+    }
+
+    /// Finishes records whose letters were written, or given up.
+    pub(crate) fn finish_letters(&self, generation: Generation, offsets: Vec<i64>, are_dropped: bool) {
+        drop(self.ask(Action::LettersDone { generation, offsets, are_dropped }));
+    }
+
+    fn serving(&self) -> Result<Serving<View>, QueueError> {
+        self.replica.serving().ok_or_else(not_leader)
+    }
+
+    /// Submits a request at once. The future only waits for the reply.
+    fn ask(&self, action: Action) -> impl Future<Output = Result<QueueReply, QueueError>> + Send + use<> {
+        let (shell, mut actions) = (&self.shell, Actions::default());
+        let reply = shell.node.ask_queue(&self.replica, (&self.id, self.origin), action, shell.clock(), &mut actions);
+        actions.run(&shell.notifiers);
+        async move {
+            match reply.await {
+                Ok(data::Reply::Queue(QueueReply::Failed(error))) => Err(error),
+                Ok(data::Reply::Queue(reply)) => Ok(reply),
+                Ok(other) => unreachable!("unexpected reply of a queue: {other:?}"),
+                Err(Rejection::NotLeader { .. } | Rejection::Closing) => Err(not_leader()),
+                Err(rejection) => Err(QueueError::new(ErrorCode::KafkaStorageError, rejection.to_string())),
+            }
+        }
+    }
+}
+
+fn not_leader() -> QueueError {
+    QueueError::new(ErrorCode::NotLeaderOrFollower, "this node does not lead the partition")
+}

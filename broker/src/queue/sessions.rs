@@ -1,0 +1,155 @@
+//! Share sessions (KIP-932). A session remembers the partitions of one member of a group, and holds its locks. It ends with
+//! the connection that opened it, so that the records of a crashed consumer come back at once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use highwater_core::queue::{Holder, Origin};
+use highwater_protocol::error_code::ErrorCode;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use uuid::Uuid;
+
+use super::Queue;
+use crate::base::limits::SESSION_UNKNOWN_PARTITIONS;
+use crate::shell::Shell;
+
+/// All share sessions of a node, by group and member.
+#[derive(Default)]
+pub(crate) struct ShareSessions(Mutex<BTreeMap<(String, String), Arc<ShareSession>>>);
+
+/// The session of one member on this node.
+pub(crate) struct ShareSession {
+    pub(crate) group: String,
+    member: String,
+    pub(crate) holder: Holder,
+    /// Number of the connection that opened it.
+    connection: u64,
+    is_ended: watch::Sender<bool>,
+    state: Mutex<SessionState>,
+}
+
+#[derive(Default)]
+struct SessionState {
+    /// The epoch of the last request.
+    epoch: i32,
+    partitions: BTreeSet<(Uuid, i32)>,
+    /// The partitions in which it may have locks.
+    used: BTreeSet<(Uuid, i32)>,
+}
+
+impl ShareSessions {
+    /// Opens a session, and ends the member's earlier one.
+    pub(crate) fn open(
+        &self,
+        shell: &Arc<Shell>,
+        (group, member): (&str, &str),
+        connection: u64,
+    ) -> Result<Arc<ShareSession>, ErrorCode> {
+        let limit = shell.node.cluster().group_config.share.max_sessions;
+        let key = (group.to_owned(), member.to_owned());
+        let session = Arc::new(ShareSession {
+            group: key.0.clone(),
+            member: key.1.clone(),
+            holder: shell.queues.new_holder(),
+            connection,
+            is_ended: watch::Sender::new(false),
+            state: Mutex::default(),
+        });
+
+        let mut all = self.0.lock();
+        if all.len() >= limit && !all.contains_key(&key) {
+            return Err(ErrorCode::ShareSessionLimitReached);
+        }
+        let earlier = all.insert(key, Arc::clone(&session));
+        drop(all);
+        if let Some(earlier) = earlier {
+            earlier.end(shell);
+        }
+        Ok(session)
+    }
+
+    /// Returns the session that a request with this epoch continues. The epoch -1 of a last request is always right.
+    pub(crate) fn resume(&self, (group, member): (&str, &str), epoch: i32) -> Result<Arc<ShareSession>, ErrorCode> {
+        let session = self.0.lock().get(&(group.to_owned(), member.to_owned())).cloned();
+        let session = session.ok_or(ErrorCode::ShareSessionNotFound)?;
+        if epoch != -1 {
+            let mut state = session.state.lock();
+            if epoch != state.epoch.checked_add(1).unwrap_or(1) {
+                return Err(ErrorCode::InvalidShareSessionEpoch);
+            }
+            state.epoch = epoch;
+        }
+        Ok(session)
+    }
+
+    /// Ends a session. The member may have a newer one, which stays.
+    pub(crate) fn close(&self, shell: &Arc<Shell>, session: &ShareSession) {
+        let key = (session.group.clone(), session.member.clone());
+        let mut all = self.0.lock();
+        if all.get(&key).is_some_and(|current| current.holder == session.holder) {
+            all.remove(&key);
+        }
+        drop(all);
+        session.end(shell);
+    }
+
+    /// Ends the sessions of a connection that was closed.
+    pub(crate) fn close_connection(&self, shell: &Arc<Shell>, connection: u64) {
+        let ended: Vec<_> = self.0.lock().extract_if(.., |_, session| session.connection == connection).collect();
+        ended.iter().for_each(|(_, session)| session.end(shell));
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.0.lock().len()
+    }
+}
+
+impl ShareSession {
+    /// Adds and removes partitions, and returns all of them. Of those that do not exist, it keeps only a few, which this
+    /// node may not know yet.
+    pub(crate) fn update(
+        &self,
+        added: impl Iterator<Item = (Uuid, i32)>,
+        forgotten: impl Iterator<Item = (Uuid, i32)>,
+        exists: impl Fn((Uuid, i32)) -> bool,
+    ) -> Vec<(Uuid, i32)> {
+        let mut state = self.state.lock();
+        state.partitions.extend(added);
+        for partition in forgotten {
+            state.partitions.remove(&partition);
+        }
+        let all: Vec<(Uuid, i32)> = state.partitions.iter().copied().collect();
+        if all.len() > SESSION_UNKNOWN_PARTITIONS {
+            for partition in all.iter().filter(|partition| !exists(**partition)).skip(SESSION_UNKNOWN_PARTITIONS) {
+                state.partitions.remove(partition);
+            }
+        }
+        all
+    }
+
+    /// Notes that the session has got locks in a queue. If it has ended meanwhile, releases them and returns `false`.
+    pub(crate) fn keep_locks(&self, queue: &Queue) -> bool {
+        self.state.lock().used.insert((queue.id.topic_id, queue.id.partition));
+        let is_ended = *self.is_ended.borrow();
+        if is_ended {
+            queue.release(self.holder);
+        }
+        !is_ended
+    }
+
+    /// Completes when the session has ended.
+    pub(crate) async fn ended(&self) {
+        drop(self.is_ended.subscribe().wait_for(|is_ended| *is_ended).await);
+    }
+
+    fn end(&self, shell: &Arc<Shell>) {
+        self.is_ended.send_replace(true);
+        let used = std::mem::take(&mut self.state.lock().used);
+        for (topic_id, partition) in used {
+            if let Ok(queue) = Queue::open(shell, &self.group, topic_id, partition, Origin::Members) {
+                queue.release(self.holder);
+            }
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! Takes records from a queue: asks what to read, reads it without the replica's lock, and locks what was read.
+
+use std::ops::RangeInclusive;
+
+use bytes::Bytes;
+use highwater_core::queue::{
+    Action, Batches, Holder, Limits, LockId, LockedRange, QueueError, QueueReply, Read, Wanted,
+};
+use highwater_node::Serving;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::{LeaderEpoch, Offset};
+use highwater_storage::reader::{Isolation, Slice};
+
+use super::Queue;
+use crate::base::limits::{QUEUE_DECODE_BYTES, QUEUE_READS};
+use crate::base::traffic::{Direction, Volume};
+
+/// Locked records.
+pub(crate) struct Taken {
+    /// Whole batches. They may have other records, too.
+    pub(crate) records: Bytes,
+    /// The records that were locked, in ascending order.
+    pub(crate) ranges: Vec<LockedRange>,
+    /// Names the locks, and has the queue's generation.
+    pub(crate) lock: LockId,
+}
+
+/// What a look at a queue has found.
+pub(crate) enum Found<T> {
+    Records(T),
+    Nothing,
+    /// The queue waits for its coordinator.
+    Loading,
+}
+
+impl<T> Found<T> {
+    pub(crate) fn map<U>(self, convert: impl FnOnce(T) -> U) -> Found<U> {
+        match self {
+            Self::Records(records) => Found::Records(convert(records)),
+            Self::Nothing => Found::Nothing,
+            Self::Loading => Found::Loading,
+        }
+    }
+}
+
+impl Taken {
+    pub(crate) fn count(&self) -> usize {
+        self.ranges.iter().map(|range| usize::try_from(range.last - range.first + 1).unwrap_or(0)).sum()
+    }
+}
+
+impl Queue {
+    /// Locks available records, the lowest offsets first. Without `at_least_one`, a first batch that is larger than the limit
+    /// is left.
+    pub(crate) async fn take(&self, holder: Holder, limits: Limits, at_least_one: bool) -> Result<Found<Taken>, QueueError> {
+        // A read may find only markers, aborted or delayed records, or records that somebody else has taken meanwhile.
+        for _ in 0..QUEUE_READS {
+            let Serving { view, epoch } = self.serving()?;
+            let wanted = match self.peek(limits.max_records).await? {
+                Found::Records(wanted) => wanted,
+                Found::Nothing => return Ok(Found::Nothing),
+                Found::Loading => return Ok(Found::Loading),
+            };
+            let end = if wanted.reads_committed { view.last_stable_offset } else { view.high_watermark };
+            let end = end.max(wanted.offsets.end);
+            let slice = self.shell.reads.find_wanted(&self.partition(), &wanted, end, limits.max_bytes).map_err(unreadable)?;
+            if !at_least_one && slice.as_ref().is_some_and(|slice| slice.length > limits.max_bytes) {
+                return Ok(Found::Nothing);
+            }
+
+            let (batches, read) = self.find_records(self.batches(slice, end).await?, wanted, epoch).await?;
+            let QueueReply::Locked(locked) = self.ask(Action::Lock(holder, limits, read)).await? else {
+                return Ok(Found::Loading);
+            };
+            if !locked.ranges.is_empty() {
+                let taken = Taken { records: batches.of_ranges(&locked.ranges), ranges: locked.ranges, lock: locked.lock };
+                let volume = Volume { topic_id: self.id.topic_id, bytes: taken.records.len() as u64, records: taken.count() as u64 };
+                self.shell.metrics.traffic.count(&self.shell.node, Direction::Out, volume);
+                return Ok(Found::Records(taken));
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(Found::Nothing)
+    }
+
+    /// Returns what a take of so many records would read. Locks nothing.
+    pub(crate) async fn peek(&self, max_records: usize) -> Result<Found<Wanted>, QueueError> {
+        let view = self.serving()?.view;
+        match self.ask(Action::Peek(view, max_records)).await? {
+            QueueReply::Read(wanted) => Ok(Found::Records(wanted)),
+            QueueReply::Nothing => Ok(Found::Nothing),
+            QueueReply::FindStart(time) => {
+                let (queue, offsets) = (self.clone(), view.log_start..view.high_watermark);
+                let find = move || queue.shell.reads.find_timestamp(&queue.partition(), offsets, time);
+                let found = tokio::task::spawn_blocking(find).await.unwrap_or(Err(ErrorCode::KafkaStorageError));
+                let start = found.map_err(unreadable)?.map_or(view.last_stable_offset, |record| record.offset);
+                self.ask(Action::Begin(start)).await.map(|_| Found::Loading)
+            }
+            _ => Ok(Found::Loading),
+        }
+    }
+
+    /// Returns the size of the batches that a take would read, up to about `max_bytes`. Reads none of them.
+    pub(crate) async fn available_bytes(&self, max_bytes: usize) -> Result<usize, QueueError> {
+        let Found::Records(wanted) = self.peek(usize::MAX).await? else { return Ok(0) };
+        let end = wanted.offsets.end;
+        let slice = self.shell.reads.find_wanted(&self.partition(), &wanted, end, max_bytes).map_err(unreadable)?;
+        // Waiting brings no more bytes if the window, a segment or the limit ends the read.
+        let is_cut = |slice: &Slice| self.serving().is_ok_and(|serving| slice.next < serving.view.last_stable_offset);
+        Ok(slice.map_or(0, |slice| if is_cut(&slice) { max_bytes } else { slice.length }))
+    }
+
+    /// Reads the batches of some offsets, from the first on, as far as they fit. Empty if the log no longer has any of them.
+    pub(crate) async fn read(&self, offsets: RangeInclusive<i64>, max_bytes: usize) -> Result<Bytes, QueueError> {
+        let view = self.serving()?.view;
+        let offsets = Offset(*offsets.start()).max(view.log_start)..Offset(offsets.end().saturating_add(1)).min(view.high_watermark);
+        let found = self.shell.reads.find(&self.partition(), offsets, max_bytes, true, Isolation::ReadUncommitted);
+        Ok(self.batches(found.map_err(unreadable)?, view.high_watermark).await?.bytes)
+    }
+
+    /// Whether the log has a user's record at an offset.
+    pub(super) async fn has_record(&self, offset: Offset) -> Result<bool, QueueError> {
+        let batches = Batches { bytes: self.read(offset.0..=offset.0, 0).await?, next: offset, aborted: Vec::new() };
+        let wanted = Wanted { offsets: offset..offset, reads_committed: false, needs_timestamps: false };
+        let (_, read) = self.find_records(batches, wanted, LeaderEpoch::default()).await?;
+        Ok(read.runs.iter().any(|run| (run.first..=run.last).contains(&offset.0)))
+    }
+
+    /// Reads and verifies a slice. Without one, there is nothing below `end`.
+    async fn batches(&self, slice: Option<Slice>, end: Offset) -> Result<Batches, QueueError> {
+        let Some(slice) = slice else { return Ok(Batches { bytes: Bytes::new(), next: end, aborted: Vec::new() }) };
+        let aborted = slice.aborted.iter().map(|aborted| (aborted.producer_id, aborted.first_offset..aborted.marker)).collect();
+        let next = slice.next;
+        let bytes = self.shell.reads.bytes_later(&self.partition(), slice).await.map_err(unreadable)?;
+        Ok(Batches { bytes, next, aborted })
+    }
+
+    /// Finds the records in batches. Another thread does that if it has to decompress them.
+    async fn find_records(&self, batches: Batches, wanted: Wanted, term: LeaderEpoch) -> Result<(Batches, Read), QueueError> {
+        // Segments are deleted only after their log start is committed, so this one explains all that the read has missed.
+        let log_start = self.serving()?.view.log_start;
+        let config = self.replica.config();
+        let is_costly = batches.are_costly(&wanted, &config);
+        let find = move || {
+            let read = Read::of(&batches, &wanted, &config, term, log_start);
+            (batches, read)
+        };
+        if !is_costly {
+            return Ok(find());
+        }
+        self.shell.heavy.run(QUEUE_DECODE_BYTES, find).await.ok_or_else(|| unreadable(ErrorCode::UnknownServerError))
+    }
+}
+
+fn unreadable(code: ErrorCode) -> QueueError {
+    QueueError::new(code, "the leader cannot read the partition: try again, and see its log")
+}
