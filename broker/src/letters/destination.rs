@@ -48,14 +48,23 @@ impl Destinations {
     pub(super) async fn get(&self, queue: &Queue, settings: &LetterSettings) -> Result<Destination, String> {
         let (shell, name) = (&self.delegate.shell, settings.topic.as_str());
         if name == queue.topic() || is_internal(name) {
-            return Err(format!("they cannot go to {name}, which the group reads or which is internal: choose another topic"));
+            return Err(format!(
+                "they cannot go to {name}, which the group reads or which is internal: choose another topic"
+            ));
         }
-        let (principal, host) = settings.owner.clone().unwrap_or((NODE_PRINCIPAL.to_owned(), Ipv4Addr::LOCALHOST.into()));
+        let (principal, host) =
+            settings.owner.clone().unwrap_or((NODE_PRINCIPAL.to_owned(), Ipv4Addr::LOCALHOST.into()));
         let writer = Delegation { principal, address: SocketAddr::new(host, 0) };
         let needs_consent = settings.owner.is_none();
-        let creates = || shell.setting("errors.deadletterqueue.auto.create.topics.enable").trim().eq_ignore_ascii_case("true");
+        let creates =
+            || shell.setting("errors.deadletterqueue.auto.create.topics.enable").trim().eq_ignore_ascii_case("true");
         if needs_consent && shell.image().topic(name).is_none() && creates() {
-            let created = self.client(&writer).await?.admin().create_topic(NewTopic::new(name).config(CONSENT, "true"), false).await;
+            let created = self
+                .client(&writer)
+                .await?
+                .admin()
+                .create_topic(NewTopic::new(name).config(CONSENT, "true"), false)
+                .await;
             if let Some(error) = created.err().filter(|error| error.code() != Some(ErrorCode::TopicAlreadyExists)) {
                 return Err(error.to_string());
             }
@@ -68,7 +77,9 @@ impl Destinations {
         };
         let config = image.topic_config(name, shell.config.node_id, shell.node.static_config());
         if needs_consent && !config.takes_dead_letters {
-            return Err(format!("topic {name} does not take dead letters: run `highwater topic alter {name} --set {CONSENT}=true`"));
+            return Err(format!(
+                "topic {name} does not take dead letters: run `highwater topic alter {name} --set {CONSENT}=true`"
+            ));
         }
 
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);

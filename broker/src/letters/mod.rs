@@ -34,7 +34,8 @@ struct Writer {
 pub(crate) async fn run(delegate: Delegate, peers: Option<PeerPort>) {
     let shell = Arc::clone(&delegate.shell);
     let destinations = Destinations::new(delegate, peers);
-    let writer = Arc::new(Writer { shell, destinations, writes: Semaphore::new(LETTER_WRITES), busy: Mutex::default() });
+    let writer =
+        Arc::new(Writer { shell, destinations, writes: Semaphore::new(LETTER_WRITES), busy: Mutex::default() });
     let mut tasks = JoinSet::new();
     loop {
         let mut announced = writer.shell.node.queues_with_letters();
@@ -88,12 +89,17 @@ impl Writer {
             let drops = settings.drops_on_failure && failures >= DROPPED_LETTER_TRIES;
             if failures == DROPPED_LETTER_TRIES {
                 let (group, topic, partition) = (&queue.id.group, queue.topic(), queue.id.partition);
-                let next = if drops { "dropping them" } else { "the queue keeps the records, and stops when it is full" };
+                let next =
+                    if drops { "dropping them" } else { "the queue keeps the records, and stops when it is full" };
                 tracing::warn!(group, topic, partition, reason, "failed to write dead letters; {next}");
             }
             self.shell.queues.unwritten_letters.lock().insert(Arc::clone(&queue.id), (letters.records.len(), reason));
             if drops {
-                queue.finish_letters(letters.generation, letters.records.iter().map(|record| record.offset).collect(), true);
+                queue.finish_letters(
+                    letters.generation,
+                    letters.records.iter().map(|record| record.offset).collect(),
+                    true,
+                );
                 failures = 0;
             }
             let (shortest, longest) = LETTER_RETRY;
@@ -110,7 +116,11 @@ impl Writer {
         let mut deliveries = Vec::new();
         for (dead, copy) in letters.records.iter().zip(copies) {
             let has_copy = copy.is_some();
-            deliveries.push((dead, has_copy, destination.producer.enqueue(letter::build(queue, &destination, dead, copy)).await));
+            deliveries.push((
+                dead,
+                has_copy,
+                destination.producer.enqueue(letter::build(queue, &destination, dead, copy)).await,
+            ));
         }
         let (mut written, mut failure) = (Vec::new(), None);
         for (dead, has_copy, delivery) in deliveries {

@@ -13,9 +13,17 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
     let labels = |group: &str, topic_id: Uuid| {
         image.topic_by_id(topic_id).map(|topic| format!("group=\"{}\",topic=\"{}\"", escape_label(group), topic.name))
     };
-    page.gauge("highwater_share_sessions", "Share sessions: one for each share consumer that fetches here.", shell.queues.sessions.len());
+    page.gauge(
+        "highwater_share_sessions",
+        "Share sessions: one for each share consumer that fetches here.",
+        shell.queues.sessions.len(),
+    );
 
-    page.family("highwater_queue_dead_letters_total", "counter", "Dead letters that were written for the records of a topic.");
+    page.family(
+        "highwater_queue_dead_letters_total",
+        "counter",
+        "Dead letters that were written for the records of a topic.",
+    );
     let written = shell.queues.written_letters.lock().clone();
     for ((group, topic_id), count) in written {
         if let Some(labels) = labels(&group, topic_id) {
@@ -23,7 +31,11 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
         }
     }
 
-    page.family("highwater_queue_dropped_total", "counter", "Records that left a queue without being done, and without a dead letter.");
+    page.family(
+        "highwater_queue_dropped_total",
+        "counter",
+        "Records that left a queue without being done, and without a dead letter.",
+    );
     for ((group, topic_id, reason), count) in shell.node.dropped_records() {
         if let Some(labels) = labels(&group, topic_id) {
             page.sample("highwater_queue_dropped_total", &format!("{labels},reason=\"{}\"", reason.name()), count);
@@ -36,7 +48,11 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
             *unwritten.entry(labels).or_default() += count;
         }
     }
-    page.family("highwater_queue_unwritten_letters", "gauge", "Records that wait because their dead letters cannot be written.");
+    page.family(
+        "highwater_queue_unwritten_letters",
+        "gauge",
+        "Records that wait because their dead letters cannot be written.",
+    );
     for (labels, count) in unwritten {
         page.sample("highwater_queue_unwritten_letters", &labels, count);
     }

@@ -78,8 +78,14 @@ impl PeerPort {
 
 impl Delegate {
     /// Returns a new client that acts for a caller on every node. It connects to other nodes when it needs them.
-    pub(crate) async fn client(&self, peers: Option<PeerPort>, caller: Delegation, client_id: &str) -> highwater_client::Result<Client> {
-        let (delegate, runtime, user) = (self.clone(), tokio::runtime::Handle::current(), caller.session().user().to_owned());
+    pub(crate) async fn client(
+        &self,
+        peers: Option<PeerPort>,
+        caller: Delegation,
+        client_id: &str,
+    ) -> highwater_client::Result<Client> {
+        let (delegate, runtime, user) =
+            (self.clone(), tokio::runtime::Handle::current(), caller.session().user().to_owned());
         // A task of its own opens each connection. On the thread of a search, which has the lowest priority, the handshake
         // would time out whenever the host is busy.
         let open = move |node_id| runtime.spawn(delegate.clone().open(peers.clone(), node_id, caller.clone()));

@@ -10,7 +10,8 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use highwater_core::data::{self, DataMachine};
 use highwater_core::queue::{
-    Action, Claim, Generation, Holder, Letters, Origin, QueueError, QueueId, QueueReply, QueueSettings, Settlement, Verdict,
+    Action, Claim, Generation, Holder, Letters, Origin, QueueError, QueueId, QueueReply, QueueSettings, Settlement,
+    Verdict,
 };
 use highwater_core::view::View;
 use highwater_node::{Partition, Rejection, Replica, Serving};
@@ -143,7 +144,10 @@ impl Queue {
     }
 
     /// Settles records for callers without a session. Returns the result of each, once it is saved.
-    pub(crate) async fn settle_each(&self, claims: Vec<(Offset, Claim)>) -> Result<Vec<Result<(), QueueError>>, QueueError> {
+    pub(crate) async fn settle_each(
+        &self,
+        claims: Vec<(Offset, Claim)>,
+    ) -> Result<Vec<Result<(), QueueError>>, QueueError> {
         let (mut results, mut checked) = (Vec::new(), Vec::new());
         for (offset, claim) in claims {
             let result = self.check_claim(offset, &claim).await;
@@ -171,7 +175,8 @@ impl Queue {
             Claim::Locked(lock, Verdict::Done) => {
                 let end = self.replica.reader().epoch_end(lock.term, view.high_watermark);
                 if offset.0 < 0 || offset >= end.map_or(view.log_start, |(_, end)| end) {
-                    let message = format!("the log does not have the record that was handed out as offset {}", offset.0);
+                    let message =
+                        format!("the log does not have the record that was handed out as offset {}", offset.0);
                     return Err(QueueError::new(ErrorCode::InvalidRecordState, message));
                 }
             }

@@ -39,7 +39,7 @@ struct SessionState {
 }
 
 impl ShareSessions {
-    /// Opens a session, and ends the member's earlier one.
+    /// Opens a session, and ends the member's earlier one. If that had the same connection, the member keeps its locks.
     pub(crate) fn open(
         &self,
         shell: &Arc<Shell>,
@@ -48,19 +48,21 @@ impl ShareSessions {
     ) -> Result<Arc<ShareSession>, ErrorCode> {
         let limit = shell.node.cluster().group_config.share.max_sessions;
         let key = (group.to_owned(), member.to_owned());
-        let session = Arc::new(ShareSession {
-            group: key.0.clone(),
-            member: key.1.clone(),
-            holder: shell.queues.new_holder(),
-            connection,
-            is_ended: watch::Sender::new(false),
-            state: Mutex::default(),
-        });
-
         let mut all = self.0.lock();
         if all.len() >= limit && !all.contains_key(&key) {
             return Err(ErrorCode::ShareSessionLimitReached);
         }
+
+        let continued = all.get(&key).filter(|earlier| earlier.connection == connection);
+        let used = continued.map(|earlier| std::mem::take(&mut earlier.state.lock().used)).unwrap_or_default();
+        let session = Arc::new(ShareSession {
+            group: key.0.clone(),
+            member: key.1.clone(),
+            holder: continued.map_or_else(|| shell.queues.new_holder(), |earlier| earlier.holder),
+            connection,
+            is_ended: watch::Sender::new(false),
+            state: Mutex::new(SessionState { used, ..SessionState::default() }),
+        });
         let earlier = all.insert(key, Arc::clone(&session));
         drop(all);
         if let Some(earlier) = earlier {
@@ -87,7 +89,7 @@ impl ShareSessions {
     pub(crate) fn close(&self, shell: &Arc<Shell>, session: &ShareSession) {
         let key = (session.group.clone(), session.member.clone());
         let mut all = self.0.lock();
-        if all.get(&key).is_some_and(|current| current.holder == session.holder) {
+        if all.get(&key).is_some_and(|current| std::ptr::eq(&**current, session)) {
             all.remove(&key);
         }
         drop(all);
@@ -106,6 +108,10 @@ impl ShareSessions {
 }
 
 impl ShareSession {
+    pub(crate) fn has(&self, partition: &(Uuid, i32)) -> bool {
+        self.state.lock().partitions.contains(partition)
+    }
+
     /// Adds and removes partitions, and returns all of them. Of those that do not exist, it keeps only a few, which this
     /// node may not know yet.
     pub(crate) fn update(

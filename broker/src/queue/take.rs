@@ -52,7 +52,12 @@ impl Taken {
 impl Queue {
     /// Locks available records, the lowest offsets first. Without `at_least_one`, a first batch that is larger than the limit
     /// is left.
-    pub(crate) async fn take(&self, holder: Holder, limits: Limits, at_least_one: bool) -> Result<Found<Taken>, QueueError> {
+    pub(crate) async fn take(
+        &self,
+        holder: Holder,
+        limits: Limits,
+        at_least_one: bool,
+    ) -> Result<Found<Taken>, QueueError> {
         // A read may find only markers, aborted or delayed records, or records that somebody else has taken meanwhile.
         for _ in 0..QUEUE_READS {
             let Serving { view, epoch } = self.serving()?;
@@ -63,7 +68,8 @@ impl Queue {
             };
             let end = if wanted.reads_committed { view.last_stable_offset } else { view.high_watermark };
             let end = end.max(wanted.offsets.end);
-            let slice = self.shell.reads.find_wanted(&self.partition(), &wanted, end, limits.max_bytes).map_err(unreadable)?;
+            let slice =
+                self.shell.reads.find_wanted(&self.partition(), &wanted, end, limits.max_bytes).map_err(unreadable)?;
             if !at_least_one && slice.as_ref().is_some_and(|slice| slice.length > limits.max_bytes) {
                 return Ok(Found::Nothing);
             }
@@ -73,8 +79,13 @@ impl Queue {
                 return Ok(Found::Loading);
             };
             if !locked.ranges.is_empty() {
-                let taken = Taken { records: batches.of_ranges(&locked.ranges), ranges: locked.ranges, lock: locked.lock };
-                let volume = Volume { topic_id: self.id.topic_id, bytes: taken.records.len() as u64, records: taken.count() as u64 };
+                let taken =
+                    Taken { records: batches.of_ranges(&locked.ranges), ranges: locked.ranges, lock: locked.lock };
+                let volume = Volume {
+                    topic_id: self.id.topic_id,
+                    bytes: taken.records.len() as u64,
+                    records: taken.count() as u64,
+                };
                 self.shell.metrics.traffic.count(&self.shell.node, Direction::Out, volume);
                 return Ok(Found::Records(taken));
             }
@@ -113,7 +124,8 @@ impl Queue {
     /// Reads the batches of some offsets, from the first on, as far as they fit. Empty if the log no longer has any of them.
     pub(crate) async fn read(&self, offsets: RangeInclusive<i64>, max_bytes: usize) -> Result<Bytes, QueueError> {
         let view = self.serving()?.view;
-        let offsets = Offset(*offsets.start()).max(view.log_start)..Offset(offsets.end().saturating_add(1)).min(view.high_watermark);
+        let offsets = Offset(*offsets.start()).max(view.log_start)
+            ..Offset(offsets.end().saturating_add(1)).min(view.high_watermark);
         let found = self.shell.reads.find(&self.partition(), offsets, max_bytes, true, Isolation::ReadUncommitted);
         Ok(self.batches(found.map_err(unreadable)?, view.high_watermark).await?.bytes)
     }
@@ -129,14 +141,20 @@ impl Queue {
     /// Reads and verifies a slice. Without one, there is nothing below `end`.
     async fn batches(&self, slice: Option<Slice>, end: Offset) -> Result<Batches, QueueError> {
         let Some(slice) = slice else { return Ok(Batches { bytes: Bytes::new(), next: end, aborted: Vec::new() }) };
-        let aborted = slice.aborted.iter().map(|aborted| (aborted.producer_id, aborted.first_offset..aborted.marker)).collect();
+        let aborted =
+            slice.aborted.iter().map(|aborted| (aborted.producer_id, aborted.first_offset..aborted.marker)).collect();
         let next = slice.next;
         let bytes = self.shell.reads.bytes_later(&self.partition(), slice).await.map_err(unreadable)?;
         Ok(Batches { bytes, next, aborted })
     }
 
     /// Finds the records in batches. Another thread does that if it has to decompress them.
-    async fn find_records(&self, batches: Batches, wanted: Wanted, term: LeaderEpoch) -> Result<(Batches, Read), QueueError> {
+    async fn find_records(
+        &self,
+        batches: Batches,
+        wanted: Wanted,
+        term: LeaderEpoch,
+    ) -> Result<(Batches, Read), QueueError> {
         // Segments are deleted only after their log start is committed, so this one explains all that the read has missed.
         let log_start = self.serving()?.view.log_start;
         let config = self.replica.config();

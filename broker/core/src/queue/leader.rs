@@ -48,7 +48,11 @@ impl Queues {
             // The name has passed from a subscription to a group of workers, or the other way.
             let is_other = |queue: &&mut RunningQueue| queue.is_of_subscription() != (origin == Origin::Subscription);
             if let Some(queue) = self.by_group.get_mut(group).filter(is_other) {
-                queue.end(&QueueError::new(ErrorCode::InvalidRecordState, "the group was deleted"), &QueueReply::Done, &mut step);
+                queue.end(
+                    &QueueError::new(ErrorCode::InvalidRecordState, "the group was deleted"),
+                    &QueueReply::Done,
+                    &mut step,
+                );
                 self.by_group.remove(group);
             }
         }
@@ -124,7 +128,9 @@ fn without_queue(group: &str, action: &Action, loads: bool) -> QueueReply {
     let (code, message) = match action {
         _ if loads => (
             ErrorCode::PolicyViolation,
-            format!("{MAX_QUEUES} groups use this partition as a queue, which is the limit: one that is idle for 10 minutes makes room"),
+            format!(
+                "{MAX_QUEUES} groups use this partition as a queue, which is the limit: one that is idle for 10 minutes makes room"
+            ),
         ),
         Action::Settle(..) => (
             ErrorCode::UnknownTopicOrPartition,

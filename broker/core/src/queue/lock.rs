@@ -43,9 +43,16 @@ impl QueueState {
     }
 
     /// Locks available records among those that were read, and no others (queue rule 8).
-    pub(super) fn lock(&mut self, holder: Holder, limits: Limits, read: &Read, at: &LeaderContext<'_>) -> Vec<LockedRange> {
+    pub(super) fn lock(
+        &mut self,
+        holder: Holder,
+        limits: Limits,
+        read: &Read,
+        at: &LeaderContext<'_>,
+    ) -> Vec<LockedRange> {
         let until = self.lock_end(limits.lock, at);
-        let mut taking = Taking { limits, state: State::Locked(holder, until), ranges: Vec::new(), records: 0, batch: -1 };
+        let mut taking =
+            Taking { limits, state: State::Locked(holder, until), ranges: Vec::new(), records: 0, batch: -1 };
         let mut next = read.offsets.start;
         for run in &read.runs {
             self.skip(next, run.first);
@@ -83,7 +90,8 @@ impl QueueState {
     /// Locks, delays or gives up the available records of a run. Returns whether the take may go on.
     fn lock_run(&mut self, run: &Run, taking: &mut Taking, at: &LeaderContext<'_>) -> bool {
         let age_ms = at.wall.0.saturating_sub(run.timestamp.max(run.deliver_at));
-        let is_old = run.timestamp > 0 && self.settings.max_age_ms.is_some_and(|max| age_ms > 0 && age_ms.unsigned_abs() > max);
+        let is_old =
+            run.timestamp > 0 && self.settings.max_age_ms.is_some_and(|max| age_ms > 0 && age_ms.unsigned_abs() > max);
         let mut is_early = run.deliver_at > at.wall.0;
         if planted!(QueueDeliversEarly) {
             is_early = false;
@@ -158,9 +166,10 @@ impl Taking {
 
     fn add(&mut self, span: &Span, run: &Run) {
         let Span { first, last, attempts, not_before, .. } = *span;
-        let range = LockedRange { first, last, attempts, not_before: not_before.max(0), is_resent: not_before == RESENT };
+        let range =
+            LockedRange { first, last, attempts, not_before: not_before.max(0), is_resent: not_before == RESENT };
         let is_full = |before: &LockedRange| match self.limits.mode {
-            Mode::Batches(size) => run.batch != self.batch && before.last - before.first + 1 >= count(size),
+            Mode::Batches(size) => size > 0 && run.batch != self.batch && before.last - before.first + 1 >= count(size),
             Mode::Records | Mode::Driver => false,
         };
         let continues = |before: &LockedRange| {

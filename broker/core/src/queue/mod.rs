@@ -23,11 +23,11 @@ pub use self::leader::MAX_QUEUES;
 pub(crate) use self::leader::Queues;
 pub use self::read::{Batches, MAX_HEADERS, Read, Run};
 pub use self::request::{
-    Action, Claim, DeadRecord, DropReason, Holder, Letters, Limits, LockId, LockTime, Locked, LockedRange, LogState, Mode,
-    QueueError, QueueReply, QueueRequest, Settlement, Verdict, Wanted,
+    Action, Claim, DeadRecord, DropReason, Holder, Letters, Limits, LockId, LockTime, Locked, LockedRange, LogState,
+    Mode, QueueError, QueueReply, QueueRequest, Settlement, Verdict, Wanted,
 };
-pub use self::state::MAX_REASON_BYTES;
 pub use self::settings::{LetterSettings, QueueSettings, Start};
+pub use self::state::MAX_REASON_BYTES;
 pub use self::stored::{
     DelayedRecord, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation, StoreRequest,
     StoreResult, StoredQueue, StoredRange,

@@ -92,7 +92,7 @@ pub struct Limits {
 /// How to choose records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Mode {
-    /// Whole batches, in ranges of about this many records (Kafka's `batch_optimized`).
+    /// Whole batches, in ranges of about this many records, unless it is 0 (Kafka's `batch_optimized`).
     Batches(usize),
     /// No more than asked for (Kafka's `record_limit`).
     Records,
@@ -302,7 +302,8 @@ impl LockId {
     /// Returns the bytes that a worker gets.
     pub fn to_bytes(self) -> Vec<u8> {
         let Generation { term, offset } = self.generation;
-        [&term.to_be_bytes()[..], &offset.to_be_bytes(), &self.term.0.to_be_bytes(), &self.holder.0.to_be_bytes()].concat()
+        [&term.to_be_bytes()[..], &offset.to_be_bytes(), &self.term.0.to_be_bytes(), &self.holder.0.to_be_bytes()]
+            .concat()
     }
 
     /// Reads what [`Self::to_bytes`] has written.

@@ -98,7 +98,14 @@ impl RunningQueue {
         }
     }
 
-    pub(super) fn decide(&mut self, caller: Origin, cluster: &Cluster, action: Action, token: Token, step: &mut Step<'_, '_>) {
+    pub(super) fn decide(
+        &mut self,
+        caller: Origin,
+        cluster: &Cluster,
+        action: Action,
+        token: Token,
+        step: &mut Step<'_, '_>,
+    ) {
         if let Some(state) = &mut self.state {
             if self.image.as_ptr() != Arc::as_ptr(&cluster.image) {
                 state.settings = QueueSettings::of(cluster, &self.id, state.origin);
@@ -179,9 +186,9 @@ impl RunningQueue {
             Action::Settle(holder, settlements) => {
                 state.settle(holder, &settlements, caller, at).map_or_else(QueueReply::Failed, |()| QueueReply::Done)
             }
-            Action::SettleEach(claims) => {
-                QueueReply::Settled(claims.iter().map(|(offset, claim)| state.settle_claim(offset.0, claim, at)).collect())
-            }
+            Action::SettleEach(claims) => QueueReply::Settled(
+                claims.iter().map(|(offset, claim)| state.settle_claim(offset.0, claim, at)).collect(),
+            ),
             Action::Release(holder) => {
                 state.release(holder, at);
                 QueueReply::Done
@@ -207,7 +214,8 @@ impl RunningQueue {
     }
 
     fn is_ready(&self, now: Monotonic) -> bool {
-        let mut has_begun = self.state.as_ref().is_some_and(|state| state.end.is_some() && state.began <= self.messages.saved);
+        let mut has_begun =
+            self.state.as_ref().is_some_and(|state| state.end.is_some() && state.began <= self.messages.saved);
         if planted!(QueueBeginsUnsaved) {
             has_begun = self.state.as_ref().is_some_and(|state| state.end.is_some());
         }
@@ -215,7 +223,14 @@ impl RunningQueue {
     }
 
     /// Handles an answer of the coordinator.
-    fn receive(&mut self, fence: Fence, answer: StoreAnswer, log: LogState, cluster: &Cluster, step: &mut Step<'_, '_>) {
+    fn receive(
+        &mut self,
+        fence: Fence,
+        answer: StoreAnswer,
+        log: LogState,
+        cluster: &Cluster,
+        step: &mut Step<'_, '_>,
+    ) {
         let (sequence, at) = (fence.sequence, step.at);
         if fence.term != at.epoch.0 || !self.messages.expects(sequence) {
             return;
@@ -253,7 +268,9 @@ impl RunningQueue {
     fn confirmed(&mut self, step: &mut Step<'_, '_>) {
         let Some(state) = &mut self.state else { return };
         state.delayed.confirm(self.messages.saved);
-        while let Some(UnsavedReply { token, reply, .. }) = self.unsaved.pop_front_if(|one| one.change <= self.messages.saved) {
+        while let Some(UnsavedReply { token, reply, .. }) =
+            self.unsaved.pop_front_if(|one| one.change <= self.messages.saved)
+        {
             step.reply(token, reply);
         }
         if state.window.has_dead() {
@@ -337,7 +354,9 @@ impl RunningQueue {
         }
         let (operation, change) = match &self.state {
             None => (StoreOperation::Load(self.loader.into()), 0),
-            Some(state) if state.changes > self.messages.saved => (StoreOperation::Save(state.save(step.at.epoch)), state.changes),
+            Some(state) if state.changes > self.messages.saved => {
+                (StoreOperation::Save(state.save(step.at.epoch)), state.changes)
+            }
             Some(state) if self.asking_since.is_some() => (StoreOperation::Check(state.generation), state.changes),
             Some(_) => return self.messages.forget_sent(),
         };
@@ -348,7 +367,13 @@ impl RunningQueue {
     }
 
     /// Wakes one waiter once an entry is committed, if `view` has records for it. Returns when to wake the next one.
-    pub(super) fn wake(&mut self, view: View, entry: Wait, now: Monotonic, out: &mut Outcome<Reply>) -> Option<Monotonic> {
+    pub(super) fn wake(
+        &mut self,
+        view: View,
+        entry: Wait,
+        now: Monotonic,
+        out: &mut Outcome<Reply>,
+    ) -> Option<Monotonic> {
         let waiter = self.waiters.iter().position(|waiter| !waiter.for_ready);
         let has_records = |_: &usize| self.state.as_ref().is_some_and(|state| state.first_available(&view).is_some());
         let woken = waiter.filter(has_records).and_then(|waiter| self.waiters.remove(waiter));

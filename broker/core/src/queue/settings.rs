@@ -87,8 +87,8 @@ impl QueueSettings {
         }
     }
 
-    fn of_group(cluster: &Cluster, id: &QueueId, origin: Origin) -> Self {
-        let own = cluster.image.settings(ResourceType::Group, &id.group);
+    fn of_group(cluster: &Cluster, group: &str, origin: Origin) -> Self {
+        let own = cluster.image.settings(ResourceType::Group, group);
         let text = |name: &str| own.get(name).map(|value| value.trim().to_ascii_lowercase());
         let flag = |name: &str| text(name).map(|value| value == "true");
         let number = |name: &str| text(name).and_then(|value| value.parse::<u64>().ok());

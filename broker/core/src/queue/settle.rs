@@ -30,7 +30,7 @@ impl QueueState {
             }
             // Offsets without records are never locked.
             if *verdict != Verdict::Gap {
-                self.check_held(holder, *first, *last)?;
+                self.check_held(holder, self.first_unfinished(*first, *last), *last)?;
             }
             next = last + 1;
         }
@@ -41,7 +41,12 @@ impl QueueState {
     }
 
     /// Settles one record for a caller without a session.
-    pub(super) fn settle_claim(&mut self, offset: i64, claim: &Claim, at: &LeaderContext<'_>) -> Result<(), QueueError> {
+    pub(super) fn settle_claim(
+        &mut self,
+        offset: i64,
+        claim: &Claim,
+        at: &LeaderContext<'_>,
+    ) -> Result<(), QueueError> {
         let Claim::Locked(LockId { generation, term, holder }, verdict) = claim else { return self.send_again(offset) };
         if *generation != self.generation {
             return Err(wrong_state(format!("the group was reset after it handed out offset {offset}")));
@@ -66,6 +71,13 @@ impl QueueState {
                 self.fail(span, None, "the consumer closed or lost its connection", at.wall);
             }
         }
+    }
+
+    /// Returns the first of some offsets that is not below the start. As in Kafka, the others are settled without effect.
+    fn first_unfinished(&self, first: i64, last: i64) -> i64 {
+        let start = self.window.all().next().map(|span| span.first).or(self.end).unwrap_or(0);
+        let delayed = self.delayed.within(first..=last, 1);
+        delayed.into_iter().fold(start.max(first), i64::min)
     }
 
     fn check_held(&self, holder: Holder, first: i64, last: i64) -> Result<(), QueueError> {
@@ -119,7 +131,8 @@ impl QueueState {
         }
 
         // An earlier leader handed it out, and locks are not saved. The records before it stay unfinished.
-        if offset - end > count(self.room() + self.settings.window) || self.window.records() > 2 * self.settings.window {
+        if offset - end > count(self.room() + self.settings.window) || self.window.records() > 2 * self.settings.window
+        {
             return Err(not_held(offset));
         }
         if offset > end {
@@ -136,7 +149,9 @@ impl QueueState {
             return Ok(());
         }
         if self.delayed.room() == 0 {
-            let message = format!("the queue has {MAX_DELAYED} records that wait: send this one again once workers have taken some");
+            let message = format!(
+                "the queue has {MAX_DELAYED} records that wait: send this one again once workers have taken some"
+            );
             return Err(QueueError::new(ErrorCode::PolicyViolation, message));
         }
         self.window.remove(offset, offset, Span::is_dead);

@@ -125,7 +125,8 @@ impl QueueState {
     /// Drops what the log no longer has. Locked records stay, since their holders have them.
     pub(super) fn trim(&mut self, log_start: Offset) {
         let Some(end) = self.end else { return };
-        let in_window: usize = self.window.remove(0, log_start.0 - 1, Span::is_available).iter().map(Span::records).sum();
+        let in_window: usize =
+            self.window.remove(0, log_start.0 - 1, Span::is_available).iter().map(Span::records).sum();
         let delayed = self.delayed.within(..log_start.0, self.room());
         let lost = (in_window + delayed.len()) as u64 + (log_start.0 - end).max(0).unsigned_abs();
         if lost == 0 {
@@ -170,7 +171,8 @@ impl QueueState {
     /// Returns when [`Self::advance`] has something to do.
     pub(super) fn deadline(&self, at: &LeaderContext<'_>) -> Option<Monotonic> {
         // The wall clock may be set meanwhile.
-        let wait_ms = |(not_before, _): (i64, i64)| not_before.saturating_sub(at.wall.0).clamp(1, 60_000).unsigned_abs();
+        let wait_ms =
+            |(not_before, _): (i64, i64)| not_before.saturating_sub(at.wall.0).clamp(1, 60_000).unsigned_abs();
         let due = self.delayed.next().filter(|_| self.room() > 0).map(|next| at.now.after_ms(wait_ms(next)));
         due.into_iter().chain(self.next_timeout).min()
     }

@@ -112,7 +112,11 @@ impl Window {
     /// Returns the spans that have any of these offsets.
     pub(super) fn within(&self, first: i64, last: i64) -> impl Iterator<Item = &Span> {
         let before = self.spans.range(..first).next_back().filter(|(_, span)| span.last >= first);
-        before.into_iter().chain(self.spans.range(first..)).map(|(_, span)| span).take_while(move |span| span.first <= last)
+        before
+            .into_iter()
+            .chain(self.spans.range(first..))
+            .map(|(_, span)| span)
+            .take_while(move |span| span.first <= last)
     }
 
     pub(super) fn all(&self) -> impl Iterator<Item = &Span> {

@@ -352,6 +352,7 @@ fn until_text(until: Until, folded: EntryId) -> String {
 
 fn reply_text(reply: &Reply) -> String {
     match reply {
+        Reply::Queue(reply) => format!("{reply:?}"),
         Reply::Appended { base_offset, log_append_time: Timestamp(-1), log_start } => {
             format!("appended at {}, log starts at {}", base_offset.0, log_start.0)
         }

@@ -154,7 +154,9 @@ impl Node {
             Some(PeerRequest::Verify(request)) => pending = Some(self.verify(request, clock, outbox)),
             Some(PeerRequest::WriteMarkers(request)) => pending = Some(self.write_markers(request, clock, outbox)),
             Some(PeerRequest::Known(request)) => pending = Some(self.known_transactions(request, clock, outbox)),
-            Some(PeerRequest::StoreQueues(messages)) => pending = Some(self.store_queues(std::mem::take(messages), clock, outbox)),
+            Some(PeerRequest::StoreQueues(messages)) => {
+                pending = Some(self.store_queues(std::mem::take(messages), clock, outbox))
+            }
             Some(PeerRequest::QueuesReplaced(messages)) => self.queues_replaced(messages, clock, outbox),
             None => {}
         }

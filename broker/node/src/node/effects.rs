@@ -65,7 +65,13 @@ impl Node {
     }
 
     /// Delivers an effect or an answer. Loads and saves of queues join `to_store`, to be sent together.
-    fn deliver_effect(&self, effect: PendingEffect, to_store: &mut Vec<StoreRequest>, clock: Clock, outbox: &mut dyn Outbox) {
+    fn deliver_effect(
+        &self,
+        effect: PendingEffect,
+        to_store: &mut Vec<StoreRequest>,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) {
         match effect {
             PendingEffect::Effect(from, Effect::Verify(verify)) => self.ask_coordinator(from, &verify, outbox),
             PendingEffect::Effect(from, Effect::WriteMarkers(markers)) => self.send_markers(from, markers, outbox),
@@ -75,7 +81,9 @@ impl Node {
             PendingEffect::Effect(_, Effect::StoreQueue(request)) => to_store.push(request),
             PendingEffect::Effect(_, Effect::QueuesReplaced(ids)) => self.announce_replaced(ids, outbox),
             PendingEffect::Effect(_, Effect::WriteLetters(id, origin)) => self.note_letters(id, origin, outbox),
-            PendingEffect::Effect(_, Effect::CountDropped(id, reason, records)) => self.count_dropped(&id, reason, records),
+            PendingEffect::Effect(_, Effect::CountDropped(id, reason, records)) => {
+                self.count_dropped(&id, reason, records)
+            }
             PendingEffect::QueueStored(id, fence, answer) => self.queue_stored(id, fence, answer, clock, outbox),
             // If these replicas no longer lead, their successors ask again.
             PendingEffect::Verified(to, producer, verification, answer) => {

@@ -134,7 +134,8 @@ impl Node {
         let image = self.image();
         let mut by_coordinator: BTreeMap<Option<(Uuid, i32)>, Vec<StoreRequest>> = BTreeMap::new();
         for request in requests {
-            let coordinator = image.topic(OFFSETS_TOPIC).map(|topic| (topic.id, coordinator_partition(topic, &request.id.group)));
+            let coordinator =
+                image.topic(OFFSETS_TOPIC).map(|topic| (topic.id, coordinator_partition(topic, &request.id.group)));
             by_coordinator.entry(coordinator).or_default().push(request);
         }
 
@@ -149,7 +150,12 @@ impl Node {
                 queues.push(message);
                 if bytes >= QUEUE_SAVE_BYTES || requests.peek().is_none() {
                     let messages = QueueMessages { queues: std::mem::take(&mut queues) };
-                    self.send_to_coordinator(leader.map(|leader| leader.node_id), std::mem::take(&mut asked), messages, outbox);
+                    self.send_to_coordinator(
+                        leader.map(|leader| leader.node_id),
+                        std::mem::take(&mut asked),
+                        messages,
+                        outbox,
+                    );
                     bytes = 0;
                 }
             }
@@ -165,20 +171,30 @@ impl Node {
     ) {
         let context = Arc::clone(&self.context);
         let answered = move |response: Option<PeerResponse>, outbox: &mut dyn Outbox| {
-            let answers = if let Some(PeerResponse::QueuesStored(stored)) = response { stored.answers } else { Vec::new() };
+            let answers =
+                if let Some(PeerResponse::QueuesStored(stored)) = response { stored.answers } else { Vec::new() };
             let mut answers = answers.into_iter();
             for (id, fence) in asked {
-                context.pending_effects.push(PendingEffect::QueueStored(id, fence, answers.next().unwrap_or_default()), outbox);
+                context
+                    .pending_effects
+                    .push(PendingEffect::QueueStored(id, fence, answers.next().unwrap_or_default()), outbox);
             }
         };
         match node_id {
-            Some(node_id) => self.context.requests.send(node_id, PeerRequest::StoreQueues(messages), Box::new(answered), outbox),
+            Some(node_id) => {
+                self.context.requests.send(node_id, PeerRequest::StoreQueues(messages), Box::new(answered), outbox)
+            }
             None => answered(None, outbox),
         }
     }
 
     /// Passes loads and saves to the coordinator on this node. All of them are for the same one.
-    pub(crate) fn store_queues(&self, messages: QueueMessages, clock: Clock, outbox: &mut dyn Outbox) -> PendingResponse {
+    pub(crate) fn store_queues(
+        &self,
+        messages: QueueMessages,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> PendingResponse {
         let image = self.image();
         let requests: Option<Vec<StoreRequest>> = messages.queues.into_iter().map(QueueMessage::into_request).collect();
         let pending = requests.zip(image.topic(OFFSETS_TOPIC)).and_then(|(requests, topic)| {
@@ -193,9 +209,17 @@ impl Node {
     }
 
     /// Hands a coordinator's answer to its queue, with what the log says about a loaded one (queue rule 5).
-    pub(super) fn queue_stored(&self, id: QueueId, fence: Fence, answer: StoreAnswer, clock: Clock, outbox: &mut dyn Outbox) {
+    pub(super) fn queue_stored(
+        &self,
+        id: QueueId,
+        fence: Fence,
+        answer: StoreAnswer,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) {
         let Some(replica) = self.data(id.topic_id, id.partition) else { return };
-        let Some(view) = replica.serving().filter(|serving| serving.epoch.0 == fence.term).map(|serving| serving.view) else {
+        let Some(view) = replica.serving().filter(|serving| serving.epoch.0 == fence.term).map(|serving| serving.view)
+        else {
             return;
         };
         let mut epoch_end = view.high_watermark;

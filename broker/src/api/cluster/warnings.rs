@@ -36,8 +36,10 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
 /// Returns a warning for each of the first groups whose dead letters cannot be written.
 fn unwritten_letters(shell: &Shell) -> Vec<String> {
     let unwritten = shell.queues.unwritten_letters.lock();
-    let by_group: BTreeMap<&str, &str> = unwritten.iter().map(|(id, (_, reason))| (id.group.as_str(), reason.as_str())).collect();
-    let warning = |(group, reason)| format!("cannot write the dead letters of group {group}, and keeps their records: {reason}");
+    let by_group: BTreeMap<&str, &str> =
+        unwritten.iter().map(|(id, (_, reason))| (id.group.as_str(), reason.as_str())).collect();
+    let warning =
+        |(group, reason)| format!("cannot write the dead letters of group {group}, and keeps their records: {reason}");
     by_group.into_iter().take(WARNED_GROUPS).map(warning).collect()
 }
 

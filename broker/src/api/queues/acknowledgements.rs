@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use highwater_core::queue::{LockTime, Origin, QueueError, Settlement, Verdict};
-use highwater_node::Leader;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::queue::AcknowledgeType;
 use tokio::time::Instant;
@@ -46,10 +45,20 @@ pub(super) fn session_error(code: ErrorCode) -> QueueError {
     QueueError::new(code, message)
 }
 
-/// Returns the leader to name for a partition with this error, if any.
-pub(super) async fn leader_for(context: &RequestContext, (topic_id, partition): PartitionId, code: i16, until: Instant) -> Option<Leader> {
-    let has_moved = matches!(ErrorCode::from_number(code), ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
-    if has_moved { new_leader(&context.shell, "", topic_id, partition, until).await } else { None }
+/// Returns the node and the epoch of a partition's leader, or -1 for both, if its error says that the leader has changed.
+pub(super) async fn leader_for(
+    context: &RequestContext,
+    (topic_id, partition): PartitionId,
+    code: i16,
+    until: Instant,
+) -> Option<(i32, i32)> {
+    let has_moved =
+        matches!(ErrorCode::from_number(code), ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
+    if !has_moved {
+        return None;
+    }
+    let leader = new_leader(&context.shell, "", topic_id, partition, until).await;
+    Some(leader.map_or((-1, -1), |leader| (leader.node_id, leader.epoch.0)))
 }
 
 impl Acknowledgements {
@@ -61,7 +70,7 @@ impl Acknowledgements {
         may_renew: bool,
     ) -> Self {
         let mut by_partition: BTreeMap<PartitionId, Vec<Batch>> = BTreeMap::new();
-        for (partition, batches) in named {
+        for (partition, batches) in named.filter(|(_, batches)| !batches.is_empty()) {
             by_partition.entry(partition).or_default().extend(batches);
         }
         let submit = |(partition, batches): (PartitionId, Vec<Batch>)| {
@@ -84,7 +93,9 @@ impl Acknowledgements {
 /// Replaces the codes that Java's share consumer would take for a failure of its own.
 pub(super) fn for_share_consumer(error: QueueError) -> QueueError {
     match error.code {
-        ErrorCode::GroupIdNotFound | ErrorCode::PolicyViolation => QueueError { code: ErrorCode::UnknownServerError, ..error },
+        ErrorCode::GroupIdNotFound | ErrorCode::PolicyViolation => {
+            QueueError { code: ErrorCode::UnknownServerError, ..error }
+        }
         _ => error,
     }
 }

@@ -36,17 +36,28 @@ fn check_group(rights: &Rights<'_>, group: Option<&str>) -> Result<(), QueueErro
 }
 
 /// Returns a queue on this node, if the client may read its topic.
-fn open(rights: &Rights<'_>, group: &str, (topic_id, partition): PartitionId, origin: Origin) -> Result<Queue, QueueError> {
+fn open(
+    rights: &Rights<'_>,
+    group: &str,
+    (topic_id, partition): PartitionId,
+    origin: Origin,
+) -> Result<Queue, QueueError> {
     let topic = rights.image.topic_by_id(topic_id);
     let topic = topic.ok_or_else(|| QueueError::new(ErrorCode::UnknownTopicId, "no topic has this id"))?;
     let denied = |code| QueueError::new(code, "the client may not read from the topic");
     rights.require(Operation::Read, Resource::Topic(&topic.name)).map_err(denied)?;
     if is_internal(&topic.name) {
         // Java's share consumer takes the codes that would fit better for its own failure.
-        return Err(QueueError::new(ErrorCode::TopicAuthorizationFailed, format!("{} is internal, and is no queue", topic.name)));
+        return Err(QueueError::new(
+            ErrorCode::TopicAuthorizationFailed,
+            format!("{} is internal, and is no queue", topic.name),
+        ));
     }
     if rights.image.partition(topic_id, partition).is_none() {
-        return Err(QueueError::new(ErrorCode::UnknownTopicOrPartition, format!("{} has no partition {partition}", topic.name)));
+        return Err(QueueError::new(
+            ErrorCode::UnknownTopicOrPartition,
+            format!("{} has no partition {partition}", topic.name),
+        ));
     }
     Queue::open(&rights.context.shell, group, topic_id, partition, origin)
 }

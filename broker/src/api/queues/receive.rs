@@ -31,23 +31,35 @@ pub(crate) fn handle(context: &RequestContext, request: ReceiveRecordsRequest, _
 pub(super) fn lock_time(ms: i64) -> Result<LockTime, QueueError> {
     let allowed = QUEUE_LOCK_MS;
     let within = u64::try_from(ms).ok().filter(|ms| allowed.contains(ms));
-    within.map(LockTime::Millis).ok_or_else(|| invalid(format!("a lock lasts {} to {} ms, not {ms}", allowed.start(), allowed.end())))
+    within
+        .map(LockTime::Millis)
+        .ok_or_else(|| invalid(format!("a lock lasts {} to {} ms, not {ms}", allowed.start(), allowed.end())))
 }
 
-async fn receive(context: &RequestContext, request: &ReceiveRecordsRequest) -> Result<ReceiveRecordsResponse, QueueError> {
+async fn receive(
+    context: &RequestContext,
+    request: &ReceiveRecordsRequest,
+) -> Result<ReceiveRecordsResponse, QueueError> {
     let (shell, group) = (&context.shell, request.group_id.as_str());
     let image = shell.image();
     check_group(&context.rights(&image), Some(group))?;
     let lock = if request.lock_ms == 0 { LockTime::OfGroup } else { lock_time(request.lock_ms.into())? };
     let wait_ms = u64::try_from(request.max_wait_ms).ok().filter(|ms| *ms <= RECEIVE_WAIT_MS);
-    let wait_ms = wait_ms.ok_or_else(|| invalid(format!("a wait lasts 0 to {RECEIVE_WAIT_MS} ms, not {}", request.max_wait_ms)))?;
+    let wait_ms = wait_ms
+        .ok_or_else(|| invalid(format!("a wait lasts 0 to {RECEIVE_WAIT_MS} ms, not {}", request.max_wait_ms)))?;
     let size = |number: i32| usize::try_from(number).map_err(|_| invalid(format!("a limit cannot be {number}")));
-    let limits = Limits { max_records: size(request.max_records)?, max_bytes: size(request.max_bytes)?, mode: Mode::Records, lock };
+    let limits = Limits {
+        max_records: size(request.max_records)?,
+        max_bytes: size(request.max_bytes)?,
+        mode: Mode::Records,
+        lock,
+    };
     if image.topic(OFFSETS_TOPIC).is_none() {
         create_topic(shell, OFFSETS_TOPIC).await;
     }
 
-    let named = request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)));
+    let named =
+        request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)));
     let partitions = named.collect::<BTreeSet<_>>().into_iter().collect();
     let taking = Taking {
         context,

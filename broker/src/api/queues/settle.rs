@@ -31,7 +31,8 @@ pub(crate) fn handle(context: &RequestContext, request: SettleRecordsRequest, _:
         match settle(&owned_context, &request).await {
             Ok(results) => {
                 let fields = results.into_iter().map(error_fields);
-                response.results = fields.map(|(error_code, error_message)| SettleResult { error_code, error_message }).collect();
+                response.results =
+                    fields.map(|(error_code, error_message)| SettleResult { error_code, error_message }).collect();
             }
             Err(error) => (response.error_code, response.error_message) = error_fields(Err(error)),
         }
@@ -39,12 +40,18 @@ pub(crate) fn handle(context: &RequestContext, request: SettleRecordsRequest, _:
     })
 }
 
-async fn settle(context: &RequestContext, request: &SettleRecordsRequest) -> Result<Vec<Result<(), QueueError>>, QueueError> {
+async fn settle(
+    context: &RequestContext,
+    request: &SettleRecordsRequest,
+) -> Result<Vec<Result<(), QueueError>>, QueueError> {
     let (image, group) = (context.shell.image(), request.group_id.as_str());
     let rights = context.rights(&image);
     check_group(&rights, Some(group))?;
     if request.records.len() > SETTLE_RECORDS {
-        return Err(invalid(format!("a request settles at most {SETTLE_RECORDS} records, not {}", request.records.len())));
+        return Err(invalid(format!(
+            "a request settles at most {SETTLE_RECORDS} records, not {}",
+            request.records.len()
+        )));
     }
     let origin = origin(&rights, request)?;
 
@@ -72,10 +79,11 @@ async fn settle(context: &RequestContext, request: &SettleRecordsRequest) -> Res
         results[position] = result;
     }
 
-    let resent = request.records.iter().zip(&results).filter(|(record, result)| is_resend(record) && result.is_ok()).count();
+    let resent =
+        request.records.iter().zip(&results).filter(|(record, result)| is_resend(record) && result.is_ok()).count();
     if resent > 0 {
         let event = context.requester().event(EventKind::Change).with("resource", format!("group:{group}"));
-        context.shell.audit.record(event.with("change", format!("resend records={resent}")).with("result", "NONE"));
+        context.shell.audit.record(event.with("detail", format!("resend {resent} records")).with_outcome(None::<&str>));
     }
     Ok(results)
 }
@@ -117,6 +125,7 @@ fn claim(record: &RecordToSettle) -> Result<Claim, QueueError> {
         Some(AcknowledgeType::Renew) => Verdict::Renew(lock_time(*duration_ms)?),
         Some(AcknowledgeType::Gap) | None => return Err(invalid(format!("unknown outcome {}", record.outcome))),
     };
-    let lock = LockId::from_bytes(&record.lock).ok_or_else(|| invalid("this is not a lock that a node has handed out"))?;
+    let lock =
+        LockId::from_bytes(&record.lock).ok_or_else(|| invalid("this is not a lock that a node has handed out"))?;
     Ok(Claim::Locked(lock, verdict))
 }

@@ -21,7 +21,11 @@ pub(crate) fn handle(context: &RequestContext, request: ShareAcknowledgeRequest,
         Ok((acknowledgements, lock_ms)) => context.respond_later(answer(context.clone(), acknowledgements, lock_ms)),
         Err(error) => {
             let (error_code, error_message) = error_fields(Err(error));
-            context.respond(&ShareAcknowledgeResponse { error_code, error_message, ..ShareAcknowledgeResponse::default() })
+            context.respond(&ShareAcknowledgeResponse {
+                error_code,
+                error_message,
+                ..ShareAcknowledgeResponse::default()
+            })
         }
     }
 }
@@ -51,17 +55,19 @@ fn submit(context: &RequestContext, request: ShareAcknowledgeRequest) -> Result<
 }
 
 async fn answer(context: RequestContext, acknowledgements: Acknowledgements, lock_ms: i32) -> ShareAcknowledgeResponse {
-    let mut response = ShareAcknowledgeResponse { acquisition_lock_timeout_ms: lock_ms, ..ShareAcknowledgeResponse::default() };
+    let mut response =
+        ShareAcknowledgeResponse { acquisition_lock_timeout_ms: lock_ms, ..ShareAcknowledgeResponse::default() };
     let results = acknowledgements.results().await;
     let until = Instant::now() + NEW_LEADER_WAIT;
     for ((topic_id, partition_index), result) in results {
         let (error_code, error_message) = error_fields(result);
         let mut data = PartitionData { partition_index, error_code, error_message, ..PartitionData::default() };
-        if let Some(leader) = leader_for(&context, (topic_id, partition_index), error_code, until).await {
-            data.current_leader = LeaderIdAndEpoch { leader_id: leader.node_id, leader_epoch: leader.epoch.0 };
-            response.node_endpoints = endpoints(&context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack });
-        } else if error_code != 0 {
-            data.current_leader = LeaderIdAndEpoch { leader_id: -1, leader_epoch: -1 };
+        if let Some((leader_id, leader_epoch)) =
+            leader_for(&context, (topic_id, partition_index), error_code, until).await
+        {
+            data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch };
+            response.node_endpoints =
+                endpoints(&context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack });
         }
         match response.responses.last_mut().filter(|topic| topic.topic_id == topic_id) {
             Some(topic) => topic.partitions.push(data),

@@ -30,8 +30,8 @@ const RECORD_LIMIT: i8 = 1;
 struct Fetch {
     session: Arc<ShareSession>,
     acknowledgements: Acknowledgements,
-    /// The partitions that the request names. Each is in the response.
-    named: Vec<PartitionId>,
+    /// The partitions that are new in the session. Each is in the response.
+    added: Vec<PartitionId>,
     /// The partitions to take records from.
     partitions: Vec<PartitionId>,
 }
@@ -66,13 +66,17 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
     for topic in std::mem::take(&mut request.topics) {
         for partition in topic.partitions {
             let batches = partition.acknowledgement_batches.into_iter();
-            let batches: Vec<_> = batches.map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types)).collect();
+            let batches: Vec<_> =
+                batches.map(|batch| (batch.first_offset, batch.last_offset, batch.acknowledge_types)).collect();
             named.push((topic.topic_id, partition.partition_index));
-            acknowledged.extend((!batches.is_empty()).then_some(((topic.topic_id, partition.partition_index), batches)));
+            acknowledged
+                .extend((!batches.is_empty()).then_some(((topic.topic_id, partition.partition_index), batches)));
         }
     }
     let session = match epoch {
-        0 if !acknowledged.is_empty() => return Err(invalid("a request that opens a share session cannot acknowledge records")),
+        0 if !acknowledged.is_empty() => {
+            return Err(invalid("a request that opens a share session cannot acknowledge records"));
+        }
         0 => shell.queues.sessions.open(shell, member, context.client.connection.number),
         _ => shell.queues.sessions.resume(member, epoch),
     };
@@ -82,28 +86,41 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
     let forgotten = request.forgotten_topics_data.iter();
     let forgotten = forgotten.flat_map(|topic| topic.partitions.iter().map(|partition| (topic.topic_id, *partition)));
     let exists = |(topic_id, partition)| image.partition(topic_id, partition).is_some();
-    let mut partitions = session.update(named.iter().copied(), forgotten, exists);
+    let mut added: Vec<PartitionId> = named.into_iter().filter(|partition| !session.has(partition)).collect();
+    let mut partitions = session.update(added.iter().copied(), forgotten, exists);
+    added.retain(|partition| partitions.binary_search(partition).is_ok());
     if epoch == -1 {
         shell.queues.sessions.close(shell, &session);
     }
-    if epoch == -1 || request.is_renew_ack || request.max_records <= 0 {
-        partitions.clear();
-        named.clear();
+    if epoch == -1 || request.is_renew_ack {
+        added.clear();
     }
-    Ok(Fetch { session, acknowledgements, named, partitions })
+    if epoch == -1 || request.max_records <= 0 || request.max_bytes <= 0 {
+        partitions.clear();
+    }
+    Ok(Fetch { session, acknowledgements, added, partitions })
 }
 
 async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fetch) -> ShareFetchResponse {
-    let Fetch { session, acknowledgements, named, partitions } = fetch;
+    let Fetch { session, acknowledgements, added, partitions } = fetch;
     let size = |number: i32| usize::try_from(number).unwrap_or(0);
-    let mode = if request.share_acquire_mode == RECORD_LIMIT { Mode::Records } else { Mode::Batches(size(request.batch_size)) };
+    let mode = if request.share_acquire_mode == RECORD_LIMIT {
+        Mode::Records
+    } else {
+        Mode::Batches(size(request.batch_size))
+    };
     let taking = Taking {
         context,
         group: &session.group,
         origin: Origin::Members,
         partitions,
         holder: session.holder,
-        limits: Limits { max_records: size(request.max_records), max_bytes: size(request.max_bytes), mode, lock: LockTime::OfGroup },
+        limits: Limits {
+            max_records: size(request.max_records),
+            max_bytes: size(request.max_bytes),
+            mode,
+            lock: LockTime::OfGroup,
+        },
         min_bytes: size(request.min_bytes),
         max_wait: max_wait(request),
         session: Some(&session),
@@ -113,7 +130,8 @@ async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fe
         Err(error) => return rejection(error),
     };
 
-    let mut all: BTreeMap<PartitionId, PartitionData> = named.into_iter().map(|partition| (partition, without_records())).collect();
+    let mut all: BTreeMap<PartitionId, PartitionData> =
+        added.into_iter().map(|partition| (partition, without_records())).collect();
     all.extend(taken.into_iter().map(|(partition, result)| (partition, partition_data(result))));
     for (partition, result) in acknowledgements.results().await {
         let data = all.entry(partition).or_insert_with(without_records);
@@ -121,15 +139,17 @@ async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fe
     }
 
     let acquisition_lock_timeout_ms = lock_ms(context, &session.group);
-    let mut response = ShareFetchResponse { throttle_time_ms, acquisition_lock_timeout_ms, ..ShareFetchResponse::default() };
+    let mut response =
+        ShareFetchResponse { throttle_time_ms, acquisition_lock_timeout_ms, ..ShareFetchResponse::default() };
     let until = Instant::now() + NEW_LEADER_WAIT;
     for ((topic_id, partition_index), mut data) in all {
         data.partition_index = partition_index;
-        if let Some(leader) = leader_for(context, (topic_id, partition_index), data.error_code, until).await {
-            data.current_leader = LeaderIdAndEpoch { leader_id: leader.node_id, leader_epoch: leader.epoch.0 };
-            response.node_endpoints = endpoints(context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack });
-        } else if data.error_code != 0 {
-            data.current_leader = LeaderIdAndEpoch { leader_id: -1, leader_epoch: -1 };
+        if let Some((leader_id, leader_epoch)) =
+            leader_for(context, (topic_id, partition_index), data.error_code, until).await
+        {
+            data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch };
+            response.node_endpoints =
+                endpoints(context, |node_id, host, port, rack| NodeEndpoint { node_id, host, port, rack });
         }
         match response.responses.last_mut().filter(|topic| topic.topic_id == topic_id) {
             Some(topic) => topic.partitions.push(data),
@@ -147,7 +167,11 @@ fn partition_data(result: Result<Taken, QueueError>) -> PartitionData {
                 last_offset: range.last,
                 delivery_count: i16::try_from(range.attempts.saturating_add(1)).unwrap_or(i16::MAX),
             });
-            PartitionData { records: Some(Payload::Bytes(records)), acquired_records: acquired.collect(), ..PartitionData::default() }
+            PartitionData {
+                records: Some(Payload::Bytes(records)),
+                acquired_records: acquired.collect(),
+                ..PartitionData::default()
+            }
         }
         // The queue is still loading, and the client asks again.
         Err(error) if error.code == ErrorCode::CoordinatorNotAvailable => without_records(),

@@ -68,7 +68,9 @@ impl Taking<'_> {
             };
             match woken {
                 Some((_, Ok(()))) => {}
-                Some((partition, Err(error))) => return Ok(Takings { partitions: vec![(partition, Err(error))], ..Takings::default() }),
+                Some((partition, Err(error))) => {
+                    return Ok(Takings { partitions: vec![(partition, Err(error))], ..Takings::default() });
+                }
                 None => return Ok(Takings::default()),
             }
         }
@@ -130,7 +132,8 @@ impl Taking<'_> {
     async fn wait_for_bytes(&self) {
         let image = self.context.shell.image();
         let rights = self.context.rights(&image);
-        let (mut missing, mut queues) = (self.min_bytes.min(self.limits.max_bytes).min(QUEUE_RESPONSE_BYTES), Vec::new());
+        let (mut missing, mut queues) =
+            (self.min_bytes.min(self.limits.max_bytes).min(QUEUE_RESPONSE_BYTES), Vec::new());
         for &partition in &self.partitions {
             let Ok(queue) = open(&rights, self.group, partition, self.origin) else { return };
             let Ok(()) = queue.loaded().await else { return };

@@ -132,7 +132,13 @@ impl BatchError {
 }
 
 /// Checks the times at which records are due, if the topic delays records.
-fn check_delays(batch: &[u8], header: &BatchHeader, config: &TopicConfig, wall: Timestamp, limit: usize) -> Result<(), BatchError> {
+fn check_delays(
+    batch: &[u8],
+    header: &BatchHeader,
+    config: &TopicConfig,
+    wall: Timestamp,
+    limit: usize,
+) -> Result<(), BatchError> {
     if !config.delays_delivery {
         return Ok(());
     }
@@ -141,12 +147,18 @@ fn check_delays(batch: &[u8], header: &BatchHeader, config: &TopicConfig, wall: 
         let record = record?;
         // Retention counts from the record's timestamp.
         let written = if config.log_append_time || record.timestamp < 0 { wall.0 } else { record.timestamp };
-        let is_too_late = |due: i64| config.retention_ms >= 0 && due > wall.0 && due.saturating_sub(written) >= config.retention_ms;
+        let is_too_late =
+            |due: i64| config.retention_ms >= 0 && due > wall.0 && due.saturating_sub(written) >= config.retention_ms;
         let reason = match deliver_at(&record.headers) {
             Err(text) => format!("is {text:?}, not a time in ms since 1970 such as {}", wall.0),
-            Ok(Some(due)) if due > 0 && due < SECONDS_NOT_MS => format!("is {due}, which is not in ms since 1970: now is {}", wall.0),
+            Ok(Some(due)) if due > 0 && due < SECONDS_NOT_MS => {
+                format!("is {due}, which is not in ms since 1970: now is {}", wall.0)
+            }
             Ok(Some(due)) if is_too_late(due) => {
-                format!("is {due}, when retention.ms={} has deleted the record: choose an earlier time, or raise that", config.retention_ms)
+                format!(
+                    "is {due}, when retention.ms={} has deleted the record: choose an earlier time, or raise that",
+                    config.retention_ms
+                )
             }
             Ok(_) => continue,
         };
