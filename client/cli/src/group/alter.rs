@@ -1,8 +1,8 @@
 //! `group alter`: changes the settings of a group, and turns on its dead letters.
 
-use highwater_client::admin::{Admin, ConfigChange, ConfigResource, NewTopic};
-use highwater_client::{ErrorCode, suggestion};
-use highwater_common::dead_letters::{CONSENT_SETTING, GROUP_TOPIC_SETTING};
+use highwater_client::admin::{Admin, ConfigChange};
+use highwater_client::suggestion;
+use highwater_common::dead_letters::{CONSENT_SETTING, COPY_SETTING, GROUP_TOPIC_SETTING, prepare_group_topic};
 use highwater_common::subscription;
 use serde_json::json;
 
@@ -11,9 +11,6 @@ use crate::failure::Failure;
 use crate::names::GroupName;
 use crate::output;
 use crate::topic::setting;
-
-/// The setting by which a group's letters have the records themselves.
-const COPIES: &str = "errors.deadletterqueue.copy.record.enable";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -90,21 +87,7 @@ async fn check_names(admin: &Admin, group: &str, changes: &[ConfigChange]) -> Re
 }
 
 async fn prepare_letter_topic(admin: &Admin, topic: &str, dry_run: bool) -> Result<(), Failure> {
-    let resource = ConfigResource::Topic(topic.to_owned());
-    let done = match admin.describe_configs(&resource, Some(&[CONSENT_SETTING.to_owned()]), false).await {
-        Ok(entries) if entries.iter().any(|entry| entry.value.as_deref() == Some("true")) => return Ok(()),
-        Ok(_) => {
-            let consent = ConfigChange::Set(CONSENT_SETTING.to_owned(), "true".to_owned());
-            admin.alter_configs(&resource, &[consent], dry_run).await?;
-            "changed"
-        }
-        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
-            admin.create_topic(NewTopic::new(topic).config(CONSENT_SETTING, "true"), dry_run).await?;
-            "created"
-        }
-        Err(error) => return Err(error.into()),
-    };
-    if !dry_run {
+    if let Some(done) = prepare_group_topic(admin, topic, dry_run).await?.filter(|_| !dry_run) {
         eprintln!("{done} topic {topic}, with {CONSENT_SETTING}=true");
     }
     Ok(())
@@ -122,8 +105,8 @@ impl Changes {
         let mut changes: Vec<_> = set.chain(self.unset.iter().cloned().map(ConfigChange::Unset)).collect();
         if let Some(topic) = &self.dead_letter {
             changes.push(ConfigChange::Set(GROUP_TOPIC_SETTING.to_owned(), topic.trim().to_owned()));
-            if changes.iter().all(|change| name_of(change) != COPIES) {
-                changes.push(ConfigChange::Set(COPIES.to_owned(), "true".to_owned()));
+            if changes.iter().all(|change| name_of(change) != COPY_SETTING) {
+                changes.push(ConfigChange::Set(COPY_SETTING.to_owned(), "true".to_owned()));
             }
         }
         changes

@@ -1,8 +1,7 @@
 //! `subscription create` and `subscription alter`.
 
-use highwater_client::ErrorCode;
-use highwater_client::admin::{Admin, AlteredSubscription, NewTopic};
-use highwater_common::dead_letters::SUBSCRIPTION_TOPIC_SETTING;
+use highwater_client::admin::{Admin, AlteredSubscription};
+use highwater_common::dead_letters::{SUBSCRIPTION_TOPIC_SETTING, prepare_subscription_topic};
 use highwater_protocol::subscription::NEW_SECRET;
 use serde_json::json;
 
@@ -103,17 +102,9 @@ async fn with_letter_topic(
     dry_run: bool,
     change: impl AsyncFn(bool) -> highwater_client::Result<AlteredSubscription>,
 ) -> Result<Option<AlteredSubscription>, Failure> {
-    let is_missing = |error: &highwater_client::Error| error.code() == Some(ErrorCode::UnknownTopicOrPartition);
     if let Some(topic) = settings.get(SUBSCRIPTION_TOPIC_SETTING).map(str::trim)
-        && admin.describe_topic(topic).await.is_err_and(|error| is_missing(&error))
+        && prepare_subscription_topic(admin, (topic, settings.get("topics")), change(true), dry_run).await?
     {
-        for source in settings.get("topics").into_iter().flat_map(|topics| topics.split(',')).map(str::trim) {
-            admin.describe_topic(source).await?;
-        }
-        match change(true).await {
-            Err(error) if !is_missing(&error) => return Err(error.into()),
-            _ => admin.create_topic(NewTopic::new(topic), dry_run).await?,
-        }
         if dry_run {
             return Ok(None);
         }

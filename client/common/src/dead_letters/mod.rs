@@ -10,6 +10,7 @@ mod letter;
 mod reader;
 mod resend;
 mod selection;
+mod topic;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -21,6 +22,7 @@ pub use self::letter::Letter;
 pub use self::reader::LetterReader;
 pub use self::resend::{Outcome, Resender};
 pub use self::selection::{LetterId, LetterRange, Selection};
+pub use self::topic::{COPY_SETTING, prepare_group_topic, prepare_subscription_topic};
 use crate::position::{Position, resolve};
 
 /// The setting of a group that names the topic of its letters.
