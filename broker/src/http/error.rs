@@ -71,6 +71,7 @@ fn status(code: ErrorCode) -> StatusCode {
         | E::UnknownMemberId
         | E::RebalanceInProgress
         | E::ReassignmentInProgress
+        | E::InvalidRecordState
         | E::DuplicateResource => StatusCode::CONFLICT,
         E::MessageTooLarge | E::RecordListTooLarge => StatusCode::PAYLOAD_TOO_LARGE,
         E::OffsetOutOfRange => StatusCode::RANGE_NOT_SATISFIABLE,

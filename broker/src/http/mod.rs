@@ -15,10 +15,13 @@ mod error;
 mod events;
 mod extract;
 pub mod fuzzing;
+mod kept;
 mod listener;
 mod login;
 mod memory;
+mod queues;
 mod records;
+mod routes;
 mod session;
 mod ticket;
 mod unknown;
@@ -29,7 +32,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
-use axum::routing::{get, post};
+use axum::routing::get;
 use axum::{Router, middleware};
 use highwater_node::Partition;
 use highwater_protocol::error_code::ErrorCode;
@@ -40,6 +43,7 @@ use tokio::time::Instant;
 
 use self::error::HttpError;
 use self::memory::HttpMemory;
+use self::queues::Queues;
 use self::records::Records;
 use self::session::BrowserSessions;
 use crate::api::leaders::leaderless::leaderless_reason;
@@ -79,6 +83,7 @@ pub(crate) struct Port {
     entrance: Arc<Entrance>,
     sessions: Arc<BrowserSessions>,
     records: Arc<Records>,
+    queues: Arc<Queues>,
 }
 
 impl Port {
@@ -102,6 +107,7 @@ impl Port {
             entrance: Arc::new(Entrance::new(None, None)),
             sessions: Arc::default(),
             records: Arc::new(Records::new()),
+            queues: Arc::new(Queues::new()),
         }
     }
 
@@ -128,13 +134,8 @@ fn router(port: Port) -> Router {
     let pages = console::router(&port);
     #[cfg(not(feature = "console"))]
     let pages = Router::new();
-    let api = Router::new()
-        .route("/v1/session", get(session::describe).post(session::create).delete(session::delete))
-        .route("/v1/tickets", post(ticket::create))
-        .merge(records::router())
-        .method_not_allowed_fallback(unknown::method);
     pages
-        .merge(api)
+        .merge(routes::router().method_not_allowed_fallback(unknown::method))
         .fallback(unknown::path)
         .layer(middleware::from_fn_with_state(port.clone(), admission::admit_caller))
         .layer(middleware::from_fn(events::let_tails_reconnect))

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod http_in_a_cluster;
+mod http_workers;
 mod joining;
 mod logins_in_a_cluster;
 mod migration;

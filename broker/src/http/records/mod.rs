@@ -8,16 +8,14 @@ pub(super) mod cursor;
 pub(super) mod filter;
 pub(super) mod format;
 pub(super) mod produce;
-mod read;
+pub(super) mod read;
 mod reader;
 mod scan;
-mod search;
-mod tail;
+pub(super) mod search;
+pub(super) mod tail;
 
 use std::sync::Arc;
 
-use axum::Router;
-use axum::routing::{get, post};
 use highwater_core::controller::image::Topic;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
@@ -28,10 +26,8 @@ use tokio::sync::Semaphore;
 
 use self::produce::Producers;
 use self::reader::Chunk;
-use super::Port;
 use super::caller::Caller;
 use super::error::HttpError;
-use super::events::TAIL;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::limits::{SEARCHES, SMALL_BYTES, TAILS};
 use crate::security::access::Resource;
@@ -51,7 +47,7 @@ impl Records {
     pub(super) fn new() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
-            producers: Producers::default(),
+            producers: Producers::new(),
             tails: Arc::new(Semaphore::new(TAILS)),
             searches: Arc::new(Semaphore::new(SEARCHES)),
             search_cores: Semaphore::new((cores / 2).max(1)),
@@ -69,27 +65,33 @@ impl Records {
         let is_light = |batch: &Batch| {
             matches!(batch.header.compression(), Ok(Compression::None | Compression::Snappy | Compression::Lz4))
         };
-        if chunk.bytes <= SMALL_BYTES && chunk.batches.iter().all(is_light) {
-            return Ok(work(chunk));
+        let is_light = chunk.bytes <= SMALL_BYTES && chunk.batches.iter().all(is_light);
+        self.run_decoding(is_light, || work(chunk)).await
+    }
+
+    /// Runs light work at once, and other work on the threads for decoding.
+    pub(super) async fn run_decoding<T: Send + 'static>(
+        &self,
+        is_light: bool,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, HttpError> {
+        if is_light {
+            return Ok(work());
         }
-        let done = self.decoding.run(0, || work(chunk)).await;
+        let done = self.decoding.run(0, work).await;
         done.ok_or_else(|| {
             HttpError::new(ErrorCode::UnknownServerError, "failed to decode records: see the node's log")
         })
     }
 }
 
-pub(super) fn router() -> Router<Port> {
-    Router::new()
-        .route("/v1/topics/{topic}/records", post(produce::produce))
-        .route("/v1/topics/{topic}/partitions/{partition}/records", get(read::records))
-        .route("/v1/topics/{topic}/partitions/{partition}/records/{offset}/value", get(read::value))
-        .route("/v1/topics/{topic}/search", get(search::search))
-        .route(TAIL, get(tail::tail))
-}
-
 /// Finds a topic. Only a caller with the right learns whether it exists.
-fn find_topic(caller: &Caller, key: ApiKey, operation: Operation, name: &str) -> Result<Arc<Topic>, HttpError> {
+pub(super) fn find_topic(
+    caller: &Caller,
+    key: ApiKey,
+    operation: Operation,
+    name: &str,
+) -> Result<Arc<Topic>, HttpError> {
     caller.require(key, operation, Resource::Topic(name))?;
     caller.shell.image().topic(name).cloned().ok_or_else(|| no_topic(name))
 }

@@ -1,19 +1,16 @@
 //! Writes records with `acks=all`, and answers when each of them is committed or has failed.
 
-use std::collections::HashMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
-use highwater_client::{Delivery, Producer, Record};
+use highwater_client::{Delivery, Producer, Record, RecordMeta};
 use highwater_common::json::http::Parser;
 use highwater_core::controller::image::Topic;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
-use parking_lot::Mutex;
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -27,12 +24,13 @@ use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, Json, Query, next_piece, whole_body};
+use crate::http::kept::Kept;
 
 /// Parses the records of a write.
 pub(in crate::http) const PARSER: Parser = Parser { max_records: HTTP_RECORDS, max_headers: HTTP_RECORD_HEADERS };
 
 /// `POST …/records`
-pub(super) async fn produce(
+pub(in crate::http) async fn produce(
     State(port): State<Port>,
     caller: Caller,
     Path(topic): Path<String>,
@@ -43,7 +41,7 @@ pub(super) async fn produce(
     let topic = find_topic(&caller, ApiKey::Produce, Operation::Write, &topic)?;
     let (body_type, charset) = (BodyType::of(&headers)?, Charset::of(&headers));
     query.allow(if body_type == BodyType::Value { &[&["key", "partition"]] } else { &[] })?;
-    let mut writer = Writer { producer: port.records.producers.get(&caller, &topic).await?, deliveries: Vec::new() };
+    let mut writer = Writer::new(&port, &caller, &topic).await?;
     match body_type {
         BodyType::Json => {
             let body = whole_body(body, HTTP_BODY_BYTES).await?;
@@ -67,13 +65,17 @@ pub(super) async fn produce(
 }
 
 /// The records of one request on their way.
-struct Writer {
+pub(super) struct Writer {
     producer: Producer,
     deliveries: Vec<Result<Delivery, HttpError>>,
 }
 
 impl Writer {
-    async fn write(&mut self, record: Result<Record, HttpError>) {
+    pub(super) async fn new(port: &Port, caller: &Caller, topic: &Topic) -> Result<Self, HttpError> {
+        Ok(Self { producer: port.records.producers.get(caller, topic).await?, deliveries: Vec::new() })
+    }
+
+    pub(super) async fn write(&mut self, record: Result<Record, HttpError>) {
         self.deliveries.push(async { Ok(self.producer.enqueue(record?).await?) }.await);
     }
 
@@ -109,14 +111,21 @@ impl Writer {
         Ok(())
     }
 
-    async fn finish(self) -> Result<Response, HttpError> {
+    /// Waits until each record is committed or has failed.
+    pub(super) async fn results(self) -> Vec<Result<RecordMeta, HttpError>> {
         let mut results = Vec::new();
         for delivery in self.deliveries {
-            results.push(match async { Ok(delivery?.await?) }.await {
-                Ok(at) => Outcome::Written { offset: at.offset.to_string(), partition: at.partition },
-                Err(error) => Outcome::Failed(error),
-            });
+            results.push(async { Ok(delivery?.await?) }.await);
         }
+        results
+    }
+
+    async fn finish(self) -> Result<Response, HttpError> {
+        let outcome = |result: Result<RecordMeta, HttpError>| match result {
+            Ok(at) => Outcome::Written { offset: at.offset.to_string(), partition: at.partition },
+            Err(error) => Outcome::Failed(error),
+        };
+        let results: Vec<Outcome> = self.results().await.into_iter().map(outcome).collect();
         let failures = results.iter().filter(|outcome| matches!(outcome, Outcome::Failed(_))).count();
         let status = match results.first() {
             Some(Outcome::Failed(first)) if failures == results.len() => return Err(first.clone()),
@@ -140,8 +149,7 @@ enum Outcome {
 }
 
 /// The producers of recent callers. With one for each request, partitions would have to remember as many producer ids.
-#[derive(Default)]
-pub(super) struct Producers(Arc<Mutex<HashMap<ProducerKey, Producer>>>);
+pub(super) struct Producers(Kept<ProducerKey, Producer>);
 
 /// A topic that is created again or gets more partitions gets another producer, whose metadata is right at once.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -153,11 +161,15 @@ struct ProducerKey {
 }
 
 impl Producers {
+    pub(super) fn new() -> Self {
+        Self(Kept::new(HTTP_PRODUCER_TIME))
+    }
+
     async fn get(&self, caller: &Caller, topic: &Topic) -> Result<Producer, HttpError> {
         let (principal, host) = (caller.session.principal.clone(), caller.session.host.clone());
         let key = ProducerKey { principal, host, topic: topic.id, partitions: topic.partitions.len() };
-        if let Some(known) = self.0.lock().get(&key) {
-            return Ok(known.clone());
+        if let Some(known) = self.0.get(&key) {
+            return Ok(known);
         }
         let builder = caller.client().await?.producer().linger(Duration::ZERO);
         let builder = builder.delivery_timeout(HTTP_DELIVERY_TIME).max_block(HTTP_DELIVERY_TIME);
@@ -165,15 +177,7 @@ impl Producers {
         let producer = builder.max_request_bytes(2 * HTTP_BODY_BYTES).max_buffered_bytes(2 * HTTP_BODY_BYTES).build();
         // An idle producer keeps its connections to other nodes, and each of them counts as a request.
         let limit = if caller.port.budget.has_plenty_for_http() { HTTP_PRODUCERS } else { FEW_HTTP_PRODUCERS };
-        let mut all = self.0.lock();
-        if all.len() < limit && !all.contains_key(&key) {
-            all.insert(key.clone(), producer.clone());
-            let all = Arc::clone(&self.0);
-            tokio::spawn(async move {
-                tokio::time::sleep(HTTP_PRODUCER_TIME).await;
-                all.lock().remove(&key);
-            });
-        }
+        self.0.keep(key, &producer, limit);
         Ok(producer)
     }
 }

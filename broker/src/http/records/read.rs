@@ -29,7 +29,7 @@ use crate::http::ticket::ReadingCaller;
 const DEFAULT_MAX: usize = 100;
 
 /// `GET …/records`
-pub(super) async fn records(
+pub(in crate::http) async fn records(
     State(port): State<Port>,
     caller: ReadingCaller,
     Path((topic, partition)): Path<(String, String)>,
@@ -98,7 +98,7 @@ pub(super) async fn records(
 }
 
 /// `GET …/records/{offset}/value`. It is an attachment, so that no browser takes it for a page of this site.
-pub(super) async fn value(
+pub(in crate::http) async fn value(
     State(port): State<Port>,
     caller: ReadingCaller,
     Path((topic, partition, offset)): Path<(String, String, String)>,

@@ -38,7 +38,7 @@ const NICENESS: i32 = 19;
 const FIRST_WINDOW: i64 = 64;
 
 /// `GET …/search`
-pub(super) async fn search(
+pub(in crate::http) async fn search(
     State(port): State<Port>,
     caller: ReadingCaller,
     Path(topic): Path<String>,

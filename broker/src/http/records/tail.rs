@@ -50,7 +50,7 @@ const WATCH_CHECK: Duration = Duration::from_secs(5);
 const PARTITIONS_PER_PAUSE_MS: u64 = 20;
 
 /// `GET /v1/tail`
-pub(super) async fn tail(
+pub(in crate::http) async fn tail(
     State(port): State<Port>,
     caller: ReadingCaller,
     headers: HeaderMap,

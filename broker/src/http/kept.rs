@@ -1,0 +1,41 @@
+//! What the node keeps for the next request of a caller, such as a client with its connections.
+
+use std::collections::HashMap;
+use std::hash::Hash;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+
+/// Values that are each kept for some time.
+pub(super) struct Kept<K, V> {
+    values: Arc<Mutex<HashMap<K, V>>>,
+    time: Duration,
+}
+
+impl<K: Clone + Eq + Hash + Send + 'static, V: Clone + Send + 'static> Kept<K, V> {
+    pub(super) fn new(time: Duration) -> Self {
+        Self { values: Arc::default(), time }
+    }
+
+    pub(super) fn get(&self, key: &K) -> Option<V> {
+        self.values.lock().get(key).cloned()
+    }
+
+    /// Keeps a value, unless there are `limit` values already, or one with this key.
+    pub(super) fn keep(&self, key: K, value: &V, limit: usize) {
+        let mut values = self.values.lock();
+        if values.len() < limit && !values.contains_key(&key) {
+            values.insert(key.clone(), value.clone());
+            let (values, time) = (Arc::clone(&self.values), self.time);
+            tokio::spawn(async move {
+                tokio::time::sleep(time).await;
+                values.lock().remove(&key);
+            });
+        }
+    }
+
+    pub(super) fn clear(&self) {
+        self.values.lock().clear();
+    }
+}

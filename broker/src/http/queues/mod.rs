@@ -1,0 +1,78 @@
+//! The routes by which workers receive and settle the records of a share group.
+//!
+//! The node that gets a request holds no locks: it acts for the caller at the leaders, so any node can settle what another
+//! has received.
+
+pub(super) mod receive;
+pub(super) mod settle;
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use highwater_client::queue::Queue;
+use highwater_protocol::acl::Operation;
+use highwater_protocol::api::ApiKey;
+use serde_json::Value;
+
+use super::caller::Caller;
+use super::error::HttpError;
+use super::kept::Kept;
+use crate::base::limits::{HTTP_GROUP_BYTES, HTTP_LOCK_MS, HTTP_QUEUE_TIME, HTTP_QUEUES};
+use crate::security::access::Resource;
+
+/// The queues of recent callers, with their connections to the leaders.
+pub(super) struct Queues(Kept<QueueKey, Queue>);
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct QueueKey {
+    principal: String,
+    host: String,
+    group: String,
+}
+
+impl Queues {
+    pub(super) fn new() -> Self {
+        Self(Kept::new(HTTP_QUEUE_TIME))
+    }
+
+    async fn get(&self, caller: &Caller, group: &str) -> Result<Queue, HttpError> {
+        // Each idle connection to another node counts as a request.
+        if !caller.port.budget.has_plenty_for_http() {
+            self.0.clear();
+            return Ok(caller.client().await?.queue(group));
+        }
+        let (principal, host) = (caller.session.principal.clone(), caller.session.host.clone());
+        let key = QueueKey { principal, host, group: group.to_owned() };
+        if let Some(known) = self.0.get(&key) {
+            return Ok(known);
+        }
+        let queue = caller.client().await?.queue(group);
+        self.0.keep(key, &queue, HTTP_QUEUES);
+        Ok(queue)
+    }
+}
+
+/// Checks the name of a group, and that the caller may use it.
+fn check_group(caller: &Caller, key: ApiKey, group: &str) -> Result<(), HttpError> {
+    if !(1..=HTTP_GROUP_BYTES).contains(&group.len()) {
+        let bytes = group.len();
+        return Err(HttpError::invalid(format!(
+            "the name of the group has {bytes} bytes: write 1 to {HTTP_GROUP_BYTES}"
+        )));
+    }
+    caller.require(key, Operation::Read, Resource::Group(group))
+}
+
+/// Parses a field that is a whole number. The parser's own error would not name the field.
+fn number(name: &str, value: Option<Value>, limits: RangeInclusive<u64>) -> Result<Option<u64>, HttpError> {
+    let Some(value) = value else { return Ok(None) };
+    let number = value.as_u64().filter(|number| limits.contains(number));
+    let (value, (lowest, highest)) = (value.to_string(), limits.into_inner());
+    let wrong =
+        || HttpError::invalid(format!("{name} is {value:.30}: write a whole number from {lowest} to {highest}"));
+    number.map(Some).ok_or_else(wrong)
+}
+
+fn lock_time(value: Option<Value>) -> Result<Option<Duration>, HttpError> {
+    Ok(number("lock_ms", value, HTTP_LOCK_MS)?.map(Duration::from_millis))
+}

@@ -1,0 +1,137 @@
+//! Locks records for a worker, and returns each with its receipt.
+
+use std::time::Duration;
+
+use axum::extract::{Path, State};
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
+use highwater_client::ConsumerRecord;
+use highwater_client::queue::{Queue, Receive, Received, ReceivedRecord, Settlement};
+use highwater_common::json::http::Format;
+use highwater_protocol::acl::Operation;
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::record::Record;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::sync::oneshot;
+
+use super::{check_group, lock_time, number};
+use crate::base::limits::{
+    HTTP_BODY_BYTES, HTTP_INFLATED_BYTES, HTTP_READ_WAIT_MS, HTTP_RECEIVE_BYTES, HTTP_RECEIVE_RECORDS,
+    HTTP_RECEIVE_TOPICS, SMALL_BYTES,
+};
+use crate::http::Port;
+use crate::http::caller::Caller;
+use crate::http::error::HttpError;
+use crate::http::extract::{Json, Query};
+use crate::http::records::{find_topic, format};
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::http) struct ReceiveBody {
+    topics: Vec<String>,
+    max: Option<Value>,
+    wait_ms: Option<Value>,
+    lock_ms: Option<Value>,
+}
+
+impl ReceiveBody {
+    fn parse(self, caller: &Caller) -> Result<Receive, HttpError> {
+        if !(1..=HTTP_RECEIVE_TOPICS).contains(&self.topics.len()) {
+            return Err(HttpError::invalid(format!("{} topics: name 1 to {HTTP_RECEIVE_TOPICS}", self.topics.len())));
+        }
+        let max = number("max", self.max, 1..=HTTP_RECEIVE_RECORDS)?.unwrap_or(1);
+        let wait = Duration::from_millis(number("wait_ms", self.wait_ms, 0..=HTTP_READ_WAIT_MS)?.unwrap_or(0));
+        let lock = lock_time(self.lock_ms)?;
+        for topic in &self.topics {
+            find_topic(caller, ApiKey::ReceiveRecords, Operation::Read, topic)?;
+        }
+
+        let wanted = Receive::new(self.topics).max_records(max as usize).max_bytes(HTTP_RECEIVE_BYTES).wait(wait);
+        Ok(lock.into_iter().fold(wanted, Receive::lock))
+    }
+}
+
+/// `POST …/receive`
+pub(in crate::http) async fn receive(
+    State(port): State<Port>,
+    caller: Caller,
+    Path(group): Path<String>,
+    query: Query,
+    Json(body): Json<ReceiveBody>,
+) -> Result<Response, HttpError> {
+    check_group(&caller, ApiKey::ReceiveRecords, &group)?;
+    // There is no `preview`: a worker would finish records of which it has seen a part.
+    query.allow(&[&["as"]])?;
+    let (format, wanted) = (format::of(&query)?, body.parse(&caller)?);
+    let queue = port.queues.get(&caller, &group).await?;
+    // Once records are locked, it is too late to reject the request. While it waits, it holds no memory.
+    drop(port.memory.take(HTTP_RECEIVE_BYTES).await?);
+
+    let (reply, received) = oneshot::channel();
+    tokio::spawn(receive_for(caller, queue, wanted, reply));
+    let failed = || HttpError::new(ErrorCode::UnknownServerError, "failed to receive records: see the node's log");
+    let received = received.await.map_err(|_| failed())??;
+
+    let room = if port.memory.is_plentiful() { HTTP_INFLATED_BYTES } else { HTTP_BODY_BYTES };
+    let is_light = received.bytes() <= SMALL_BYTES && !received.is_compressed();
+    let body = port.records.run_decoding(is_light, move || answer(received, format, room)).await?;
+    Ok(([(CONTENT_TYPE, "application/json")], body).into_response())
+}
+
+/// Receives in a task of its own, so that a caller that hangs up cancels the wait, but no request that locks.
+async fn receive_for(
+    caller: Caller,
+    queue: Queue,
+    wanted: Receive,
+    mut reply: oneshot::Sender<Result<Received, HttpError>>,
+) {
+    let mut why_ended = None;
+    let stop = async {
+        tokio::select! {
+            () = reply.closed() => {}
+            () = caller.ended() => why_ended = Some(caller.why_ended()),
+        }
+    };
+    let received = queue.receive_until(&wanted, stop).await;
+    let received = why_ended.map_or(received.map_err(HttpError::from), Err);
+
+    if let Err(Ok(unsent)) = reply.send(received) {
+        let release = |receipt| Settlement::release(receipt, Some(Duration::ZERO)).reason("the worker hung up");
+        // If this fails, the locks end with their time.
+        queue.settle(&unsent.receipts().map(release).collect::<Vec<_>>()).await;
+    }
+}
+
+/// Returns the body of the answer. Records that cannot be shown are in a list of their own, so that no worker takes one for a
+/// tombstone and finishes it.
+fn answer(received: Received, format: Format, room: usize) -> Vec<u8> {
+    let lock_ms = (!received.is_empty()).then(|| received.lock().as_millis());
+    let (mut body, mut count, mut unreadable) = (b"{\"records\":[".to_vec(), 0, Vec::new());
+    for ReceivedRecord { topic, receipt, attempt, record, .. } in received.into_records() {
+        let record = match record {
+            Ok(_) if body.len() >= room => {
+                Err(HttpError::new(ErrorCode::MessageTooLarge, format!("the answer has {room} bytes: lower max")))
+            }
+            record => record.map_err(HttpError::from),
+        };
+        match record {
+            Ok(ConsumerRecord { partition, offset, timestamp, key, value, headers, .. }) => {
+                body.extend((count > 0).then_some(b','));
+                body.extend(format.json(&topic, partition, &Record { offset, timestamp, key, value, headers }));
+                // The brace that closes the record.
+                body.pop();
+                body.extend(format!(",\"attempt\":{attempt},\"receipt\":\"{receipt}\"}}").bytes());
+                count += 1;
+            }
+            Err(error) => unreadable.push(json!({
+                "topic": *topic, "partition": receipt.partition(), "offset": receipt.offset().to_string(),
+                "attempt": attempt, "receipt": receipt.to_string(), "error": error.code.name(), "message": error.message,
+            })),
+        }
+    }
+    body.extend(format!("],\"unreadable\":{},\"lock_ms\":{}}}\n", json!(unreadable), json!(lock_ms)).bytes());
+    body.shrink_to_fit();
+    body
+}

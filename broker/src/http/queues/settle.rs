@@ -1,0 +1,160 @@
+//! Tells the leaders what became of received records, and returns an outcome for each receipt.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use highwater_client::queue::{Receipt, Settlement};
+use highwater_protocol::api::ApiKey;
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use super::{check_group, lock_time, number};
+use crate::base::limits::{HTTP_DELAY_MS, HTTP_REASON_BYTES, HTTP_RECORDS};
+use crate::http::Port;
+use crate::http::caller::Caller;
+use crate::http::error::HttpError;
+use crate::http::extract::{Json, Query};
+
+/// Each item is a receipt, or an object with a receipt.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::http) struct SettleBody {
+    done: Option<Vec<Value>>,
+    retry: Option<Vec<Value>>,
+    reject: Option<Vec<Value>>,
+    renew: Option<Vec<Value>>,
+}
+
+/// The list that a receipt is in.
+#[derive(Clone, Copy)]
+enum Outcome {
+    Done,
+    Retry,
+    Reject,
+    Renew,
+}
+
+/// One item of a list.
+struct Item {
+    outcome: Outcome,
+    receipt: Receipt,
+    settlement: Settlement,
+}
+
+/// `POST …/settle`
+pub(in crate::http) async fn settle(
+    State(port): State<Port>,
+    caller: Caller,
+    Path(group): Path<String>,
+    query: Query,
+    Json(body): Json<SettleBody>,
+) -> Result<Response, HttpError> {
+    check_group(&caller, ApiKey::SettleRecords, &group)?;
+    query.allow(&[])?;
+    let items = body.parse(&group)?;
+    let settlements: Vec<Settlement> = items.iter().map(|item| item.settlement.clone()).collect();
+    let results = port.queues.get(&caller, &group).await?.settle(&settlements).await;
+
+    let failures = results.iter().filter(|result| result.is_err()).count();
+    let status = match results.first() {
+        Some(Err(first)) if failures == results.len() => return Err(first.clone().into()),
+        _ if failures > 0 => StatusCode::MULTI_STATUS,
+        _ => StatusCode::OK,
+    };
+    let results = items.iter().zip(results).map(|(item, result)| match result.map_err(HttpError::from) {
+        Ok(()) => json!({ "receipt": item.receipt.to_string(), "outcome": item.outcome.name() }),
+        Err(error) => {
+            json!({ "receipt": item.receipt.to_string(), "error": error.code.name(), "message": error.message })
+        }
+    });
+    Ok((status, Json(json!({ "results": results.collect::<Vec<_>>() }))).into_response())
+}
+
+impl SettleBody {
+    /// Parses all items. One mistake rejects the request.
+    fn parse(self, group: &str) -> Result<Vec<Item>, HttpError> {
+        let Self { done, retry, reject, renew } = self;
+        let lists =
+            [(Outcome::Done, done), (Outcome::Retry, retry), (Outcome::Reject, reject), (Outcome::Renew, renew)];
+        let count: usize = lists.iter().flat_map(|(_, list)| list).map(Vec::len).sum();
+        if count > HTTP_RECORDS {
+            return Err(HttpError::invalid(format!("{count} receipts: send at most {HTTP_RECORDS} in one request")));
+        }
+
+        let (mut items, mut seen) = (Vec::with_capacity(count), HashSet::new());
+        for (outcome, list) in lists {
+            for (value, number) in list.into_iter().flatten().zip(1..) {
+                let wrong = |why: &str| HttpError::invalid(format!("item {number} of {}: {why}", outcome.name()));
+                let item = outcome.parse(value).map_err(|error| wrong(&error.message))?;
+                if !item.receipt.is_of_group(group) {
+                    return Err(wrong(&format!("the receipt belongs to another group than {group}")));
+                }
+                if !seen.insert(item.receipt.clone()) {
+                    return Err(wrong("the request has this receipt twice: give each record one outcome"));
+                }
+                items.push(item);
+            }
+        }
+        Ok(items)
+    }
+}
+
+impl Outcome {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Done => "done",
+            Self::Retry => "retry",
+            Self::Reject => "reject",
+            Self::Renew => "renew",
+        }
+    }
+
+    fn fields(self) -> &'static [&'static str] {
+        match self {
+            Self::Done => &["receipt"],
+            Self::Retry => &["receipt", "delay_ms", "reason"],
+            Self::Reject => &["receipt", "reason"],
+            Self::Renew => &["receipt", "lock_ms"],
+        }
+    }
+
+    fn parse(self, item: Value) -> Result<Item, HttpError> {
+        let mut fields = match item {
+            Value::Object(fields) => fields,
+            receipt => Map::from_iter([("receipt".to_owned(), receipt)]),
+        };
+        if let Some(name) = fields.keys().find(|name| !self.fields().contains(&name.as_str())) {
+            return Err(HttpError::invalid(format!("unknown field {name:.30}: it has {}", self.fields().join(", "))));
+        }
+        let mut take = |name| fields.remove(name).filter(|value| !value.is_null());
+        let Some(Value::String(receipt)) = take("receipt") else {
+            return Err(HttpError::invalid(r#"write a receipt in quotes, or {"receipt":"…"}"#));
+        };
+
+        let receipt: Receipt = receipt.parse()?;
+        let settlement = match self {
+            Self::Done => Settlement::accept(receipt.clone()),
+            Self::Retry => {
+                let delay = number("delay_ms", take("delay_ms"), 0..=HTTP_DELAY_MS)?;
+                Settlement::release(receipt.clone(), delay.map(Duration::from_millis))
+            }
+            Self::Reject => Settlement::reject(receipt.clone()),
+            Self::Renew => Settlement::renew(receipt.clone(), lock_time(take("lock_ms"))?),
+        };
+        Ok(Item { outcome: self, receipt, settlement: settlement.reason(reason(take("reason"))?) })
+    }
+}
+
+fn reason(value: Option<Value>) -> Result<String, HttpError> {
+    match value {
+        None => Ok(String::new()),
+        Some(Value::String(reason)) if reason.len() <= HTTP_REASON_BYTES => Ok(reason),
+        Some(Value::String(reason)) => {
+            Err(HttpError::invalid(format!("reason has {} bytes: write at most {HTTP_REASON_BYTES}", reason.len())))
+        }
+        Some(_) => Err(HttpError::invalid("reason is not a text")),
+    }
+}

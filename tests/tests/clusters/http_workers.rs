@@ -1,0 +1,80 @@
+//! Workers over HTTP on several nodes.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use highwater_tests::caller::Caller;
+use highwater_tests::cluster::{Cluster, Setup};
+use highwater_tests::wait;
+use serde_json::{Value, json};
+
+const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "a majority of the replicas does not answer"];
+const RECEIVE: &str = "/v1/queues/g/receive";
+const SETTLE: &str = "/v1/queues/g/settle";
+const DEADLINE: Duration = Duration::from_secs(60);
+
+fn receive(http: &Caller, topic: &str, max: usize, wait_ms: u64) -> Vec<Value> {
+    let wanted = json!({ "topics": [topic], "max": max, "wait_ms": wait_ms, "lock_ms": 600_000 });
+    http.post(RECEIVE, &wanted.to_string()).json(200)["records"].as_array().expect("records").clone()
+}
+
+fn write(http: &Caller, topic: &str, numbers: std::ops::Range<usize>) {
+    let records: Vec<Value> = numbers.map(|number| json!({ "value": number, "partition": number % 3 })).collect();
+    http.post(&format!("/v1/topics/{topic}/records"), &json!(records).to_string()).json(200);
+}
+
+fn settle(http: &Caller, outcome: &str, records: &[Value]) {
+    let receipts: Vec<&Value> = records.iter().map(|record| &record["receipt"]).collect();
+    http.post(SETTLE, &json!({ outcome: receipts }).to_string()).json(200);
+}
+
+/// A receive that locked at all leaders at once would hold records that it does not return: their next attempt would be the
+/// second, and with these long locks it would never come.
+#[test]
+fn waiting_workers_on_all_nodes_get_each_record_once_also_while_a_leader_is_down() {
+    const WORKERS: usize = 20;
+    let settings = &[("offsets.topic.num.partitions", "1")];
+    let mut cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings });
+    cluster.operate(&["topic", "create", "triple", "-p", "3", "-r", "3"]);
+    cluster.operate(&["topic", "create", "single", "-p", "3", "-r", "1"]);
+    cluster.wait_until_healthy(DEADLINE);
+    let nodes = [0, 1, 2].map(|node| Caller::new(cluster.process(node).http()));
+
+    let (sender, received) = std::sync::mpsc::channel();
+    let mut records = Vec::new();
+    std::thread::scope(|scope| {
+        for worker in 0..WORKERS {
+            let (http, sender) = (&nodes[worker % 3], sender.clone());
+            scope.spawn(move || sender.send(receive(http, "triple", 1, 25_000)));
+        }
+        assert!(receive(&nodes[0], "triple", 1, 500).is_empty());
+        // One record for twenty workers, then one at each leader, then one for each of the rest.
+        for numbers in [0..1, 1..4, 4..WORKERS] {
+            write(&nodes[0], "triple", numbers.clone());
+            records.extend(numbers.flat_map(|_| received.recv_timeout(DEADLINE).expect("a worker answers")));
+        }
+    });
+    assert!(records.iter().all(|record| record["attempt"] == 1), "{records:?}");
+    let values: BTreeSet<u64> = records.iter().filter_map(|record| record["value"].as_u64()).collect();
+    assert_eq!((records.len(), values.len()), (WORKERS, WORKERS));
+
+    write(&nodes[0], "single", 0..3);
+    let mut all = Vec::new();
+    wait::until("all leaders give their record", DEADLINE, || {
+        all.extend(receive(&nodes[1], "single", 3, 1000));
+        all.len() == 3
+    });
+    settle(&nodes[2], "retry", &all);
+
+    // Receipts outlive their leader, and a leader that is down keeps nothing back that the others have locked.
+    cluster.kill(&[2]);
+    settle(&nodes[1], "done", &records);
+    let mut rest = Vec::new();
+    wait::until("the other leaders give their record", DEADLINE, || {
+        rest.extend(receive(&nodes[0], "single", 3, 1000));
+        rest.len() == 2
+    });
+    assert!(rest.iter().all(|record| record["attempt"] == 2), "{rest:?}");
+    assert!(receive(&nodes[0], "triple", 100, 200).is_empty());
+    cluster.finish(EXPECTED);
+}
