@@ -44,7 +44,7 @@ use tokio::time::Instant;
 use self::error::HttpError;
 use self::memory::HttpMemory;
 use self::queues::Queues;
-use self::records::Records;
+use self::records::{Records, rest_proxy};
 use self::session::BrowserSessions;
 use crate::api::leaders::leaderless::leaderless_reason;
 use crate::base::budget::Budget;
@@ -136,6 +136,7 @@ fn router(port: Port) -> Router {
     let pages = Router::new();
     pages
         .merge(routes::router().method_not_allowed_fallback(unknown::method))
+        .merge(rest_proxy::router())
         .fallback(unknown::path)
         .layer(middleware::from_fn_with_state(port.clone(), admission::admit_caller))
         .layer(middleware::from_fn(events::let_tails_reconnect))

@@ -19,6 +19,7 @@ mod http_access;
 mod http_bodies;
 mod http_queues;
 mod http_records;
+mod http_rest_proxy;
 mod idempotence;
 mod inspect;
 mod layers;

@@ -10,6 +10,7 @@ pub(super) mod format;
 pub(super) mod produce;
 pub(super) mod read;
 mod reader;
+pub(super) mod rest_proxy;
 mod scan;
 pub(super) mod search;
 pub(super) mod tail;

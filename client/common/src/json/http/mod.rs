@@ -1,7 +1,9 @@
 //! The form of HTTP: `value` is JSON and keeps its quotes, text is in `value_text`, and headers are pairs.
 
 mod read;
+mod rest_proxy;
 mod write;
 
 pub use read::{ParseError, Parser};
+pub use rest_proxy::Embedded;
 pub use write::{Encoding, Format};

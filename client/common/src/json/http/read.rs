@@ -163,13 +163,13 @@ fn add_headers(mut record: Record, json: &str, max_headers: usize) -> Result<Rec
     Ok(record)
 }
 
-fn decode(name: &str, mut text: String) -> Result<Vec<u8>, String> {
+pub(super) fn decode(name: &str, mut text: String) -> Result<Vec<u8>, String> {
     text.retain(|letter| !matches!(letter, '\r' | '\n'));
     STANDARD.decode(text).map_err(|why| format!("{name} is not base64: {why}"))
 }
 
 /// Returns the items of an array as JSON, but only one more than `most`.
-fn items(json: &str, most: usize) -> Result<Vec<&str>, String> {
+pub(super) fn items(json: &str, most: usize) -> Result<Vec<&str>, String> {
     struct Items(usize);
 
     impl<'de> Visitor<'de> for Items {
@@ -197,7 +197,7 @@ fn items(json: &str, most: usize) -> Result<Vec<&str>, String> {
 }
 
 /// Returns the start of a message.
-fn brief(message: &impl Display) -> String {
+pub(super) fn brief(message: &impl Display) -> String {
     struct Start(String);
 
     impl Write for Start {

@@ -1,0 +1,130 @@
+//! The body of a write in version 2 of Kafka's REST Proxy: `{"records":[{"key":…,"value":…,"partition":…}]}`.
+
+use highwater_client::Record;
+use serde::Deserialize;
+use serde_json::value::RawValue;
+
+use super::read::{ParseError, Parser, brief, decode, items};
+
+const FORM: &str = r#"the body looks like {"records":[{"key":…,"value":…}]}"#;
+
+/// How keys and values are written, by the content type.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Embedded {
+    /// Any JSON, which is stored as JSON. So a text keeps its quotes, also in a key.
+    Json,
+    /// Bytes in base64.
+    Binary,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct GivenBody<'a> {
+    #[serde(borrow)]
+    records: &'a RawValue,
+    // Some libraries send these as null.
+    key_schema: Option<&'a RawValue>,
+    key_schema_id: Option<&'a RawValue>,
+    value_schema: Option<&'a RawValue>,
+    value_schema_id: Option<&'a RawValue>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct GivenRecord<'a> {
+    #[serde(borrow)]
+    key: Option<&'a RawValue>,
+    value: Option<&'a RawValue>,
+    partition: Option<&'a RawValue>,
+}
+
+impl Parser {
+    /// Parses such a body. `partition` is the one that the URL names. One mistake rejects all.
+    pub fn parse_rest_proxy(
+        self,
+        (topic, partition): (&str, Option<i32>),
+        embedded: Embedded,
+        text: &str,
+    ) -> Result<Vec<Record>, ParseError> {
+        let body: GivenBody<'_> = object(text.trim()).map_err(ParseError::Invalid)?;
+        if [body.key_schema, body.key_schema_id, body.value_schema, body.value_schema_id].iter().any(Option::is_some) {
+            let advice = "schemas are not supported: encode the records yourself, and send them as binary";
+            return Err(ParseError::Invalid(advice.to_owned()));
+        }
+        let records = items(body.records.get(), self.max_records).unwrap_or_default();
+        if records.is_empty() {
+            return Err(ParseError::Invalid(format!("records is not an array with at least one record; {FORM}")));
+        }
+        self.check_count(records.len())?;
+
+        let parse = |(json, number)| {
+            let record = object::<GivenRecord<'_>>(json).and_then(|given| given.record(topic, partition, embedded));
+            record.map_err(|why| ParseError::Invalid(format!("record {number}: {why}")))
+        };
+        records.into_iter().zip(1..).map(parse).collect()
+    }
+}
+
+fn object<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, String> {
+    if !json.starts_with('{') {
+        return Err(format!("not a JSON object; {FORM}"));
+    }
+    serde_json::from_str(json).map_err(|why| format!("{}; {FORM}", brief(&why)))
+}
+
+impl GivenRecord<'_> {
+    fn record(self, topic: &str, in_url: Option<i32>, embedded: Embedded) -> Result<Record, String> {
+        let mut record = Record::new(topic);
+        if let Some(json) = self.key {
+            record = record.key(embedded.bytes("key", json.get())?);
+        }
+        if let Some(json) = self.value {
+            record = record.value(embedded.bytes("value", json.get())?);
+        }
+
+        let parse = |json: &str| json.parse().map_err(|_| format!("partition {json:.30} is not a whole number"));
+        match (self.partition.map(RawValue::get).map(parse).transpose()?, in_url) {
+            (Some(own), Some(in_url)) if own != in_url => Err(format!("it has partition {own}, and the URL {in_url}")),
+            (own, in_url) => Ok(own.or(in_url).into_iter().fold(record, Record::partition)),
+        }
+    }
+}
+
+impl Embedded {
+    fn bytes(self, name: &str, json: &str) -> Result<Vec<u8>, String> {
+        if self == Self::Json {
+            return Ok(compact(json).into_bytes());
+        }
+        let advice = "write base64 in quotes, or send JSON as application/vnd.kafka.json.v2+json";
+        decode(name, serde_json::from_str(json).map_err(|_| format!("{name} is not a text: {advice}"))?)
+    }
+}
+
+/// Writes valid JSON without white space and needless escapes, as the proxy does, so that a key keeps its partition.
+fn compact(mut json: &str) -> String {
+    let mut compact = String::with_capacity(json.len());
+    loop {
+        let (outside, rest) = json.split_at(json.find('"').unwrap_or(json.len()));
+        compact.extend(outside.chars().filter(|letter| !letter.is_ascii_whitespace()));
+        let Some(Ok(text)) = serde_json::Deserializer::from_str(rest).into_iter::<&RawValue>().next() else {
+            return compact;
+        };
+        // Half of a surrogate pair has no other form than its escape.
+        match serde_json::from_str::<String>(text.get()) {
+            Ok(plain) => compact.push_str(&serde_json::Value::String(plain).to_string()),
+            Err(_) => compact.push_str(text.get()),
+        }
+        json = &rest[text.get().len()..];
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn json_loses_only_white_space_and_needless_escapes() {
+        let given = "{ \"a b\" :\r\n[1.50, 12345678901234567890, \"Z\\u00fcrich \\\" \\\\\" , \"\\ud800\"] }";
+        assert_eq!(compact(given), r#"{"a b":[1.50,12345678901234567890,"Zürich \" \\","\ud800"]}"#);
+    }
+}
