@@ -103,7 +103,7 @@ export function testAccess(node) {
     await node.run("acl allow watcher describe cluster topic:stock group:counting transactional-id:re*");
     await withPage(node, "topics", async (page) => {
       await logIn(page, "watcher", password);
-      const menu = ["Overview", "Topics", "Groups", "Transactions", "Nodes", "Events", "Access"];
+      const menu = ["Overview", "Topics", "Groups", "Subscriptions", "Transactions", "Nodes", "Events", "Access"];
       const check = async (place, text, expected) => {
         await visit(page, place);
         await see(page.locator("main"), text);

@@ -6,6 +6,7 @@ import { testFiles } from "./files.js";
 import { testGroups } from "./groups.js";
 import { testMessages } from "./messages.js";
 import { testNodes } from "./nodes.js";
+import { testQueues } from "./queues.js";
 import { browser } from "./support/browser.js";
 import { killAll, startCluster, startSecureNode } from "./support/nodes.js";
 import { openShop } from "./support/shop.js";
@@ -23,6 +24,7 @@ describe("the console", { concurrency: true }, () => {
     testTopics(cluster[0]);
     testMessages(cluster[0]);
     testGroups(cluster[0]);
+    testQueues(cluster[0]);
     testTransactions(cluster[0]);
     testNodes(cluster);
   });

@@ -1,10 +1,18 @@
 // Requests to the node that served the page, and what its routes under /console/api/ answer.
 
+import type { KafkaRecord } from "./messages/record";
+
 export type Incomplete = { missing: string[] };
 /** Kafka's names of the operations that ACLs allow the user on something. */
 export type Operations = ("READ" | "WRITE" | "DELETE" | "ALTER" | "DESCRIBE" | "DESCRIBE_CONFIGS" | "ALTER_CONFIGS")[];
 /** `groups` and `transactions`: whether the user may see any. */
-export type Allowed = { cluster: Operations; create_topics: boolean; groups: boolean; transactions: boolean };
+export type Allowed = {
+  cluster: Operations;
+  create_topics: boolean;
+  create_subscriptions: boolean;
+  groups: boolean;
+  transactions: boolean;
+};
 export type Problem = { kind: string; cause: string; effects: string[]; advice: string };
 export type Health = { cluster_id: string; node_id: number; release: string; problems: Problem[]; warnings: string[] };
 export type Sample = {
@@ -62,6 +70,8 @@ export type Group = {
   name: string;
   may_describe: boolean;
   state: string;
+  is_share: boolean;
+  is_subscription: boolean;
   members: number | null;
   topics: (Lag & { topic: string })[];
 };
@@ -76,6 +86,7 @@ export type GroupPartition = Lag & { topic: string; partition: number; offset: s
 export type GroupDetails = {
   state: string;
   kind: string;
+  is_subscription: boolean;
   assignor: string;
   coordinator: number;
   members: Member[];
@@ -83,6 +94,44 @@ export type GroupDetails = {
   allowed: Operations;
 };
 export type NewOffset = { topic: string; partition: number; old: string | null; offset: string };
+
+export type DeliveryState = "delivering" | "paused" | "backing_off" | "blocked" | "stopped";
+type SubscriptionSummary = { name: string; state: DeliveryState; topics: string[]; url: string; owner: string };
+export type Subscription = SubscriptionSummary & Lag;
+export type SubscriptionPartition = GroupPartition & {
+  /** It is missing if the leader has not answered. */
+  delivery: {
+    node: number;
+    state: DeliveryState;
+    in_flight: number;
+    last_error: string | null;
+    last_error_time: number | null;
+  } | null;
+};
+export type SubscriptionDetails = SubscriptionSummary & {
+  partitions: SubscriptionPartition[];
+  settings: Setting[];
+  allowed: Operations;
+};
+/** There is one if the request has made it. */
+export type NewSecret = { secret: string | null };
+
+/** `topic`, `partition` and `offset` are those of the record that failed. `record` is the letter itself. */
+export type Letter = {
+  id: string;
+  topic: string;
+  partition: number;
+  offset: string;
+  attempts: number | null;
+  reason: string;
+  is_copy: boolean;
+  record: KafkaRecord;
+};
+export type Resent = {
+  counts: Partial<Record<"resent" | "copied" | "needs_copy" | "impossible" | "failed", number>>;
+  unsent: { id: string; reason: string }[];
+  stopped: string | null;
+};
 
 type TransactionState = { state: string; coordinator: number; open_ms: number | null };
 export type Transaction = TransactionState & { id: string; topics: string[] };
@@ -153,6 +202,12 @@ export type Answers = {
   settings: Setting[];
   groups: Incomplete & { groups: Group[] };
   group: GroupDetails;
+  "group-settings": Setting[];
+  letters:
+    | { topic: null }
+    | (Incomplete & { topic: string; letters: Letter[]; has_more: boolean; allowed_on_progress: Operations });
+  subscriptions: Incomplete & { subscriptions: Subscription[] };
+  subscription: Incomplete & SubscriptionDetails;
   nodes: { nodes: ClusterNode[]; moves: Move[] };
   node: Setting[];
   transactions: Incomplete & { transactions: Transaction[] };

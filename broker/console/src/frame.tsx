@@ -11,6 +11,8 @@ import { GroupsPage } from "./pages/groups";
 import { NodePage } from "./pages/node";
 import { NodesPage } from "./pages/nodes";
 import { headline, isKnown, OverviewPage } from "./pages/overview";
+import { SubscriptionPage } from "./pages/subscription";
+import { SubscriptionsPage } from "./pages/subscriptions";
 import { TopicPage } from "./pages/topic";
 import { TopicsPage } from "./pages/topics";
 import { TransactionPage } from "./pages/transaction";
@@ -26,6 +28,7 @@ const PAGES: [string, string, (allowed: Allowed) => boolean][] = [
   ["Overview", "o", () => true],
   ["Topics", "t", () => true],
   ["Groups", "g", ({ groups }) => groups],
+  ["Subscriptions", "s", ({ groups }) => groups],
   ["Transactions", "x", ({ transactions }) => transactions],
   ["Nodes", "n", ({ cluster }) => cluster.includes("DESCRIBE")],
   ["Events", "e", ({ cluster }) => cluster.includes("DESCRIBE")],
@@ -71,7 +74,9 @@ function Page({ path: [page, name, tab], health }: { path: string[]; health: Loa
     case "topics":
       return name ? <TopicPage topic={name} tab={tab} /> : <TopicsPage />;
     case "groups":
-      return name === undefined ? <GroupsPage /> : <GroupPage group={name} />;
+      return name === undefined ? <GroupsPage /> : <GroupPage group={name} tab={tab} />;
+    case "subscriptions":
+      return name ? <SubscriptionPage name={name} tab={tab} /> : <SubscriptionsPage />;
     case "transactions":
       return name ? <TransactionPage id={name} /> : <TransactionsPage />;
     case "nodes":

@@ -9,7 +9,13 @@ export type Session = { user: string; logged_in: boolean; may_change: boolean; c
 export const SessionContext = createContext<Session>({ user: "", logged_in: false, may_change: false, csrf: null });
 
 /** Until the node has answered, nothing is offered. */
-export const NOTHING: Allowed = { cluster: [], create_topics: false, groups: false, transactions: false };
+export const NOTHING: Allowed = {
+  cluster: [],
+  create_topics: false,
+  create_subscriptions: false,
+  groups: false,
+  transactions: false,
+};
 
 export const AllowedContext = createContext(NOTHING);
 

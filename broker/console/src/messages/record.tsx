@@ -146,6 +146,10 @@ function Details({ record, value }: { record: KafkaRecord; value?: Content }) {
   );
 }
 
+export function RecordDetails({ record }: { record: KafkaRecord }) {
+  return <Details record={record} value={contentOf(record.value_text, record.value_base64)} />;
+}
+
 export function RecordLine({ record, onOpen }: { record: KafkaRecord; onOpen: () => void }) {
   const [isOpen, setOpen] = useState(false);
   const { partition, offset, timestamp, value_bytes } = record;

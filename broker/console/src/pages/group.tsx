@@ -1,15 +1,17 @@
-// One consumer group: its lag, partitions and members.
+// One group: its lag, partitions and members. A share group also has dead letters and settings.
 
 import { type GroupDetails, type GroupPartition, type Member, send } from "../api";
 import { count, duration, number, numbered, UNKNOWN } from "../format";
 import { useLoad, useTrail } from "../load";
 import { go, link } from "../router";
 import { Chart } from "../ui/chart";
-import { Action, FormAction } from "../ui/form";
-import { Answer, Bar, Card, Figures, Heading, Name, Notice } from "../ui/parts";
+import { Action, Field, FormAction } from "../ui/form";
+import { Answer, Bar, Card, Figures, Heading, Name, Notice, Tabs } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
 import { GroupState, lagOf } from "./groups";
+import { Letters } from "./letters";
 import { Reset } from "./reset";
+import { Settings } from "./settings";
 
 const MEMBER_COLUMNS: Column<Member>[] = [
   {
@@ -32,30 +34,43 @@ const MEMBER_COLUMNS: Column<Member>[] = [
   },
 ];
 
-function Partitions({ partitions, members }: GroupDetails) {
-  const owners = new Map<string, Member>(
-    members.flatMap((member) =>
-      member.partitions.flatMap(([topic, all]) => all.map((index) => [`${topic}/${index}`, member] as const)),
-    ),
+/** The offset of a group, as a link to its records. */
+export function NextRecords({ topic, partition, offset }: GroupPartition) {
+  if (offset === null) return <>none</>;
+  const href = link(["topics", topic, "messages"], { start: "offset", at: offset, partition });
+  return (
+    <a class="name" href={href} title="Show the records that the group reads next">
+      {number(offset)}
+    </a>
   );
+}
+
+export function LagCharts({ partitions }: { partitions: GroupPartition[] }) {
+  const trail = useTrail(partitions, lagOf);
+  const times = trail.map(([at]) => at);
+  return (
+    <div class="grid">
+      <Chart title="Lag in records" times={times} values={trail.map(([, lag]) => lag.records)} unit="count" />
+      <Chart title="Lag in time" times={times} values={trail.map(([, lag]) => lag.ms)} unit="ms" />
+    </div>
+  );
+}
+
+function Partitions({ partitions, members, kind }: GroupDetails) {
+  const owners = new Map<string, Member[]>();
+  for (const member of members) {
+    const places = member.partitions.flatMap(([topic, all]) => all.map((index) => `${topic}/${index}`));
+    for (const place of places) owners.set(place, [...(owners.get(place) ?? []), member]);
+  }
   const id = ({ topic, partition }: GroupPartition) => `${topic}/${partition}`;
   const largest = partitions.reduce((largest, { records }) => Math.max(largest, records ?? 0), 0);
-  const next = ({ topic, partition, offset }: GroupPartition) =>
-    link(["topics", topic, "messages"], { start: "offset", at: offset ?? "", partition });
   const columns: Column<GroupPartition>[] = [
     { title: "Topic", kind: "long", sort: id, cell: ({ topic }) => <Name path={["topics", topic]} /> },
     { title: "Partition", kind: "number", cell: ({ partition }) => partition },
     {
-      title: "Committed offset",
+      title: kind === "share" ? "First unfinished" : "Committed offset",
       kind: "number",
-      cell: (row) =>
-        row.offset === null ? (
-          "none"
-        ) : (
-          <a class="name" href={next(row)} title="Show the records that the group reads next">
-            {number(row.offset)}
-          </a>
-        ),
+      cell: (row) => <NextRecords {...row} />,
     },
     numbers(
       "Lag in records",
@@ -66,30 +81,41 @@ function Partitions({ partitions, members }: GroupDetails) {
     {
       title: "Member",
       cell: (row) => {
-        const owner = owners.get(id(row));
+        const [owner, ...others] = owners.get(id(row)) ?? [];
+        if (others.length > 0) return count(others.length + 1, "member");
         return <span class="value">{owner ? `${owner.client} on ${owner.host}` : UNKNOWN}</span>;
       },
     },
   ];
-  return <Table rows={partitions} columns={columns} id={id} empty="The group has not committed an offset." />;
+  return (
+    <Table
+      rows={partitions}
+      columns={columns}
+      id={id}
+      empty={kind === "share" ? "The group has not read a topic." : "The group has not committed an offset."}
+    />
+  );
 }
 
 function Details({ group }: { group: GroupDetails }) {
-  const trail = useTrail(group, ({ partitions }) => lagOf(partitions));
-  const times = trail.map(([at]) => at);
+  const isShare = group.kind === "share";
   const lag = lagOf(group.partitions);
   const uncommitted = group.partitions.filter(({ offset }) => offset === null).length;
   return (
     <>
       {uncommitted > 0 && (
         <Notice tone="plain">
-          The lag leaves out {count(uncommitted, "partition")} in which the group has not committed, so more records may
-          be unread.
+          The lag leaves out {count(uncommitted, "partition")} in which the group has not{" "}
+          {isShare ? "begun" : "committed"}, so more records may be unread.
         </Notice>
       )}
-      {group.members.length === 0 && !!lag.records && (
-        <Notice tone="warning">The group has no members. It stays behind until a consumer joins or commits.</Notice>
-      )}
+      {group.members.length === 0 &&
+        !!lag.records &&
+        (isShare ? (
+          <Notice tone="plain">The group has no members. Workers over HTTP do not count as members.</Notice>
+        ) : (
+          <Notice tone="warning">The group has no members. It stays behind until a consumer joins or commits.</Notice>
+        ))}
       <Figures
         of={{
           State: <GroupState state={group.state} />,
@@ -98,10 +124,7 @@ function Details({ group }: { group: GroupDetails }) {
           "Lag in time": duration(lag.ms),
         }}
       />
-      <div class="grid">
-        <Chart title="Lag in records" times={times} values={trail.map(([, lag]) => lag.records)} unit="count" />
-        <Chart title="Lag in time" times={times} values={trail.map(([, lag]) => lag.ms)} unit="ms" />
-      </div>
+      <LagCharts partitions={group.partitions} />
       <Card title="Partitions">
         <Partitions {...group} />
       </Card>
@@ -114,19 +137,52 @@ function Details({ group }: { group: GroupDetails }) {
   );
 }
 
-export function GroupPage({ group }: { group: string }) {
+function GroupLetters({ group, details: { allowed } }: { group: string; details: GroupDetails }) {
+  return (
+    <Letters group={group} maySend={allowed.includes("READ")}>
+      <p>The group has no dead letters: a record that is rejected or has no attempts left is dropped and counted.</p>
+      {allowed.includes("ALTER_CONFIGS") && (
+        <FormAction
+          label="Turn on dead letters"
+          verb="Turn on"
+          submit={({ topic = "" }) => send("POST", "api/letter-topic", { group, topic: topic.trim() })}
+        >
+          <Field
+            label="Topic"
+            name="topic"
+            initial={`dlq.${group.replace(/[^\w.-]/g, "-")}`}
+            required
+            hint="It is created if it does not exist, and is set to take letters."
+          />
+          <p>Each letter has a copy of its record, so whoever may read this topic can see those records.</p>
+        </FormAction>
+      )}
+    </Letters>
+  );
+}
+
+export function GroupPage({ group, tab = "progress" }: { group: string; tab?: string }) {
   const loaded = useLoad("group", { group }, 2000);
   const { data } = loaded;
-  const about = data && [`${data.kind} protocol`, data.assignor, `coordinated by node ${data.coordinator}`];
+  const isShare = data?.kind === "share";
+  const about = data && [
+    isShare ? "share group" : `${data.kind} protocol`,
+    data.assignor,
+    `coordinated by node ${data.coordinator}`,
+  ];
   const remove = () => send("DELETE", "api/group", { group }).then(() => go(["groups"]));
+  const hasTabs = isShare && !data.is_subscription && data.allowed.includes("DESCRIBE_CONFIGS");
   return (
     <>
       <Heading title={group || "(empty id)"} parent="Groups" about={about?.filter(Boolean).join(" · ")}>
-        {data && (
+        {data && !data.is_subscription && (
           <>
             {data.allowed.includes("DELETE") && (
               <FormAction label="Delete" title="Delete group" isDangerous confirm={group} submit={remove}>
-                <p>This deletes the group and its committed offsets. It cannot be undone.</p>
+                <p>
+                  This deletes the group and {isShare ? "all that it knows about its records" : "its committed offsets"}
+                  . It cannot be undone.
+                </p>
               </FormAction>
             )}
             {data.partitions.length > 0 && data.allowed.includes("READ") && (
@@ -135,7 +191,21 @@ export function GroupPage({ group }: { group: string }) {
           </>
         )}
       </Heading>
-      <Answer of={loaded}>{(data) => <Details group={data} />}</Answer>
+      {hasTabs && <Tabs path={["groups", group]} names={["Progress", "Dead letters", "Settings"]} current={tab} />}
+      <Answer of={loaded}>
+        {(details) => {
+          if (details.is_subscription)
+            return (
+              <Notice tone="plain">
+                This is the group of the subscription <Name path={["subscriptions", group]} />.
+              </Notice>
+            );
+          if (isShare && tab === "dead letters") return <GroupLetters group={group} details={details} />;
+          if (isShare && tab === "settings")
+            return <Settings kind="group" owner={group} mayChange={details.allowed.includes("ALTER_CONFIGS")} />;
+          return <Details group={details} />;
+        }}
+      </Answer>
     </>
   );
 }

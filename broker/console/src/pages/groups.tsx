@@ -1,4 +1,4 @@
-// The list of consumer groups.
+// The list of consumer groups and share groups.
 
 import type { Group, Lag } from "../api";
 import { duration, matches, sum, words } from "../format";
@@ -25,9 +25,14 @@ const COLUMNS: Column<Group>[] = [
     title: "Group",
     kind: "long",
     sort: ({ name }) => name,
-    cell: ({ name, may_describe, topics }) => (
+    cell: ({ name, may_describe, is_share, is_subscription, topics }) => (
       <>
-        {may_describe ? <Name path={["groups", name]}>{name || "(empty id)"}</Name> : name || "(empty id)"}
+        {may_describe ? (
+          <Name path={[is_subscription ? "subscriptions" : "groups", name]}>{name || "(empty id)"}</Name>
+        ) : (
+          name || "(empty id)"
+        )}{" "}
+        {is_share && <Badge tone="accent">{is_subscription ? "subscription" : "share group"}</Badge>}
         <small>{topics.map(({ topic }) => topic).join(", ")}</small>
       </>
     ),
@@ -67,7 +72,7 @@ export function GroupsPage() {
           <Card>
             <GroupTable
               groups={groups.filter(({ name, topics }) => matches(filter, name, ...topics.map(({ topic }) => topic)))}
-              empty={filter ? "No group matches the filter." : "There are no consumer groups yet."}
+              empty={filter ? "No group matches the filter." : "There are no groups yet."}
             />
           </Card>
         )}

@@ -1,4 +1,4 @@
-// The dialog that sets the offsets of a group: first a preview, then exactly what the preview has shown.
+// The dialog that sets the offsets of a group or a subscription: first a preview, then exactly what the preview has shown.
 
 import { useState } from "preact/hooks";
 import { type GroupDetails, get, type NewOffset, send } from "../api";
@@ -32,15 +32,17 @@ const COLUMNS: Column<NewOffset>[] = [
   { title: "Effect", kind: "number", cell: effect },
 ];
 
-export function Reset({ group, details, close }: { group: string; details: GroupDetails; close: () => void }) {
+/** Without `details`, the group is that of a subscription, which is replayed as a whole. */
+export function Reset({ group, details, close }: { group: string; details?: GroupDetails; close: () => void }) {
   const [target, setTarget] = useState("start");
   const [offsets, setOffsets] = useState<NewOffset[]>();
-  const topics = [...new Set(details.partitions.map(({ topic }) => topic))];
+  const [route, verb] = details ? ["api/offsets", "Reset"] : ["api/replay", "Replay"];
+  const topics = [...new Set(details?.partitions.map(({ topic }) => topic))];
   const preview = async ({ topic, partitions, time = "", offset = "" }: Values) => {
     const to = { time: `@${new Date(time).getTime()}`, offset: offset.trim() }[target] ?? target;
-    setOffsets(await get(`api/offsets${queryText({ group, topic, partitions: partitions?.replace(/\s/g, ""), to })}`));
+    setOffsets(await get(`${route}${queryText({ group, topic, partitions: partitions?.replace(/\s/g, ""), to })}`));
   };
-  const { length: members } = details.members;
+  const members = details?.members.length ?? 0;
   return (
     <div class="form">
       {members > 0 && (
@@ -48,11 +50,13 @@ export function Reset({ group, details, close }: { group: string; details: Group
       )}
       <div hidden={!!offsets}>
         <Form verb="Preview" submit={preview} cancel={close}>
-          <div class="row">
-            <Choice label="Topic" name="topic" options={[["", "All topics"], ...topics.map((one) => [one, one])]} />
-            <Field label="Partitions" name="partitions" placeholder="all, or as in 0,2,4-6" />
-          </div>
-          <Choice label="Reset to" name="target" options={TARGETS} onInput={setTarget} />
+          {details && (
+            <div class="row">
+              <Choice label="Topic" name="topic" options={[["", "All topics"], ...topics.map((one) => [one, one])]} />
+              <Field label="Partitions" name="partitions" placeholder="all, or as in 0,2,4-6" />
+            </div>
+          )}
+          <Choice label={details ? "Reset to" : "Replay from"} name="target" options={TARGETS} onInput={setTarget} />
           {target === "time" && <Field label="Time" name="time" type="datetime-local" step={1} required />}
           {target === "offset" && (
             <Field label="Offset" name="offset" required hint="A number, +N from the start, or -N from the end." />
@@ -61,13 +65,16 @@ export function Reset({ group, details, close }: { group: string; details: Group
       </div>
       {offsets && (
         <Form
-          verb="Reset"
+          verb={verb}
           isDangerous
           confirm={group}
-          submit={() => send("POST", "api/offsets", { group, offsets }).then(close)}
+          submit={() => send("POST", route, { group, offsets }).then(close)}
           cancel={() => setOffsets(undefined)}
           cancelVerb="Back"
         >
+          {(!details || details.kind === "share") && (
+            <p>The queue forgets which records after these offsets are done, and all attempts and delays.</p>
+          )}
           <Card>
             <Table rows={offsets} columns={COLUMNS} id={(row) => `${row.topic}/${row.partition}`} empty="" isShort />
           </Card>

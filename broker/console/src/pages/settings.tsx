@@ -1,5 +1,6 @@
-// The settings of a topic or a node.
+// The settings of a topic, a share group or a node.
 
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { get, type Setting, send } from "../api";
 import { duration, matches, size } from "../format";
@@ -12,12 +13,12 @@ import { type Column, Table } from "../ui/table";
 /** How the documentation of a setting begins that exists only for Kafka's tools. */
 const INERT = "Has no effect";
 
-const isOwn = (setting: Setting) => setting.source === "topic";
+const isOwn = (setting: Setting) => ["topic", "group"].includes(setting.source);
 const isSet = (setting: Setting) => setting.source !== "default";
 
 /** Returns a number of milliseconds or bytes with its unit. */
 function meaning(name: string, value: string | null): string | undefined {
-  const format = name.endsWith(".ms") ? duration : name.endsWith(".bytes") ? size : undefined;
+  const format = /[._]ms$/.test(name) ? duration : /[._]bytes$/.test(name) ? size : undefined;
   const amount = Number(value ?? undefined);
   if (!format || Number.isNaN(amount) || amount < -1) return undefined;
   return amount < 0 || amount > Number.MAX_SAFE_INTEGER ? "no limit" : format(amount);
@@ -48,10 +49,14 @@ function loss({ name, value }: Setting, wanted: string): string | undefined {
   return LIMITS[name] && limit(wanted) < limit(value) ? `${meaning(name, wanted)}: ${LIMITS[name]}` : undefined;
 }
 
-type Props = { topic: string; setting: Setting };
+/** `owner` is the name of the topic or group. */
+type Owner = { kind: "topic" | "group"; owner: string };
+type Props = Owner & { setting: Setting };
 
-const change = ({ topic, setting: { name } }: Props, value: string | null) =>
-  send("POST", "api/settings", { topic, name, value });
+const ROUTES = { topic: "settings", group: "group-settings" } as const;
+
+const change = ({ kind, owner, setting: { name } }: Props, value: string | null) =>
+  send("POST", `api/${ROUTES[kind]}`, { [kind]: owner, name, value });
 
 /** Saves a value at once, unless it makes the topic delete more. */
 function Edit({ close, ...props }: Props & { close: () => void }) {
@@ -79,7 +84,7 @@ function Edit({ close, ...props }: Props & { close: () => void }) {
         <Form
           verb="Save"
           isDangerous
-          confirm={props.topic}
+          confirm={props.owner}
           submit={() => save(asked.wanted)}
           cancel={() => setAsked(undefined)}
           cancelVerb="Back"
@@ -107,11 +112,11 @@ function Buttons(props: Props) {
           title={`Reset ${name}`}
           look="small"
           isDangerous={mayDelete}
-          confirm={mayDelete ? props.topic : undefined}
+          confirm={mayDelete ? props.owner : undefined}
           submit={() => change(props, null)}
         >
           <p>
-            The topic will use the cluster's value.
+            The {props.kind} will use the cluster's value.
             {mayDelete && " If that keeps fewer records, the others are deleted. That cannot be undone."}
           </p>
         </FormAction>
@@ -123,9 +128,15 @@ function Buttons(props: Props) {
   );
 }
 
-export function Settings({ topic, mayChange }: { topic: string; mayChange: boolean }) {
-  const buttons = (setting: Setting) => <Buttons topic={topic} setting={setting} />;
-  return <SettingTable of={useLoad("settings", { topic })} isFirst={isOwn} buttons={mayChange ? buttons : undefined} />;
+export function Settings({ kind, owner, mayChange }: Owner & { mayChange: boolean }) {
+  const buttons = (setting: Setting) => <Buttons kind={kind} owner={owner} setting={setting} />;
+  return (
+    <SettingTable
+      of={useLoad(ROUTES[kind], { [kind]: owner })}
+      isFirst={isOwn}
+      buttons={mayChange ? buttons : undefined}
+    />
+  );
 }
 
 export function NodeSettings({ id }: { id: string }) {
@@ -137,9 +148,11 @@ type TableProps = {
   /** Which settings stand out at the top. */
   isFirst: (setting: Setting) => boolean;
   buttons?: Column<Setting>["cell"];
+  /** What stands beside the filter. */
+  tools?: ComponentChildren;
 };
 
-function SettingTable({ of: settings, isFirst, buttons }: TableProps) {
+export function SettingTable({ of: settings, isFirst, buttons, tools }: TableProps) {
   const [filter, setFilter] = useParameter("filter");
   const [all, setAll] = useParameter("all");
   const isShown = (setting: Setting) =>
@@ -171,7 +184,7 @@ function SettingTable({ of: settings, isFirst, buttons }: TableProps) {
     <>
       <div class="toolbar">
         <Filter label="Filter settings" value={filter} onInput={setFilter} />
-        <Toggle label="Show settings without an effect" value={all} onInput={setAll} />
+        {tools ?? <Toggle label="Show settings without an effect" value={all} onInput={setAll} />}
       </div>
       <Answer of={settings}>
         {(settings) => (

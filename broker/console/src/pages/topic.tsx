@@ -167,7 +167,7 @@ export function TopicPage({ topic, tab }: { topic: string; tab?: string }) {
         {(details) => {
           if (current === "partitions") return <Partitions topic={topic} details={details} throughput={throughput} />;
           if (current === "settings")
-            return <Settings topic={topic} mayChange={details.allowed.includes("ALTER_CONFIGS")} />;
+            return <Settings kind="topic" owner={topic} mayChange={details.allowed.includes("ALTER_CONFIGS")} />;
           if (current === "groups") return <Groups topic={topic} />;
           return <Messages topic={topic} partitions={details.partitions} />;
         }}

@@ -20,6 +20,7 @@ pub(super) async fn overview(caller: Caller) -> Json<Value> {
         "cluster": operations(&caller, ResourceType::Cluster, CLUSTER),
         "create_topics": on_cluster(Operation::Create) || on_any(Operation::Create, ResourceType::Topic),
         "groups": on_cluster(Operation::Describe) || on_any(Operation::Describe, ResourceType::Group),
+        "create_subscriptions": on_any(Operation::AlterConfigs, ResourceType::Group) && on_any(Operation::Read, ResourceType::Group),
         "transactions": on_any(Operation::Describe, ResourceType::TransactionalId),
     }))
 }

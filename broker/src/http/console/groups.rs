@@ -1,66 +1,60 @@
-//! Consumer groups, their lag and their offsets. The lag is measured as for `/metrics`.
+//! Consumer groups and share groups, their lag and their offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt, stream};
-use highwater_client::admin::{Admin, CommittedOffset, GroupDescription, Operation, ResourceType};
+use highwater_client::admin::{Admin, CommittedOffset, GroupDescription, GroupListing, Operation, ResourceType};
 use highwater_common::partitions::Partitions;
 use highwater_common::position::{Position, reset_offsets};
-use highwater_common::wording;
-use highwater_core::group::ReportedOffset;
-use highwater_node::Lag;
+use highwater_common::{subscription, wording};
+use highwater_core::config::table;
+use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
+use super::progress::{self, Behind, Progress, measure};
+use super::topics::{config_change, describe_settings};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
-use crate::metrics::lag;
 
-/// A group with its committed offsets.
-type Group = (GroupDescription, Vec<CommittedOffset>);
+/// A group with its offsets.
+type Group = (GroupDescription, Vec<Progress>);
 
-/// How far a group is behind in some partitions. Unknown values are left out of both numbers.
-#[derive(Clone, Copy, Default)]
-struct Behind {
-    records: Option<i64>,
-    /// The age of the oldest of these records.
-    ms: Option<i64>,
+async fn load(admin: &Admin, listing: &GroupListing) -> highwater_client::Result<Group> {
+    let (group, is_share) = (&listing.group, listing.is_share_group());
+    let describe =
+        async { if is_share { admin.describe_share_group(group).await } else { admin.describe_group(group).await } };
+    tokio::try_join!(describe, progress::load(admin, group, is_share))
 }
 
-impl Behind {
-    fn add(&mut self, lag: Option<Lag>, now: i64) {
-        let Some(Lag { records, since }) = lag else { return };
-        self.records = Some(self.records.unwrap_or(0).saturating_add(records));
-        let age = if records == 0 { Some(0) } else { since.map(|since| now.saturating_sub(since).max(0)) };
-        self.ms = self.ms.max(age);
+/// A group that does not exist is none: a reset creates a consumer group.
+async fn is_share_group(admin: &Admin, group: &str) -> highwater_client::Result<bool> {
+    match admin.describe_group(group).await {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(false),
+        described => Ok(described?.is_share_group()),
     }
 }
 
-async fn load(admin: &Admin, group: &str) -> highwater_client::Result<Group> {
-    tokio::try_join!(admin.describe_group(group), admin.group_offsets(group))
-}
-
-/// Returns the lag of each offset. A coordinator sends only those of topics that the caller may describe.
-async fn measure(caller: &Caller, offsets: &[&CommittedOffset]) -> Vec<Option<Lag>> {
-    let reported = |one: &&CommittedOffset| ReportedOffset {
-        topic: one.topic.clone(),
-        partition: one.partition,
-        committed: one.offset,
-    };
-    lag::measure(&caller.shell, offsets.iter().map(reported).collect()).await
+/// Returns the names of the subscriptions that the caller may see. Each is also the id of a share group.
+async fn subscription_names(admin: &Admin) -> highwater_client::Result<BTreeSet<String>> {
+    match admin.list_subscriptions().await {
+        Err(error) if subscription::is_absent(&error) => Ok(BTreeSet::new()),
+        all => Ok(all?.into_iter().map(|subscription| subscription.name).collect()),
+    }
 }
 
 pub(super) async fn list(caller: Caller) -> Answer {
     let admin = caller.client().await?.admin();
     let listed = admin.list_live_groups(PART_WAIT).await?;
+    let subscriptions = subscription_names(&admin).await?;
     let mut missing: BTreeSet<String> = listed.missing.iter().map(ToString::to_string).collect();
     // Callers who may describe the cluster get the names of all groups.
     let may_describe = |group: &str| caller.allows(Operation::Describe, ResourceType::Group, group);
     let deadline = Instant::now() + PART_WAIT;
     let requests = listed.groups.iter().map(|listing| async {
         let is_allowed = may_describe(&listing.group);
-        if is_allowed { Some(part(deadline, "some groups", load(&admin, &listing.group)).await) } else { None }
+        if is_allowed { Some(part(deadline, "some groups", load(&admin, listing)).await) } else { None }
     });
     let answers: Vec<_> = stream::iter(requests.collect::<Vec<_>>()).buffered(CONCURRENT_GROUPS).collect().await;
     let loaded: Vec<Option<Group>> =
@@ -77,6 +71,8 @@ pub(super) async fn list(caller: Caller) -> Answer {
             "name": listing.group,
             "may_describe": may_describe(&listing.group),
             "state": listing.state,
+            "is_share": listing.is_share_group(),
+            "is_subscription": subscriptions.contains(&listing.group),
             "members": loaded.as_ref().map(|(group, _)| group.members.len()),
             "topics": topics.collect::<Vec<_>>(),
         })
@@ -85,7 +81,10 @@ pub(super) async fn list(caller: Caller) -> Answer {
 }
 
 pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
-    let (group, offsets) = load(&caller.client().await?.admin(), required(&query, "group")?).await?;
+    let admin = caller.client().await?.admin();
+    let group = admin.describe_group(required(&query, "group")?).await?;
+    let offsets = progress::load(&admin, &group.group, group.is_share_group()).await?;
+    let is_subscription = group.is_share_group() && subscription_names(&admin).await?.contains(&group.group);
     let lags = measure(&caller, &offsets.iter().collect::<Vec<_>>()).await;
     let now = caller.shell.clock().wall.0;
     let mut partitions: BTreeMap<(&str, i32), (Option<String>, Behind)> = BTreeMap::new();
@@ -115,6 +114,7 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
         "state": group.state,
         "allowed": allowed::operations(&caller, ResourceType::Group, &group.group),
         "kind": group.kind,
+        "is_subscription": is_subscription,
         "assignor": group.protocol,
         "coordinator": group.coordinator,
         "members": members.collect::<Vec<_>>(),
@@ -135,21 +135,25 @@ pub(super) async fn delete(caller: Caller, Json(Deletion { group }): Json<Deleti
 /// Returns the offsets that `highwater group reset` would set: of one topic, or of all that the group has read.
 pub(super) async fn preview_reset(caller: Caller, query: Query) -> Answer {
     let admin = caller.client().await?.admin();
-    let committed = admin.group_offsets(required(&query, "group")?).await?;
-    let old: BTreeMap<_, _> = committed.iter().map(|one| ((one.topic.as_str(), one.partition), one.offset)).collect();
+    let group = required(&query, "group")?;
+    let old = progress::load(&admin, group, is_share_group(&admin, group).await?).await?;
     let topics: BTreeSet<&str> = match query.get("topic") {
         Some(topic) => BTreeSet::from([topic]),
-        None => old.keys().map(|(topic, _)| *topic).collect(),
+        None => old.iter().map(|one| one.topic.as_str()).collect(),
     };
-    let mut rows = Vec::new();
+    let mut new = Vec::new();
     for topic in topics {
-        let new = new_offsets(&admin, topic, query.get("partitions"), required(&query, "to")?);
-        rows.extend(new.await.map_err(HttpError::invalid)?.iter().map(|new| {
-            let old = old.get(&(topic, new.partition)).map(i64::to_string);
-            json!({ "topic": topic, "partition": new.partition, "old": old, "offset": new.offset.to_string() })
-        }));
+        let offsets = new_offsets(&admin, topic, query.get("partitions"), required(&query, "to")?);
+        new.extend(offsets.await.map_err(HttpError::invalid)?);
     }
-    Ok(Json(rows.into()))
+    Ok(Json(preview_rows(&old, &new)))
+}
+
+/// Returns each new offset beside the old one.
+pub(super) fn preview_rows(old: &[Progress], new: &[CommittedOffset]) -> Value {
+    let old: BTreeMap<_, _> = old.iter().map(|one| ((&one.topic, one.partition), one.offset.to_string())).collect();
+    let row = |CommittedOffset { topic, partition, offset }: &CommittedOffset| json!({ "topic": topic, "partition": partition, "old": old.get(&(topic, *partition)), "offset": offset.to_string() });
+    new.iter().map(row).collect()
 }
 
 /// Returns the new offsets in one topic. `partitions` and `to` are written as for the flags of `group reset`.
@@ -166,7 +170,7 @@ async fn new_offsets(
 
 #[derive(Deserialize)]
 pub(super) struct Reset {
-    group: String,
+    pub(super) group: String,
     offsets: Vec<NewOffset>,
 }
 
@@ -177,13 +181,47 @@ struct NewOffset {
     offset: String,
 }
 
+impl Reset {
+    pub(super) fn offsets(&self) -> Result<Vec<CommittedOffset>, HttpError> {
+        let parse = |NewOffset { topic, partition, offset }: &NewOffset| match offset.parse() {
+            Ok(offset @ 0..) => Ok(CommittedOffset { topic: topic.clone(), partition: *partition, offset }),
+            _ => Err(HttpError::invalid(format!("{offset} is not an offset: must be an integer of at least 0"))),
+        };
+        self.offsets.iter().map(parse).collect()
+    }
+}
+
 /// Sets the offsets of a preview. The coordinator rejects that while the group has members.
-pub(super) async fn reset(caller: Caller, Json(Reset { group, offsets }): Json<Reset>) -> Changed {
-    let parse = |NewOffset { topic, partition, offset }| match offset.parse() {
-        Ok(offset @ 0..) => Ok(CommittedOffset { topic, partition, offset }),
-        _ => Err(HttpError::invalid(format!("{offset} is not an offset: must be an integer of at least 0"))),
-    };
-    let offsets: Vec<_> = offsets.into_iter().map(parse).collect::<Result<_, _>>()?;
-    caller.client().await?.admin().alter_group_offsets(&group, &offsets).await?;
+pub(super) async fn reset(caller: Caller, Json(reset): Json<Reset>) -> Changed {
+    let (offsets, admin) = (reset.offsets()?, caller.client().await?.admin());
+    if is_share_group(&admin, &reset.group).await? {
+        admin.alter_share_group_offsets(&reset.group, &offsets).await?;
+    } else {
+        admin.alter_group_offsets(&reset.group, &offsets).await?;
+    }
+    DONE
+}
+
+/// Returns the settings that matter to a share group.
+pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
+    let mut settings = caller.client().await?.admin().describe_group_configs(required(&query, "group")?).await?;
+    settings.retain(|setting| ["share.", "errors."].iter().any(|prefix| setting.name.starts_with(prefix)));
+    for setting in &mut settings {
+        let known = table::GROUP.iter().find(|known| known.name == setting.name);
+        setting.documentation = known.map(|known| known.doc.to_owned());
+    }
+    Ok(describe_settings(settings))
+}
+
+#[derive(Deserialize)]
+pub(super) struct Setting {
+    group: String,
+    name: String,
+    /// Without one, the group uses the default.
+    value: Option<String>,
+}
+
+pub(super) async fn change_setting(caller: Caller, Json(Setting { group, name, value }): Json<Setting>) -> Changed {
+    caller.client().await?.admin().alter_group_configs(&group, &[config_change(name, value)?], false).await?;
     DONE
 }

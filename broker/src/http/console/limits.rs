@@ -13,3 +13,9 @@ pub(super) const EVENTS: usize = 1000;
 /// The charts cover one hour.
 pub(super) const HISTORY_INTERVAL: Duration = Duration::from_secs(5);
 pub(super) const HISTORY_SAMPLES: usize = 720;
+/// The dead letters on a page, the bytes of each value in it, and how long the page looks for them.
+pub(super) const LETTERS: usize = 100;
+pub(super) const LETTER_PREVIEW_BYTES: usize = 4096;
+pub(super) const LETTER_READ_TIME: Duration = Duration::from_secs(5);
+/// How long one request sends letters again.
+pub(super) const RESEND_TIME: Duration = Duration::from_secs(30);

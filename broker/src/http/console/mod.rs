@@ -10,8 +10,11 @@ mod cluster;
 mod files;
 mod groups;
 mod history;
+mod letters;
 mod limits;
 mod nodes;
+mod progress;
+mod subscriptions;
 mod topics;
 mod transactions;
 
@@ -57,6 +60,13 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/groups", get(groups::list))
         .route("/group", get(groups::describe).delete(groups::delete))
         .route("/offsets", get(groups::preview_reset).post(groups::reset))
+        .route("/group-settings", get(groups::settings).post(groups::change_setting))
+        .route("/letters", get(letters::list).post(letters::resend))
+        .route("/letter-topic", post(letters::turn_on))
+        .route("/subscriptions", get(subscriptions::list).post(subscriptions::create))
+        .route("/subscription", get(subscriptions::describe).post(subscriptions::alter).delete(subscriptions::delete))
+        .route("/pause", post(subscriptions::pause).delete(subscriptions::resume))
+        .route("/replay", get(subscriptions::preview_replay).post(subscriptions::replay))
         .route("/transactions", get(transactions::list))
         .route("/transaction", get(transactions::describe).delete(transactions::abort))
         .route("/users", get(access::users).post(access::create_user).delete(access::delete_user))

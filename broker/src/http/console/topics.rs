@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
-use highwater_client::admin::{Admin, CLUSTER, ConfigChange, ConfigResource, NewTopic, Operation, ResourceType};
+use highwater_client::admin::{
+    Admin, CLUSTER, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Operation, ResourceType,
+};
 use highwater_client::{Isolation, Partition, StartFrom, Topic};
 use highwater_common::units;
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::limits::PART_WAIT;
@@ -186,14 +188,17 @@ pub(super) async fn settings(caller: Caller, query: Query) -> Answer {
 }
 
 pub(super) async fn settings_of(caller: &Caller, resource: &ConfigResource) -> Answer {
-    let settings = caller.client().await?.admin().describe_configs(resource, None, true).await?;
+    Ok(describe_settings(caller.client().await?.admin().describe_configs(resource, None, true).await?))
+}
+
+pub(super) fn describe_settings(settings: Vec<ConfigEntry>) -> Json<Value> {
     let settings = settings.into_iter().map(|one| {
         json!({
             "name": one.name, "value": one.value, "source": one.source, "documentation": one.documentation,
             "is_secret": one.is_sensitive,
         })
     });
-    Ok(Json(settings.collect()))
+    Json(settings.collect())
 }
 
 /// Returns a value as it would be stored: without its unit.
@@ -211,10 +216,15 @@ pub(super) struct Setting {
 }
 
 pub(super) async fn change_setting(caller: Caller, Json(Setting { topic, name, value }): Json<Setting>) -> Changed {
-    let change = match value.map(|value| units::setting(&name, &value)) {
-        Some(value) => ConfigChange::Set(name, value.map_err(HttpError::invalid)?),
-        None => ConfigChange::Unset(name),
-    };
+    let change = config_change(name, value)?;
     caller.client().await?.admin().alter_configs(&ConfigResource::Topic(topic), &[change], false).await?;
     DONE
+}
+
+/// Sets a value, which may have a unit, or restores the default.
+pub(super) fn config_change(name: String, value: Option<String>) -> Result<ConfigChange, HttpError> {
+    Ok(match value.map(|value| units::setting(&name, &value)) {
+        Some(value) => ConfigChange::Set(name, value.map_err(HttpError::invalid)?),
+        None => ConfigChange::Unset(name),
+    })
 }

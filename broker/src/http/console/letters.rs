@@ -1,0 +1,129 @@
+//! The dead letters of a share group or a subscription.
+
+use std::collections::BTreeMap;
+
+use highwater_client::ConsumerRecord;
+use highwater_client::admin::{ConfigChange, ResourceType};
+use highwater_common::dead_letters::{
+    COPY_SETTING, DeadLetters, GROUP_TOPIC_SETTING, Letter, LetterError, Selection, prepare_group_topic, progress_group,
+};
+use highwater_common::json::http::{Encoding, Format};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::record::Record;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::time::{Instant, timeout_at};
+
+use super::limits::{LETTER_PREVIEW_BYTES, LETTER_READ_TIME, LETTERS, RESEND_TIME};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, required};
+
+impl From<LetterError> for HttpError {
+    fn from(error: LetterError) -> Self {
+        match error {
+            LetterError::Client(error) => error.into(),
+            LetterError::NotFound(message) => Self::new(ErrorCode::ResourceNotFound, message),
+            LetterError::TimedOut(message) => Self::new(ErrorCode::RequestTimedOut, message),
+        }
+    }
+}
+
+/// Returns the oldest letters that wait, or with `all` the oldest of all.
+pub(super) async fn list(caller: Caller, query: Query) -> Answer {
+    let group = required(&query, "group")?;
+    let source = match DeadLetters::find(&caller.client().await?, group, None).await {
+        Err(LetterError::NotFound(_)) => return Ok(Json(json!({ "topic": null }))),
+        found => found?,
+    };
+    let mut reader =
+        source.read(if query.get("all").is_some() { &Selection::All } else { &Selection::Waiting }).await?;
+
+    let (deadline, mut letters, mut missing) = (Instant::now() + LETTER_READ_TIME, Vec::new(), Vec::new());
+    while letters.len() <= LETTERS {
+        let Ok(step) = timeout_at(deadline, reader.next()).await else {
+            missing.push(format!("topic {} was not read to its end in time", source.topic));
+            break;
+        };
+        let Some(step) = step? else { break };
+        letters.extend(step.into_iter().take(LETTERS + 1 - letters.len()).map(describe));
+    }
+
+    let has_more = letters.len() > LETTERS;
+    letters.truncate(LETTERS);
+    Ok(Json(json!({
+        "topic": source.topic,
+        "letters": letters,
+        "has_more": has_more,
+        "allowed_on_progress": allowed::operations(&caller, ResourceType::Group, &progress_group(group)),
+        "missing": missing,
+    })))
+}
+
+fn describe(letter: Letter) -> Value {
+    let id = letter.id().to_string();
+    let ConsumerRecord { topic, partition, offset, timestamp, key, value, headers, .. } = letter.record;
+    let format = Format { encoding: Encoding::Text, preview: LETTER_PREVIEW_BYTES };
+    let record = format.json(&topic, partition, &Record { offset, timestamp, key, value, headers });
+    json!({
+        "id": id,
+        "topic": letter.topic,
+        "partition": letter.partition,
+        "offset": letter.offset.to_string(),
+        "attempts": letter.delivery_count,
+        "reason": letter.reason,
+        "is_copy": letter.is_copy,
+        "record": serde_json::from_slice::<Value>(&record).expect("a record is written as JSON"),
+    })
+}
+
+#[derive(Deserialize)]
+pub(super) struct Resend {
+    group: String,
+    /// Without one, all that wait.
+    letter: Option<String>,
+    may_copy: bool,
+}
+
+/// Sends letters again. Returns how many had each outcome, and why the first ones that were not sent were not.
+pub(super) async fn resend(caller: Caller, Json(Resend { group, letter, may_copy }): Json<Resend>) -> Answer {
+    let chosen = letter.map(|letter| letter.parse()).transpose().map_err(HttpError::invalid)?;
+    let selection = chosen.map_or(Selection::Waiting, |range| Selection::Chosen(vec![range]));
+    let source = DeadLetters::find(&caller.client().await?, &group, None).await?;
+    let mut resender = source.resend(&selection, may_copy).await?;
+
+    let (deadline, mut counts, mut unsent) = (Instant::now() + RESEND_TIME, BTreeMap::<_, u64>::new(), Vec::new());
+    // The caller has to learn what was sent before an error.
+    let stopped = loop {
+        let step = match resender.next().await {
+            Ok(Some(step)) => step,
+            Ok(None) => break None,
+            Err(error) => break Some(error.to_string()),
+        };
+        for (letter, outcome) in step {
+            *counts.entry(outcome.name()).or_default() += 1;
+            let reason = outcome.reason().filter(|_| unsent.len() < LETTERS);
+            unsent.extend(reason.map(|reason| json!({ "id": letter.id().to_string(), "reason": reason })));
+        }
+        if Instant::now() >= deadline {
+            break Some(format!("one request sends letters for {} s: repeat it for the rest", RESEND_TIME.as_secs()));
+        }
+    };
+    Ok(Json(json!({ "counts": counts, "unsent": unsent, "stopped": stopped })))
+}
+
+#[derive(Deserialize)]
+pub(super) struct LetterTopic {
+    group: String,
+    topic: String,
+}
+
+/// Turns the dead letters of a share group on.
+pub(super) async fn turn_on(caller: Caller, Json(LetterTopic { group, topic }): Json<LetterTopic>) -> Changed {
+    let admin = caller.client().await?.admin();
+    let set = |name: &str, value: &str| ConfigChange::Set(name.to_owned(), value.to_owned());
+    let changes = [set(GROUP_TOPIC_SETTING, &topic), set(COPY_SETTING, "true")];
+    // A name that the group cannot have creates no topic.
+    admin.alter_group_configs(&group, &changes, true).await?;
+    prepare_group_topic(&admin, &topic, false).await?;
+    admin.alter_group_configs(&group, &changes, false).await?;
+    DONE
+}

@@ -1,0 +1,73 @@
+//! How far a group has come in each partition, whatever its type. The lag is measured as for `/metrics`.
+
+use highwater_client::admin::Admin;
+use highwater_core::group::ReportedOffset;
+use highwater_node::Lag;
+
+use super::Caller;
+use crate::metrics::lag;
+
+/// A group's committed offset in a partition, or the start of its queue.
+pub(super) struct Progress {
+    pub(super) topic: String,
+    pub(super) partition: i32,
+    pub(super) offset: i64,
+    lag: LagSource,
+}
+
+enum LagSource {
+    /// All records from the offset on.
+    Log,
+    /// What the coordinator says, if it knows: a queue may have finished records after its start.
+    Queue(Option<i64>),
+}
+
+/// How far a group is behind in some partitions. Unknown values are left out of both numbers.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Behind {
+    pub(super) records: Option<i64>,
+    /// The age of the oldest of these records.
+    pub(super) ms: Option<i64>,
+}
+
+impl Behind {
+    pub(super) fn add(&mut self, lag: Option<Lag>, now: i64) {
+        let Some(Lag { records, since }) = lag else { return };
+        self.records = Some(self.records.unwrap_or(0).saturating_add(records));
+        let age = if records == 0 { Some(0) } else { since.map(|since| now.saturating_sub(since).max(0)) };
+        self.ms = self.ms.max(age);
+    }
+}
+
+/// Returns the partitions in which a group has an offset. A coordinator sends only those of topics that the caller may describe.
+pub(super) async fn load(admin: &Admin, group: &str, is_share: bool) -> highwater_client::Result<Vec<Progress>> {
+    let mut all = Vec::new();
+    if is_share {
+        for queue in admin.share_group_offsets(group).await? {
+            let Some(offset) = queue.start else { continue };
+            all.push(Progress {
+                topic: queue.topic,
+                partition: queue.partition,
+                offset,
+                lag: LagSource::Queue(queue.lag),
+            });
+        }
+    } else {
+        for one in admin.group_offsets(group).await? {
+            all.push(Progress { topic: one.topic, partition: one.partition, offset: one.offset, lag: LagSource::Log });
+        }
+    }
+    Ok(all)
+}
+
+/// Returns the lag of each.
+pub(super) async fn measure(caller: &Caller, all: &[&Progress]) -> Vec<Option<Lag>> {
+    let reported =
+        |one: &&Progress| ReportedOffset { topic: one.topic.clone(), partition: one.partition, committed: one.offset };
+    let in_logs = lag::measure(&caller.shell, all.iter().map(reported).collect()).await;
+    let lags = all.iter().zip(in_logs).map(|(one, in_log)| match one.lag {
+        LagSource::Log => in_log,
+        LagSource::Queue(records) => Some(Lag { records: records?, since: in_log.and_then(|lag| lag.since) }),
+    });
+    lags.collect()
+}

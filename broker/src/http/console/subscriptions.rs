@@ -1,0 +1,194 @@
+//! Push subscriptions. No answer has a secret, except that to the request which has made it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::{StreamExt, stream};
+use highwater_client::admin::{Admin, AlteredSubscription, ResourceType, Subscription};
+use highwater_common::dead_letters::{SUBSCRIPTION_TOPIC_SETTING, prepare_subscription_topic};
+use highwater_common::subscription::{self, ReplayError};
+use highwater_protocol::error_code::ErrorCode;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::groups::{Reset, preview_rows};
+use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
+use super::progress::{self, Behind, Progress};
+use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
+
+/// Returns the offsets of a subscription. It has no group until a leader has begun.
+async fn load_progress(admin: &Admin, name: &str) -> highwater_client::Result<Vec<Progress>> {
+    match progress::load(admin, name, true).await {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(Vec::new()),
+        loaded => loaded,
+    }
+}
+
+fn unanswered(subscription: &Subscription) -> impl Iterator<Item = String> {
+    subscription.unanswered.iter().map(|(node, why)| format!("the partitions that node {node} leads: {why}"))
+}
+
+fn summary(subscription: &Subscription) -> Value {
+    json!({
+        "name": subscription.name,
+        "state": subscription::state(subscription).name(),
+        "topics": subscription.topics(),
+        "url": subscription.setting("url"),
+        "owner": subscription.owner,
+    })
+}
+
+pub(super) async fn list(caller: Caller) -> Answer {
+    let admin = caller.client().await?.admin();
+    let all = match admin.describe_subscriptions(None).await {
+        Err(error) if subscription::is_absent(&error) => Vec::new(),
+        all => all?,
+    };
+    let mut missing: BTreeSet<String> = all.iter().flat_map(unanswered).collect();
+    let deadline = Instant::now() + PART_WAIT;
+    let requests = all.iter().map(|one| part(deadline, "the lag of some", load_progress(&admin, &one.name)));
+    let answers: Vec<_> = stream::iter(requests.collect::<Vec<_>>()).buffered(CONCURRENT_GROUPS).collect().await;
+    let offsets: Vec<Vec<Progress>> =
+        answers.into_iter().map(|answer| answer.map_err(|why| missing.insert(why)).unwrap_or_default()).collect();
+
+    let mut lags = progress::measure(&caller, &offsets.iter().flatten().collect::<Vec<_>>()).await.into_iter();
+    let (now, mut rows) = (caller.shell.clock().wall.0, Vec::new());
+    for (subscription, offsets) in all.iter().zip(&offsets) {
+        let mut behind = Behind::default();
+        lags.by_ref().take(offsets.len()).for_each(|lag| behind.add(lag, now));
+        let mut row = summary(subscription);
+        (row["records"], row["ms"]) = (json!(behind.records), json!(behind.ms));
+        rows.push(row);
+    }
+    Ok(Json(json!({ "subscriptions": rows, "missing": missing })))
+}
+
+pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
+    let (admin, name) = (caller.client().await?.admin(), required(&query, "name")?);
+    let subscription = admin.describe_subscription(name).await?;
+    let mut missing: BTreeSet<String> = unanswered(&subscription).collect();
+    let offsets = part(Instant::now() + PART_WAIT, "its lag", load_progress(&admin, name)).await;
+    let offsets = offsets.map_err(|why| missing.insert(why)).unwrap_or_default();
+    let lags = progress::measure(&caller, &offsets.iter().collect::<Vec<_>>()).await;
+
+    let mut partitions: BTreeMap<(&str, i32), (Option<i64>, Behind, Value)> = BTreeMap::new();
+    for (one, lag) in offsets.iter().zip(lags) {
+        let (offset, behind, _) = partitions.entry((&one.topic, one.partition)).or_default();
+        *offset = Some(one.offset);
+        behind.add(lag, caller.shell.clock().wall.0);
+    }
+    for one in &subscription.partitions {
+        let (_, _, delivery) = partitions.entry((&one.topic, one.partition)).or_default();
+        *delivery = json!({
+            "node": one.node, "state": one.state.name(), "in_flight": one.in_flight, "last_error": one.last_error,
+            "last_error_time": one.last_error_ms,
+        });
+    }
+    let partitions = partitions.iter().map(|((topic, partition), (offset, lag, delivery))| {
+        json!({
+            "topic": topic, "partition": partition, "offset": offset.map(|offset| offset.to_string()), "records": lag.records,
+            "ms": lag.ms, "delivery": delivery,
+        })
+    });
+    let settings = subscription.settings.iter().map(|one| {
+        let source = if one.is_default { "default" } else { "subscription" };
+        json!({ "name": one.name, "value": one.value, "source": source, "documentation": null, "is_secret": one.is_secret })
+    });
+
+    let mut answer = summary(&subscription);
+    answer["partitions"] = partitions.collect();
+    answer["settings"] = settings.collect();
+    answer["allowed"] = json!(allowed::operations(&caller, ResourceType::Group, name));
+    answer["missing"] = json!(missing);
+    Ok(Json(answer))
+}
+
+#[derive(Deserialize)]
+pub(super) struct Change {
+    name: String,
+    /// A setting without a value gets its default.
+    settings: Vec<(String, Option<String>)>,
+}
+
+#[derive(Clone, Copy)]
+enum Verb {
+    Create,
+    Alter,
+}
+
+impl Change {
+    /// Makes the change, and first the topic for dead letters if that is missing.
+    async fn apply(mut self, caller: &Caller, verb: Verb) -> Answer {
+        for (name, value) in &mut self.settings {
+            let converted = value.as_deref().map(|value| subscription::setting(name, value)).transpose();
+            *value = converted.map_err(HttpError::invalid)?;
+        }
+        let admin = caller.client().await?.admin();
+        if let Some(topic) = self.get(SUBSCRIPTION_TOPIC_SETTING) {
+            prepare_subscription_topic(&admin, (topic, self.get("topics")), self.send(&admin, verb, true), false)
+                .await?;
+        }
+        Ok(Json(json!({ "secret": self.send(&admin, verb, false).await?.secret })))
+    }
+
+    fn get(&self, wanted: &str) -> Option<&str> {
+        self.settings.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted))?.1.as_deref()
+    }
+
+    async fn send(&self, admin: &Admin, verb: Verb, dry_run: bool) -> highwater_client::Result<AlteredSubscription> {
+        let settings: Vec<_> = self.settings.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
+        match verb {
+            Verb::Create => {
+                let settings: Vec<_> = settings.iter().filter_map(|&(name, value)| Some((name, value?))).collect();
+                admin.create_subscription(&self.name, &settings, dry_run).await
+            }
+            Verb::Alter => admin.alter_subscription(&self.name, &settings, dry_run).await,
+        }
+    }
+}
+
+pub(super) async fn create(caller: Caller, Json(change): Json<Change>) -> Answer {
+    change.apply(&caller, Verb::Create).await
+}
+
+pub(super) async fn alter(caller: Caller, Json(change): Json<Change>) -> Answer {
+    change.apply(&caller, Verb::Alter).await
+}
+
+#[derive(Deserialize)]
+pub(super) struct Name {
+    name: String,
+}
+
+pub(super) async fn delete(caller: Caller, Json(Name { name }): Json<Name>) -> Changed {
+    caller.client().await?.admin().delete_subscription(&name).await?;
+    DONE
+}
+
+pub(super) async fn pause(caller: Caller, Json(Name { name }): Json<Name>) -> Changed {
+    caller.client().await?.admin().pause_subscription(&name).await?;
+    DONE
+}
+
+pub(super) async fn resume(caller: Caller, Json(Name { name }): Json<Name>) -> Changed {
+    caller.client().await?.admin().resume_subscription(&name).await?;
+    DONE
+}
+
+/// Returns the offsets that `highwater subscription replay` would set.
+pub(super) async fn preview_replay(caller: Caller, query: Query) -> Answer {
+    let (admin, name) = (caller.client().await?.admin(), required(&query, "group")?);
+    let from = subscription::replay_position(required(&query, "to")?, jiff::Timestamp::now().as_millisecond());
+    let from = from.map_err(HttpError::invalid)?;
+    let new = subscription::replay_offsets(&admin, &admin.describe_subscription(name).await?, from).await?;
+    Ok(Json(preview_rows(&load_progress(&admin, name).await?, &new)))
+}
+
+/// Sets the offsets of a preview.
+pub(super) async fn replay(caller: Caller, Json(reset): Json<Reset>) -> Changed {
+    match subscription::replay(&caller.client().await?.admin(), &reset.group, &reset.offsets()?).await {
+        Ok(()) => DONE,
+        Err(ReplayError::Failed(error)) => Err(error.into()),
+        Err(error) => Err(HttpError::new(ErrorCode::RequestTimedOut, error.to_string())),
+    }
+}
