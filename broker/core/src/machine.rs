@@ -119,8 +119,6 @@ pub trait Machine: Default + Send + 'static {
     type View: ReaderView;
     /// Whether `fold` reads records. If not, it gets only the headers of batches when a node starts.
     const READS_RECORDS: bool = false;
-    /// Whether entries may wait briefly to be flushed together, because the machine gets thousands of small ones.
-    const LINGERS: bool = false;
 
     /// Decides a request: returns at most one entry, and replies.
     fn decide(&mut self, at: &LeaderContext<'_>, request: Self::Request, token: Token, out: &mut Outcome<Self::Reply>);
@@ -137,6 +135,10 @@ pub trait Machine: Default + Send + 'static {
     /// Returns when an entry counts as durable, as of the last folded entry.
     fn flush_mode(&self) -> FlushMode {
         FlushMode::Fsync
+    }
+    /// Whether the last folded entry may wait briefly to be flushed with others, because the machine gets thousands of small ones.
+    fn lingers(&self) -> bool {
+        false
     }
     /// Returns the transactions that are open in this log, for the leader of a term.
     fn open_transactions(&self, _term: LeaderEpoch) -> Vec<OpenTransaction> {

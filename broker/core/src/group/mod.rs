@@ -144,6 +144,8 @@ pub struct GroupMachine {
     transactions: Transactions,
     pending: PendingOffsets,
     verifications: Verifications<TransactionalCommit>,
+    /// Whether the last batch was about a share group.
+    has_folded_share_record: bool,
     soft: SoftState,
 }
 
@@ -168,7 +170,6 @@ impl Machine for GroupMachine {
     type Reply = Reply;
     type View = View;
     const READS_RECORDS: bool = true;
-    const LINGERS: bool = true;
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
         let mut decision = Decision::default();
@@ -344,6 +345,7 @@ impl Machine for GroupMachine {
     fn fold(&mut self, _: EntryId, entry: Entry<'_>) -> Option<View> {
         let Entry::Batch(header, bytes) = entry else { return None };
         self.next_offset = header.next_offset();
+        self.has_folded_share_record = false;
         if header.is_control() {
             let marker = TransactionMarker::read(bytes).expect("a control batch in a log is a marker");
             self.fold_marker(&marker, Offset(header.base_offset));
@@ -361,6 +363,11 @@ impl Machine for GroupMachine {
             self.finish_type_change(id, change);
         }
         Some(self.view())
+    }
+
+    /// A save of a queue has gathered all acknowledgements since the last one already (queue rule 3).
+    fn lingers(&self) -> bool {
+        !self.has_folded_share_record
     }
 
     fn open_transactions(&self, term: LeaderEpoch) -> Vec<OpenTransaction> {
@@ -719,7 +726,10 @@ impl GroupMachine {
                     group.fold(record);
                 }
             }
-            DecodedRecord::Share(id, record) => self.fold_share(id, record),
+            DecodedRecord::Share(id, record) => {
+                self.has_folded_share_record = true;
+                self.fold_share(id, record);
+            }
             DecodedRecord::Other => {}
         }
     }

@@ -74,7 +74,6 @@ impl Machine for TxnMachine {
     type Reply = Reply;
     type View = View;
     const READS_RECORDS: bool = true;
-    const LINGERS: bool = true;
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
         match request {
@@ -164,6 +163,10 @@ impl Machine for TxnMachine {
         self.next_offset = header.next_offset();
         records::read(header, bytes).for_each(|change| self.fold_record(at, &change));
         Some(self.view())
+    }
+
+    fn lingers(&self) -> bool {
+        true
     }
 
     fn view(&self) -> View {

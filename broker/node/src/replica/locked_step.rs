@@ -436,7 +436,7 @@ impl<M: Machine> Replica<M> {
         // After a change back to `flush.mode=fsync`, the entries from before it are in no journal record.
         let leaves_page_cache = !to_page_cache && std::mem::take(&mut inner.unjournalled);
         let sync_segments = needs_checkpoint || leaves_page_cache;
-        let urgency = if M::LINGERS && !must_flush { Urgency::CanWait } else { Urgency::Urgent };
+        let urgency = if inner.machine.lingers() && !must_flush { Urgency::CanWait } else { Urgency::Urgent };
         let waiter = FlushWaiter::Ready(number);
         self.queue_flush(PendingChanges { changes, waiter, bytes, sync_segments, urgency }, outbox);
         true
