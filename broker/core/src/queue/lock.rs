@@ -20,6 +20,8 @@ struct Taking {
     records: usize,
     /// Base offset of the batch of the last record.
     batch: i64,
+    /// How many records it may have, if its first one has failed often.
+    isolated: Option<usize>,
 }
 
 impl QueueState {
@@ -51,8 +53,14 @@ impl QueueState {
         at: &LeaderContext<'_>,
     ) -> Vec<LockedRange> {
         let until = self.lock_end(limits.lock, at);
-        let mut taking =
-            Taking { limits, state: State::Locked(holder, until), ranges: Vec::new(), records: 0, batch: -1 };
+        let mut taking = Taking {
+            limits,
+            state: State::Locked(holder, until),
+            ranges: Vec::new(),
+            records: 0,
+            batch: -1,
+            isolated: None,
+        };
         let mut next = read.offsets.start;
         for run in &read.runs {
             self.skip(next, run.first);
@@ -110,10 +118,14 @@ impl QueueState {
             }
 
             let isolated = self.isolated_records(&span, run, taking.limits.mode);
-            let most = match isolated {
-                Some(_) if taking.records > 0 => 0,
-                Some(most) => most.min(taking.room(run)),
-                None => taking.room(run),
+            if taking.records == 0 {
+                taking.isolated = isolated;
+            }
+            let most = match (taking.ranges.first(), taking.isolated) {
+                (Some(_), None) if isolated.is_some() => 0,
+                (Some(first), Some(_)) if first.attempts != span.attempts || run.batch != taking.batch => 0,
+                (_, Some(most)) => taking.room(run).min(most - taking.records),
+                (_, None) => taking.room(run),
             };
             if most == 0 {
                 return false;
@@ -122,9 +134,6 @@ impl QueueState {
             self.take_out(&span);
             taking.add(&span, run);
             self.window.insert(Span { state: taking.state.clone(), ..span });
-            if isolated.is_some() {
-                return false;
-            }
         }
         self.end.is_some_and(|end| end > run.last)
     }

@@ -1,6 +1,7 @@
 //! The node's part of queues: passes requests to a partition's leader, and carries loads and saves to the coordinators.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use highwater_core::cluster::Cluster;
@@ -49,11 +50,20 @@ pub fn find_wanted(
     max_bytes: usize,
 ) -> Result<Option<Slice>, StorageError> {
     let isolation = if wanted.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-    let from = wanted.offsets.start;
-    match reader.read(from, wanted.offsets.end, max_bytes, true, isolation)? {
-        Some(slice) => Ok(Some(slice)),
+    let batch_at = |offset| reader.read(offset, readable_end, 0, true, isolation);
+    let Range { start, end } = wanted.offsets;
+    let Some(slice) = reader.read(start, end, max_bytes, true, isolation)? else {
         // Compaction has removed these offsets, and perhaps millions after them.
-        None => reader.read(from, readable_end, 0, true, isolation),
+        return batch_at(start);
+    };
+    if slice.next >= end || slice.length >= max_bytes {
+        return Ok(Some(slice));
+    }
+
+    // The last wanted offsets may be in a batch that reaches further.
+    match batch_at(slice.next)?.filter(|next| next.first < end && next.next > end) {
+        Some(last) => reader.read(start, last.next, max_bytes, true, isolation),
+        None => Ok(Some(slice)),
     }
 }
 
