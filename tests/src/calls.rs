@@ -179,10 +179,24 @@ pub fn delete_records(wire: &mut Wire, topic: &str, partition: i32, offset: i64)
 /// Changes a setting of a topic.
 pub fn set_config(wire: &mut Wire, topic: &str, name: &str, value: &str) -> io::Result<Result<(), ErrorCode>> {
     const TOPIC_RESOURCE: i8 = 2;
+    set_config_of(wire, (TOPIC_RESOURCE, topic), name, value)
+}
+
+/// Changes a setting of a group.
+pub fn set_group_config(wire: &mut Wire, group: &str, name: &str, value: &str) -> io::Result<Result<(), ErrorCode>> {
+    const GROUP_RESOURCE: i8 = 32;
+    set_config_of(wire, (GROUP_RESOURCE, group), name, value)
+}
+
+fn set_config_of(
+    wire: &mut Wire,
+    (resource_type, resource): (i8, &str),
+    name: &str,
+    value: &str,
+) -> io::Result<Result<(), ErrorCode>> {
     const SET: i8 = 0;
     let config = AlterableConfig { name: name.to_owned(), config_operation: SET, value: Some(value.to_owned()) };
-    let resource =
-        AlterConfigsResource { resource_type: TOPIC_RESOURCE, resource_name: topic.to_owned(), configs: vec![config] };
+    let resource = AlterConfigsResource { resource_type, resource_name: resource.to_owned(), configs: vec![config] };
     let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
     Ok(outcome(wire.call(&request, 1)?.responses[0].error_code))
 }

@@ -225,6 +225,7 @@ pub fn questions<A: Ask>() -> Vec<Question<A>> {
     ];
     all.extend(records());
     all.extend(groups());
+    all.extend(queues());
     all.extend(transactions());
     all.extend(settings());
     all.extend(cluster());
@@ -251,6 +252,55 @@ fn records<A: Ask>() -> Vec<Question<A>> {
             to.ask(&DescribeProducersRequest { topics: vec![topic] });
         }),
     ]
+}
+
+fn queues<A: Ask>() -> Vec<Question<A>> {
+    vec![
+        question(ApiKey::ShareFetch, &[READ_GROUP, READ_TOPIC], |to, at| to.ask(&share_fetch(at))),
+        question(ApiKey::ShareAcknowledge, &[READ_GROUP, READ_TOPIC], |to, at| {
+            let fetch = share_fetch(at);
+            to.ask(&ShareFetchRequest { topics: Vec::new(), ..fetch.clone() });
+            let accepted = share_acknowledge_request::AcknowledgementBatch {
+                first_offset: 0,
+                last_offset: 0,
+                acknowledge_types: vec![1],
+            };
+            let partitions = vec![share_acknowledge_request::AcknowledgePartition {
+                partition_index: 0,
+                acknowledgement_batches: vec![accepted],
+            }];
+            let topics = vec![share_acknowledge_request::AcknowledgeTopic { topic_id: at.topic_id, partitions }];
+            let (group_id, member_id) = (fetch.group_id, fetch.member_id);
+            to.ask(&ShareAcknowledgeRequest {
+                group_id,
+                member_id,
+                share_session_epoch: 1,
+                topics,
+                ..Default::default()
+            });
+        }),
+        question(ApiKey::ReceiveRecords, &[READ_GROUP, READ_TOPIC], |to, at| {
+            let topics = vec![receive_records_request::ReceiveTopic { topic_id: at.topic_id, partitions: vec![0] }];
+            to.ask(&ReceiveRecordsRequest { group_id: format!("{}-workers", at.group), topics, ..Default::default() });
+        }),
+        question(ApiKey::SettleRecords, &[READ_GROUP, READ_TOPIC], |to, at| {
+            let outcome = highwater_protocol::queue::AcknowledgeType::Resend.number();
+            let record =
+                settle_records_request::RecordToSettle { topic_id: at.topic_id, outcome, ..Default::default() };
+            to.ask(&SettleRecordsRequest { group_id: format!("{}-workers", at.group), records: vec![record] });
+        }),
+    ]
+}
+
+fn share_fetch(at: &Place) -> ShareFetchRequest {
+    let partitions = vec![share_fetch_request::FetchPartition::default()];
+    ShareFetchRequest {
+        group_id: Some(share_group(at)),
+        member_id: Some("member".to_owned()),
+        max_records: 1,
+        topics: vec![share_fetch_request::FetchTopic { topic_id: at.topic_id, partitions }],
+        ..Default::default()
+    }
 }
 
 /// Transactional ids are named as groups are, so that rules for the beginning of a name fit.

@@ -28,6 +28,7 @@ mod live_settings;
 mod login;
 mod made_for_kafka;
 mod openapi;
+mod queues;
 mod released;
 mod restart;
 mod settings;

@@ -11,13 +11,10 @@ use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
 use tempfile::TempDir;
 
-/// The keys that `highwater-protocol` knows and the broker does not serve.
-const NOT_SERVED: &[ApiKey] = &[ApiKey::ShareFetch, ApiKey::ShareAcknowledge];
-
 /// Returns the keys that the broker must advertise. `protocol/tests/proofs/coverage.rs` checks their versions against
 /// Kafka's.
 fn served_keys() -> impl Iterator<Item = ApiKey> {
-    ApiKey::ALL.iter().copied().filter(|key| !NOT_SERVED.contains(key))
+    ApiKey::ALL.iter().copied()
 }
 
 fn node() -> (TempDir, Process, Wire) {
@@ -107,9 +104,9 @@ impl Asker {
         self.asked.insert(R::KEY);
     }
 
-    /// Sends the default request of a served key, unless the key was sent before.
+    /// Sends the default request of a key, unless the key was sent before.
     fn ask_default<R: Request>(&mut self) {
-        if !self.asked.contains(&R::KEY) && !NOT_SERVED.contains(&R::KEY) {
+        if !self.asked.contains(&R::KEY) {
             self.ask(&R::default());
         }
     }

@@ -4,5 +4,6 @@ mod controller_machine;
 mod data_machine;
 mod group_machine;
 mod group_model;
+mod queue_machine;
 mod transcript;
 mod txn_machine;

@@ -1,0 +1,366 @@
+//! Queues by hand: share sessions, waiting fetches, dead letters, delays and the maximum age.
+
+use std::io::Read as _;
+use std::net::{IpAddr, Ipv4Addr};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use highwater_protocol::acl::{Acl, Operation, Permission, ResourceType};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::share_fetch_request::{AcknowledgementBatch, FetchPartition, FetchTopic};
+use highwater_protocol::message::*;
+use highwater_protocol::queue::{AcknowledgeType, DELIVER_AT, letter};
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::record::{Header, Record};
+use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::rights::{allow, creation, everything};
+use highwater_tests::wire::Wire;
+use highwater_tests::{calls, http, wait};
+use tempfile::TempDir;
+use uuid::Uuid;
+
+const DEADLINE: Duration = Duration::from_secs(30);
+const TOPIC: &str = "jobs";
+const LETTERS: &str = "dlq.jobs";
+const CONSENT: (&str, &str) = ("errors.deadletterqueue.group.enable", "true");
+const GROUP: &str = "workers";
+const VERSION: i16 = 2;
+
+/// A node with a topic of one partition, and a group that reads it from the start.
+struct Node {
+    process: Process,
+    wire: Wire,
+    topic_id: Uuid,
+    dir: TempDir,
+}
+
+/// A share consumer without heartbeats, which leaders do not ask for.
+struct Member {
+    wire: Wire,
+    id: String,
+    topic_id: Uuid,
+    epoch: i32,
+}
+
+impl Node {
+    fn start(settings: &[(&str, &str)], of_topic: &[(&str, &str)], of_group: &[(&str, &str)]) -> Self {
+        let dir = tempfile::tempdir().expect("a directory");
+        let settings = [&[("offsets.topic.num.partitions", "1")], settings].concat();
+        let process = Process::start(&Start { dir: dir.path(), settings: &settings, kafka: any_port() });
+        let mut wire = Wire::connect(process.kafka()).expect("connects");
+        calls::create_topic(&mut wire, TOPIC, 1, of_topic).expect("answers").expect("creates");
+        for (name, value) in of_group {
+            calls::set_group_config(&mut wire, GROUP, name, value).expect("answers").expect("sets");
+        }
+        let topic_id = calls::metadata(&mut wire, Some(&[TOPIC])).expect("answers")[0].topic_id;
+        let topics = vec![receive_records_request::ReceiveTopic { topic_id, partitions: vec![0] }];
+        let created = wire.call(&ReceiveRecordsRequest { group_id: GROUP.to_owned(), topics, ..Default::default() }, 0);
+        assert_eq!(created.expect("answers").partitions, [], "the group is created");
+        Self { process, wire, topic_id, dir }
+    }
+
+    fn restart(&mut self) {
+        self.process.kill();
+        self.process = Process::start(&Start { dir: self.dir.path(), settings: &[], kafka: any_port() });
+        self.wire = Wire::connect(self.process.kafka()).expect("connects");
+    }
+
+    fn produce(&mut self, records: &[Record]) -> ErrorCode {
+        let mut builder = BatchBuilder::new(Compression::Lz4);
+        records.iter().for_each(|record| builder.push(record));
+        let written = calls::produce(&mut self.wire, TOPIC, 0, -1, builder.build().expect("builds")).expect("answers");
+        ErrorCode::from_number(written.error_code)
+    }
+
+    fn member(&self, id: &str) -> Member {
+        self.member_at(id, Ipv4Addr::LOCALHOST.into())
+    }
+
+    fn member_at(&self, id: &str, host: IpAddr) -> Member {
+        let wire = Wire::connect_from(host, self.process.kafka()).expect("connects");
+        Member { wire, id: id.to_owned(), topic_id: self.topic_id, epoch: 0 }
+    }
+
+    fn await_metric(&self, line: &str) {
+        let has_it =
+            || http::get(self.process.http(), "/metrics").expect("answers").1.lines().any(|found| found == line);
+        wait::until(line, DEADLINE, has_it);
+    }
+
+    fn letters(&mut self, count: usize) -> Vec<Record> {
+        wait::until_some("the letters are written", DEADLINE, || {
+            Some(calls::read_all(&mut self.wire, LETTERS, 0, 0).expect("answers"))
+                .filter(|letters| letters.len() >= count)
+        })
+    }
+
+    fn resend(&mut self, offset: i64) -> ErrorCode {
+        let outcome = AcknowledgeType::Resend.number();
+        let record =
+            settle_records_request::RecordToSettle { topic_id: self.topic_id, offset, outcome, ..Default::default() };
+        let request = SettleRecordsRequest { group_id: GROUP.to_owned(), records: vec![record] };
+        ErrorCode::from_number(self.wire.call(&request, 0).expect("answers").results[0].error_code)
+    }
+}
+
+impl Member {
+    fn request(
+        &mut self,
+        max_records: i32,
+        max_wait_ms: i32,
+        acknowledged: Vec<AcknowledgementBatch>,
+    ) -> ShareFetchRequest {
+        let partitions = vec![FetchPartition { acknowledgement_batches: acknowledged, ..FetchPartition::default() }];
+        self.epoch += 1;
+        ShareFetchRequest {
+            group_id: Some(GROUP.to_owned()),
+            member_id: Some(self.id.clone()),
+            share_session_epoch: self.epoch - 1,
+            max_wait_ms,
+            max_records,
+            batch_size: max_records,
+            topics: vec![FetchTopic { topic_id: self.topic_id, partitions }],
+            ..ShareFetchRequest::default()
+        }
+    }
+
+    /// Sends a fetch, and does not wait for its answer.
+    fn begin_fetch(&mut self, max_wait_ms: i32) {
+        let request = self.request(500, max_wait_ms, Vec::new());
+        self.wire.send(&request, VERSION).expect("sends");
+    }
+
+    fn response(&mut self) -> ShareFetchResponse {
+        self.wire.receive::<ShareFetchRequest>(VERSION).expect("answers").1
+    }
+
+    /// Returns the first and last offset and the delivery count of each range that it gets.
+    fn fetch(&mut self, max_wait_ms: i32) -> Vec<(i64, i64, i16)> {
+        self.begin_fetch(max_wait_ms);
+        acquired(&self.response())
+    }
+
+    fn settle(&mut self, first_offset: i64, last_offset: i64, kind: AcknowledgeType) -> ErrorCode {
+        let request = self.request(
+            0,
+            0,
+            vec![AcknowledgementBatch { first_offset, last_offset, acknowledge_types: vec![kind.number()] }],
+        );
+        let response = self.wire.call(&request, VERSION).expect("answers");
+        ErrorCode::from_number(response.responses[0].partitions[0].acknowledge_error_code)
+    }
+
+    /// Closes the connection, and waits until the node has done so, too.
+    fn hang_up(mut self) {
+        self.wire.stream().shutdown(std::net::Shutdown::Write).expect("shuts down");
+        self.wire.stream().read_to_end(&mut Vec::new()).expect("reads");
+    }
+}
+
+fn acquired(response: &ShareFetchResponse) -> Vec<(i64, i64, i16)> {
+    let ranges = response.responses.iter().flat_map(|topic| &topic.partitions).flat_map(|data| &data.acquired_records);
+    ranges.map(|range| (range.first_offset, range.last_offset, range.delivery_count)).collect()
+}
+
+fn now_ms() -> i64 {
+    i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_millis()).expect("soon")
+}
+
+fn job(value: &str) -> Record {
+    Record::new(Some("key"), Some(value), now_ms())
+}
+
+fn with_header(name: &'static str, value: &str, record: Record) -> Record {
+    Record { headers: vec![Header { key: name.into(), value: calls::text(value) }], ..record }
+}
+
+fn header(record: &Record, name: &str) -> String {
+    let mut values = record.headers.iter().filter(|header| header.key == name).flat_map(|header| &header.value);
+    let value = String::from_utf8(values.next().expect("it has the header").to_vec()).expect("text");
+    assert_eq!(values.next(), None, "it has {name} once");
+    value
+}
+
+/// A member is back on a new connection, and then its old one closes. That must not end the locks of the new session.
+#[test]
+fn a_session_ends_with_its_own_connection() {
+    let mut node = Node::start(&[], &[], &[]);
+    node.produce(&[job("a"), job("b")]);
+    let (mut old, mut new, mut other) = (node.member("m"), node.member("m"), node.member("other"));
+    assert_eq!(old.fetch(0), [(0, 1, 1)]);
+    assert_eq!(new.fetch(0), [(0, 1, 2)]);
+    old.hang_up();
+    assert_eq!(other.fetch(0), []);
+    assert_eq!(new.settle(0, 0, AcknowledgeType::Accept), ErrorCode::None);
+
+    other.begin_fetch(20_000);
+    new.begin_fetch(20_000);
+    new.hang_up();
+    assert_eq!(acquired(&other.response()), [(1, 1, 3)], "a waiting fetch does not keep the session");
+}
+
+/// The table of sessions is full. Clients ask again at once after the error, so it has to wait, or they would spin.
+#[test]
+fn a_full_table_of_sessions_answers_after_the_wait() {
+    let node = Node::start(&[("group.share.max.share.sessions", "1"), ("group.share.max.size", "1")], &[], &[]);
+    let (mut first, mut second) = (node.member("first"), node.member("second"));
+    assert_eq!(first.fetch(0), []);
+    let started = Instant::now();
+    second.begin_fetch(300);
+    assert_eq!(ErrorCode::from_number(second.response().error_code), ErrorCode::ShareSessionLimitReached);
+    assert!(started.elapsed() >= Duration::from_millis(300));
+
+    first.hang_up();
+    node.await_metric("highwater_share_sessions 0");
+}
+
+/// A fetch waits, and meanwhile its client loses READ, or uses up its quota. It must not lock what it cannot deliver.
+#[test]
+fn a_fetch_that_may_not_deliver_locks_nothing() {
+    let settings = [
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+        ("allow.everyone.if.no.acl.found", "true"),
+    ];
+    let mut node = Node::start(&settings, &[], &[]);
+    let hosts = [1, 2].map(|last| IpAddr::V4(Ipv4Addr::new(127, 0, 0, last)));
+    node.wire.call(&creation(&hosts.map(everything).concat()), 3).expect("answers");
+
+    let mut denied = node.member_at("denied", hosts[1]);
+    denied.begin_fetch(20_000);
+    node.await_metric("highwater_share_sessions 1");
+    let rule = Acl { permission: Permission::Deny, ..allow(Operation::Read, ResourceType::Topic, TOPIC, hosts[1]) };
+    node.wire.call(&creation(&[rule]), 3).expect("answers");
+    node.produce(&[job("a")]);
+    let code = denied.response().responses[0].partitions[0].error_code;
+    assert_eq!(ErrorCode::from_number(code), ErrorCode::TopicAuthorizationFailed);
+
+    calls::set_quota(&mut node.wire, ("client-id", "greedy"), "consumer_byte_rate", 1.0)
+        .expect("answers")
+        .expect("sets");
+    let (mut first, mut second) = (node.member("first"), node.member("second"));
+    first.wire.set_client_id("greedy");
+    second.wire.set_client_id("greedy");
+    assert_eq!(first.fetch(0), [(0, 0, 1)]);
+    node.produce(&[job("b")]);
+    second.begin_fetch(0);
+    let throttled = second.response();
+    assert!(throttled.throttle_time_ms > 0 && acquired(&throttled).is_empty(), "{throttled:?}");
+    assert_eq!(node.member("modest").fetch(0), [(1, 1, 1)]);
+}
+
+/// One record in a batch of 500 makes every consumer fail. The other 499 must not be given up with it.
+#[test]
+fn only_the_bad_record_of_a_batch_is_given_up() {
+    let mut node = Node::start(&[], &[], &[]);
+    node.produce(&vec![job("a"); 500]);
+    let (mut member, mut done) = (node.member("m"), 0);
+    while let [(first, last, _)] = member.fetch(0)[..] {
+        let fails = (first..=last).contains(&321);
+        let kind = if fails { AcknowledgeType::Release } else { AcknowledgeType::Accept };
+        assert_eq!(member.settle(first, last, kind), ErrorCode::None);
+        done += if fails { 0 } else { last - first + 1 };
+    }
+    assert_eq!(done, 499);
+    node.await_metric(r#"highwater_queue_dropped_total{group="workers",topic="jobs",reason="attempts"} 1"#);
+}
+
+/// The topic of the letters is gone, and the leader dies meanwhile. The record must not be finished without its letter.
+#[test]
+fn a_record_waits_until_its_letter_is_written() {
+    let of_group =
+        [("errors.deadletterqueue.topic.name", LETTERS), ("errors.deadletterqueue.copy.record.enable", "true")];
+    let mut node = Node::start(&[], &[], &of_group);
+    let large: String = (0..2000).map(|number| format!("{:x}", number * 7919)).collect();
+    node.produce(&[with_header(letter::GROUP, "forged", job("a")), job(&large)]);
+    let mut member = node.member("m");
+    assert_eq!(member.fetch(0), [(0, 1, 1)]);
+    assert_eq!(member.settle(0, 1, AcknowledgeType::Reject), ErrorCode::None);
+    let unwritten = r#"highwater_queue_unwritten_letters{group="workers",topic="jobs"} 2"#;
+    node.await_metric(unwritten);
+
+    node.restart();
+    calls::create_topic(&mut node.wire, LETTERS, 1, &[("max.message.bytes", "2000")])
+        .expect("answers")
+        .expect("creates");
+    let mut member = node.member("m");
+    assert_eq!(member.fetch(0), []);
+    let warning = node.process.wait_for_log("failed to write dead letters", DEADLINE).expect("a warning");
+    assert!(warning.contains("does not take dead letters"), "{warning}");
+
+    calls::set_config(&mut node.wire, LETTERS, CONSENT.0, CONSENT.1).expect("answers").expect("sets");
+    let mut letters = node.letters(2);
+    letters.sort_by_key(|letter| header(letter, letter::OFFSET));
+    let names =
+        [letter::TOPIC, letter::OFFSET, letter::GROUP, letter::DELIVERY_COUNT, letter::MESSAGE, letter::IS_COPY];
+    assert_eq!(names.map(|name| header(&letters[0], name)), [TOPIC, "0", GROUP, "1", "rejected", "true"]);
+    assert_eq!((&letters[0].key, &letters[0].value), (&calls::text("key"), &calls::text("a")));
+    assert_eq!((header(&letters[1], letter::IS_COPY).as_str(), &letters[1].value), ("false", &None), "it is too large");
+    node.await_metric(r#"highwater_queue_dead_letters_total{group="workers",topic="jobs"} 2"#);
+
+    assert_eq!([node.resend(1), node.resend(2)], [ErrorCode::None, ErrorCode::OffsetOutOfRange]);
+    assert_eq!(member.fetch(20_000), [(1, 1, 1)]);
+}
+
+#[test]
+fn a_group_may_drop_the_letters_that_cannot_be_written() {
+    let mut node = Node::start(
+        &[],
+        &[],
+        &[("errors.deadletterqueue.topic.name", LETTERS), ("errors.deadletterqueue.on.failure", "drop")],
+    );
+    node.produce(&[job("a")]);
+    let mut member = node.member("m");
+    assert_eq!(member.fetch(0), [(0, 0, 1)]);
+    assert_eq!(member.settle(0, 0, AcknowledgeType::Reject), ErrorCode::None);
+    node.await_metric(r#"highwater_queue_dropped_total{group="workers",topic="jobs",reason="letter"} 1"#);
+}
+
+#[test]
+fn an_old_record_becomes_a_dead_letter_and_can_be_sent_again() {
+    let of_group = [("errors.deadletterqueue.topic.name", LETTERS), ("share.record.max.age.ms", "600000")];
+    let mut node = Node::start(&[("errors.deadletterqueue.auto.create.topics.enable", "true")], &[], &of_group);
+    node.produce(&[Record { timestamp: now_ms() - 700_000, ..job("old") }, job("new")]);
+    let mut member = node.member("m");
+    assert_eq!(member.fetch(0), [(1, 1, 1)]);
+    node.await_metric(r#"highwater_queue_dead_letters_total{group="workers",topic="jobs"} 1"#);
+    let letters = node.letters(1);
+    assert_eq!([letter::MESSAGE, letter::DELIVERY_COUNT].map(|name| header(&letters[0], name)), ["too old", "0"]);
+
+    assert_eq!(node.resend(0), ErrorCode::None);
+    assert_eq!(member.fetch(20_000), [(0, 0, 1)]);
+}
+
+/// 3,000 records are due tomorrow, which is more than the window. They must not hold back others, nor be lost in a restart.
+#[test]
+fn a_delayed_record_comes_at_its_time() {
+    let mut node = Node::start(&[], &[("delivery.delay.enable", "true")], &[]);
+    let due_at = |time: i64| with_header(DELIVER_AT, &format!(" {time}"), job("later"));
+    for wrong in [due_at(now_ms() / 1000), due_at(now_ms() + 8 * 86_400_000), with_header(DELIVER_AT, "soon", job("a"))]
+    {
+        assert_eq!(node.produce(&[job("a"), wrong]), ErrorCode::InvalidRecord);
+    }
+
+    node.produce(&vec![due_at(now_ms() + 86_400_000); 3000]);
+    let due = now_ms() + 1500;
+    node.produce(&[job("now"), due_at(due)]);
+    let mut member = node.member("m");
+    let got = member.fetch(20_000);
+    assert!(got == [(3000, 3000, 1)] || got == [(3000, 3001, 1)] && now_ms() >= due, "{got:?}");
+    assert_eq!(member.settle(3000, 3000, AcknowledgeType::Accept), ErrorCode::None);
+
+    node.restart();
+    assert_eq!(node.member("m").fetch(20_000), [(3001, 3001, 1)]);
+    assert!(now_ms() >= due);
+}
+
+#[test]
+fn a_fetch_waits_for_its_minimum_of_bytes() {
+    let mut node = Node::start(&[], &[], &[]);
+    node.produce(&[job("a")]);
+    let mut member = node.member("m");
+    let request = ShareFetchRequest { min_bytes: 150, ..member.request(500, 20_000, Vec::new()) };
+    member.wire.send(&request, VERSION).expect("sends");
+    node.await_metric("highwater_share_sessions 1");
+    node.produce(&[job("b")]);
+    assert_eq!(acquired(&member.response()), [(0, 1, 1)]);
+}
