@@ -113,6 +113,9 @@ struct ServeArguments {
     /// nodes, logins and ACLs.
     #[arg(long, value_name = "DIR")]
     tls: Option<String>,
+    /// Let subscriptions send records to these destinations, as in billing.example:443,10.20.0.0/16:8443,public:443.
+    #[arg(long, value_name = "LIST")]
+    push_allow: Option<String>,
     /// Set the node's id, Kafka's node.id.
     #[arg(long, value_name = "NUMBER", value_parser = node_id)]
     id: Option<i32>,
@@ -198,6 +201,9 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
             given.own.insert("node.dir".to_owned(), dir.path().display().to_string());
             given.own.remove("node.volumes");
         }
+        if trial.is_some() {
+            given.allow_push_to_loopback();
+        }
         let nodes = match trial {
             Some(count) if count > 1 => given.dev_nodes(count)?,
             _ => vec![given],
@@ -264,6 +270,7 @@ fn raw_config(arguments: &ServeArguments) -> Result<RawConfig, CommandError> {
         ("cluster.nodes", arguments.nodes.clone()),
         ("node.peer", arguments.peer.clone()),
         ("tls.dir", arguments.tls.clone()),
+        ("push.allow", arguments.push_allow.clone()),
         ("node.id", arguments.id.map(|id| id.to_string())),
         ("log.format", arguments.json.then(|| "json".to_owned())),
     ];

@@ -1,9 +1,11 @@
 //! State that all connections share.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
+use highwater_client::Client;
 use highwater_core::config::address_limits;
 use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
@@ -17,12 +19,14 @@ use crate::base::broad_requests::BroadRequests;
 use crate::base::budget::{Budget, ConnectionLimits};
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
+use crate::base::deliveries::Deliveries;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::limits;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
 use crate::config::Config;
 use crate::events::EventLog;
+use crate::outgoing::HttpClient;
 use crate::queue::Queues;
 use crate::read::Reads;
 use crate::read::sessions::Sessions;
@@ -50,7 +54,15 @@ pub(crate) struct Shell {
     pub(crate) certificates: Certificates,
     pub(crate) passwords: PasswordChecker,
     pub(crate) tokens: TokenCheckers,
+    /// Sends the requests of subscriptions.
+    pub(crate) endpoints: HttpClient,
+    pub(crate) deliveries: Deliveries,
+    /// Is set before the first client connects. It is weak, because the function holds the shell.
+    pub(crate) own_clients: OnceLock<Weak<OwnClients>>,
 }
+
+/// Makes clients that act for the node itself.
+pub(crate) type OwnClients = dyn Fn() -> BoxFuture<'static, highwater_client::Result<Client>> + Send + Sync;
 
 impl Shell {
     pub(crate) fn clock(&self) -> Clock {
@@ -88,6 +100,12 @@ impl Shell {
             }
             answer
         }
+    }
+
+    /// Returns a client that may do everything on every node. Its caller has checked the rights of whoever it is for.
+    pub(crate) async fn own_client(&self) -> Result<Client, String> {
+        let connect = self.own_clients.get().and_then(Weak::upgrade).ok_or("the node is stopping")?;
+        connect().await.map_err(|error| error.to_string())
     }
 
     /// Applies the newest image to this node's replicas, so that a change is in force before it is acknowledged.

@@ -501,6 +501,27 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
         question(ApiKey::AlterNodes, &[ALTER_CLUSTER], |to, _| {
             to.ask(&AlterNodesRequest { operation: NodeOperation::Undrain.number(), node_id: 1, ..Default::default() });
         }),
+        question(
+            ApiKey::AlterSubscriptions,
+            &[need!(GROUP, AlterConfigs Group), READ_GROUP, READ_TOPIC, WRITE_TOPIC],
+            |to, at| {
+                let letters = format!("{}-letters", at.topic);
+                let settings =
+                    [("topics", at.topic.as_str()), ("dead_letter", &letters), ("url", "http://unlisted.invalid")];
+                let setting = |(name, value): (&str, &str)| alter_subscriptions_request::AlteredSetting {
+                    name: name.to_owned(),
+                    value: Some(value.to_owned()),
+                };
+                to.ask(&AlterSubscriptionsRequest {
+                    name: at.group.clone(),
+                    settings: settings.map(setting).into(),
+                    ..Default::default()
+                });
+            },
+        ),
+        question(ApiKey::DescribeSubscriptions, &[DESCRIBE_GROUP], |to, at| {
+            to.ask(&DescribeSubscriptionsRequest { names: Some(vec![at.group.clone()]), include_partitions: true });
+        }),
         question(ApiKey::DescribeEvents, &[DESCRIBE_CLUSTER], |to, _| {
             to.ask(&DescribeEventsRequest { max_events: 1, ..Default::default() });
         }),

@@ -13,6 +13,7 @@ mod queues;
 mod records;
 pub(crate) mod request;
 mod routes;
+mod subscriptions;
 mod topics;
 mod transactions;
 

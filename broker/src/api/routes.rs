@@ -4,7 +4,7 @@ use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 
 use super::request::route::{Route, audited, plain, unread};
-use super::{access, api_versions, cluster, configs, groups, queues, records, topics, transactions};
+use super::{access, api_versions, cluster, configs, groups, queues, records, subscriptions, topics, transactions};
 
 /// Makes a route of each line: `key => way to call(handler) [rights that it may ask for];`
 macro_rules! routes {
@@ -87,6 +87,8 @@ const ROUTES: &[Route] = routes! {
     DescribeLags => plain(records::lags::describe) [Describe Topic];
     ReceiveRecords => plain(queues::receive::handle) [Read Group, Read Topic];
     SettleRecords => plain(queues::settle::handle) [Read Group, Read Topic, AlterConfigs Group];
+    AlterSubscriptions => audited(subscriptions::alter::handle) [AlterConfigs Group, Read Group, Read Topic, Write Topic];
+    DescribeSubscriptions => plain(subscriptions::describe::handle) [Describe Group];
 };
 
 /// Returns the keys that are served.

@@ -38,6 +38,7 @@ impl Actions {
         if std::mem::take(&mut self.image) {
             notifiers.reconciler.notify();
             notifiers.image.notify_one();
+            notifiers.subscriptions.notify_one();
         }
         if std::mem::take(&mut self.upkeep) {
             notifiers.maintenance.notify();

@@ -38,7 +38,7 @@ const BUCKETS_US: [u64; 17] = [
 
 /// Counts of latencies by bucket.
 #[derive(Default)]
-struct Histogram {
+pub(super) struct Histogram {
     buckets: [AtomicU64; BUCKETS_US.len()],
     sum_us: AtomicU64,
 }
@@ -94,7 +94,7 @@ impl Drop for CountedClient {
 }
 
 impl Histogram {
-    fn add(&self, took: Duration) {
+    pub(super) fn add(&self, took: Duration) {
         let us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
         let index = BUCKETS_US.iter().position(|bound| us <= *bound).unwrap_or(0);
         if let Some(bucket) = self.buckets.get(index) {
@@ -103,7 +103,7 @@ impl Histogram {
         self.sum_us.fetch_add(us, Ordering::Relaxed);
     }
 
-    fn write(&self, page: &mut Page, name: &str, label: &str) {
+    pub(super) fn write(&self, page: &mut Page, name: &str, label: &str) {
         let mut count = 0;
         let comma = if label.is_empty() { "" } else { "," };
         for (bound, bucket) in BUCKETS_US.iter().zip(&self.buckets) {

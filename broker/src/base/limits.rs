@@ -232,6 +232,50 @@ pub(crate) const TAIL_PATIENCE: Duration = Duration::from_secs(1);
 /// Searches of a node, and the bytes of matches that wait in one of them for those of other partitions.
 pub(crate) const SEARCHES: usize = 16;
 pub(crate) const SEARCH_MATCH_BYTES: usize = 8 << 20;
+/// How long an outgoing HTTP connection may take to open, and how many addresses of a name it tries.
+pub(crate) const OUTGOING_CONNECT_TIME: Duration = Duration::from_secs(10);
+pub(crate) const OUTGOING_ADDRESSES: usize = 4;
+/// Idle connections that are kept to one host, and for how long.
+pub(crate) const OUTGOING_IDLE_CONNECTIONS: usize = 256;
+pub(crate) const OUTGOING_IDLE_TIME: Duration = Duration::from_secs(30);
+/// The buffer of such a connection, which the head of an answer has to fit into.
+pub(crate) const OUTGOING_BUFFER_BYTES: usize = 64 * 1024;
+/// How often a request is sent again because a reused connection was closed.
+pub(crate) const OUTGOING_RESENDS: u32 = 2;
+/// How long CAs are used before they are read again.
+pub(crate) const AUTHORITIES_TIME: Duration = Duration::from_secs(60);
+/// Requests of subscriptions that a node has in flight, and the bytes of records in them and in their reads.
+pub(crate) const PUSH_REQUESTS: usize = 1000;
+pub(crate) const PUSH_BYTES: usize = 64 << 20;
+/// Memory for records that wait for their request. Further ones are read again when it is their turn.
+pub(crate) const PUSH_WAITING_BYTES: usize = 32 << 20;
+/// Bytes of a log that a subscription reads at a time, and what it keeps of their records for later requests.
+pub(crate) const PUSH_READ_BYTES: usize = 1 << 20;
+pub(crate) const PUSH_KEPT_BYTES: usize = 2 << 20;
+/// The body of an endpoint's answer, and the longest key or type of a record that goes into a header.
+pub(crate) const PUSH_ANSWER_BYTES: usize = 64 * 1024;
+pub(crate) const PUSH_ATTRIBUTE_BYTES: usize = 1024;
+/// Failed requests in a row after which a partition only probes its endpoint, and the longest pause between probes.
+pub(crate) const PUSH_FAILURES: u32 = 20;
+pub(crate) const PUSH_PROBE_PAUSE_MS: i64 = 30_000;
+/// The longest Retry-After that counts.
+pub(crate) const PUSH_RETRY_AFTER_MS: i64 = 3_600_000;
+/// How long requests may still take after their subscription has changed.
+pub(crate) const PUSH_DRAIN_TIME: Duration = Duration::from_secs(5);
+/// Records that a subscription locks at a time, unless its batches need more.
+pub(crate) const PUSH_TAKEN_RECORDS: usize = 500;
+/// The first and the longest pause before a partition's delivery begins again after an error of its queue.
+pub(crate) const PUSH_RESTART_PAUSE: Duration = Duration::from_millis(20);
+pub(crate) const PUSH_LONGEST_RESTART_PAUSE: Duration = Duration::from_secs(2);
+/// How long such errors have to go on until the delivery counts as stopped.
+pub(crate) const PUSH_QUEUE_PATIENCE: Duration = Duration::from_secs(10);
+/// Pause between two comparisons of the deliveries with the image and the leaders.
+pub(crate) const PUSH_RECONCILE_PAUSE: Duration = Duration::from_millis(5);
+/// How long a new subscription waits for the group of a deleted one to go, and how often it looks.
+pub(crate) const GROUP_REMOVAL_WAIT: Duration = Duration::from_secs(2);
+pub(crate) const GROUP_REMOVAL_CHECK: Duration = Duration::from_millis(50);
+/// Names in one DescribeSubscriptions request.
+pub(crate) const DESCRIBED_SUBSCRIPTIONS: usize = 1000;
 
 /// Reads of one take from a queue that find no record to hand out, before it lets others work.
 pub(crate) const QUEUE_READS: usize = 64;

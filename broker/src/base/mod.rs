@@ -7,6 +7,7 @@ pub(crate) mod budget;
 pub(crate) mod by_topic;
 pub(crate) mod clocks;
 pub(crate) mod counters;
+pub(crate) mod deliveries;
 pub(crate) mod descriptors;
 pub(crate) mod fetch_wakeups;
 pub(crate) mod flush_pacer;

@@ -23,6 +23,8 @@ pub(crate) struct Notifiers {
     pub(crate) heartbeats: Notifier,
     /// The controller's image has changed.
     pub(crate) image: Notify,
+    /// The same, for the task that starts the deliveries of subscriptions.
+    pub(crate) subscriptions: Notify,
     /// Number of changes of users and ACLs.
     pub(crate) security: watch::Sender<u64>,
     /// Requests to other nodes are queued.

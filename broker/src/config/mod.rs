@@ -22,6 +22,7 @@ pub(crate) mod name_rules;
 mod nodes;
 mod of_listener;
 mod placeholders;
+mod push;
 mod quorum_bootstrap;
 mod security;
 mod suggestion;
@@ -50,6 +51,8 @@ pub use self::listeners::KafkaListener;
 use self::listeners::ThisHost;
 pub use self::nodes::PeerAddress;
 use self::of_listener::{find_setting, listener_of};
+pub use self::push::PushSettings;
+pub(crate) use self::push::{Destination, Hosts};
 use self::security::ENFORCE;
 pub(crate) use self::security::SaslMechanism;
 pub use self::security::{LoginSettings, Password, SecuritySettings};
@@ -80,6 +83,8 @@ const KEYS: &[&str] = &[
     "node.rack",
     "log.format",
     "log.level",
+    push::ALLOW,
+    push::CA_FILE,
     ADMIN,
     ADMIN_PASSWORD,
     // Variables of Bitnami's image are kept under their own names.
@@ -143,6 +148,8 @@ pub struct Config {
     pub http: String,
     /// Who may use the HTTP port.
     pub http_access: HttpSettings,
+    /// Where subscriptions may send records.
+    pub push: PushSettings,
     /// The broker's rack.
     pub rack: Option<String>,
     /// Whether log lines are JSON.
@@ -357,6 +364,7 @@ impl Config {
             audit: AuditSettings::parse(own("audit.to").as_deref(), own("audit.events").as_deref())?,
             http: http_address(own("node.http"))?,
             http_access: HttpSettings::read(&given)?,
+            push: PushSettings::read(&given)?,
             rack: own("node.rack").or_else(|| given.kafka.get("broker.rack").cloned()),
             json_logs: own("log.format").map_or(Ok(false), |format| logging::is_json(&format))?,
             log_level: logging::checked_level(&own("log.level").unwrap_or_else(|| "info".to_owned()))?,

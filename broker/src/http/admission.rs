@@ -18,6 +18,7 @@ use super::memory::HttpMemory;
 use super::{Port, body};
 use crate::base::budget::{ConnectionLimit, PortKind};
 use crate::base::limits::{PROBE_GRACE, REJECTION_INTERVAL};
+use crate::push::CLUSTER_HEADER;
 
 /// Runs a request if the node has a connection left for it.
 pub(super) async fn admit_caller(
@@ -29,6 +30,11 @@ pub(super) async fn admit_caller(
 ) -> Response {
     // A node that is starting answers at once.
     if let Ok(shell) = port.shell() {
+        // A subscription must not gain what the port allows the hosts of its cluster.
+        let sender = request.headers().get(CLUSTER_HEADER);
+        if sender.is_some_and(|cluster| *cluster == shell.image().cluster_id.to_string()) {
+            return closing(HttpError::forbidden("a subscription may not call its own cluster").into_response());
+        }
         match port.budget.claim(PortKind::Http, address.ip(), shell.connection_limits(address.ip())) {
             Ok(claim) => exchange.keep_open(claim),
             Err(reason) => return reject(&port, &reason),

@@ -30,6 +30,7 @@ pub(crate) fn text(shell: &Shell, groups: &GroupLags, transactions: &[Descriptio
     lag::write(&mut page, shell, groups);
     queues::write(&mut page, shell);
     transactions::write(&mut page, shell, transactions);
+    shell.deliveries.write_metrics(&mut page);
     page.0
 }
 

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use highwater_client::embedded::Duplex;
+pub(crate) use highwater_core::controller::security::NODE_PRINCIPAL;
 use tokio::sync::watch;
 
 use super::connection;
@@ -12,9 +13,6 @@ use super::listener::new_client;
 use super::transport::Transport;
 use crate::security::Session;
 use crate::shell::Shell;
-
-/// The principal of a node that acts for itself, and may do everything. Those of all clients begin with `User:`.
-pub(crate) const NODE_PRINCIPAL: &str = "Node:highwater";
 
 /// The caller that a connection acts for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -3,6 +3,7 @@
 
 pub(crate) mod banner;
 mod cluster_secret;
+mod endpoints;
 mod error;
 mod first_topics;
 mod first_users;
@@ -12,7 +13,8 @@ mod running;
 mod threads;
 mod two_replicas;
 
-use std::sync::Arc;
+use std::net::Ipv4Addr;
+use std::sync::{Arc, OnceLock};
 
 use highwater_node::{Formation, Node};
 use highwater_storage::disk::os::{DirectoryLock, OsDisk};
@@ -32,6 +34,7 @@ use crate::base::broad_requests::BroadRequests;
 use crate::base::budget::Budget;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
+use crate::base::deliveries::Deliveries;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
@@ -43,12 +46,12 @@ use crate::queue::Queues;
 use crate::read::Reads;
 use crate::read::sessions::Sessions;
 use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers, announce_changes};
-use crate::server::delegated::Delegate;
+use crate::server::delegated::{Delegate, Delegation, NODE_PRINCIPAL};
 use crate::server::handshake::Entrance;
 use crate::server::listener;
-use crate::shell::Shell;
+use crate::shell::{OwnClients, Shell};
 use crate::tls::certificate::Certificates;
-use crate::{events, http};
+use crate::{events, http, push};
 
 /// The tasks that run until the node stops.
 type Tasks = Vec<tokio::task::JoinHandle<()>>;
@@ -63,6 +66,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let lock = DirectoryLock::take(&config.dir).map_err(StartError::Directory)?;
     let certificates = Certificates::open(&config).map_err(StartError::Tls)?;
     let tokens = TokenCheckers::open(&config.listeners).map_err(StartError::Tokens)?;
+    let authorities = endpoints::authorities(&config)?;
     let peer_tls = peer_tls(&config, &certificates);
     let (kafka, http_socket) = ports::bind(&config).await?;
     let http_address = ports::local_address(&http_socket);
@@ -81,7 +85,11 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
         open_node(&config, &kafka, peers.as_ref(), &budget, &mut tasks).await?;
     let metrics = Arc::new(Metrics::new(served_keys()));
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
+    let bound = kafka.sockets.iter().filter_map(|socket| socket.local_addr().ok()).chain([http_address]).collect();
     let shell = Arc::new(Shell {
+        endpoints: endpoints::client(&config, authorities, &node, bound),
+        deliveries: Deliveries::default(),
+        own_clients: OnceLock::new(),
         reads: Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics)),
         node,
         notifiers,
@@ -111,8 +119,10 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     create_first_state(&shell, &mut tasks).await;
     start_background_tasks(&shell, &mut tasks);
 
+    let delegate = Delegate { shell: Arc::clone(&shell), stopping: stopped.clone() };
+    let own_clients = own_clients(delegate.clone(), peers.clone());
+    shell.own_clients.get_or_init(|| Arc::downgrade(&own_clients));
     accept_clients(&shell, kafka.sockets, &stopped, &mut tasks)?;
-    let delegate = Delegate { shell: Arc::clone(&shell), stopping: stopped };
     tasks.push(tokio::spawn(crate::letters::run(delegate.clone(), peers.clone())));
     if let Some(port) = &peers {
         port.accept_tunnels(delegate);
@@ -121,7 +131,15 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
 
     // Scripts connect as soon as they see this line, so all ports have to listen.
     log_ready(&banner, &shell.node);
-    Ok(Running { banner, shell, node_threads, threads, stopping, tasks, _lock: lock })
+    Ok(Running { banner, shell, node_threads, threads, stopping, tasks, _own_clients: own_clients, _lock: lock })
+}
+
+fn own_clients(delegate: Delegate, peers: Option<PeerPort>) -> Arc<OwnClients> {
+    Arc::new(move || {
+        let (delegate, peers) = (delegate.clone(), peers.clone());
+        let node = Delegation { principal: NODE_PRINCIPAL.to_owned(), address: (Ipv4Addr::LOCALHOST, 0).into() };
+        Box::pin(async move { delegate.client(peers, node, "node").await })
+    })
 }
 
 /// Returns how nodes know each other, if they do so by certificates.
@@ -232,6 +250,7 @@ fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
     tasks.push(tokio::spawn(async move { notifiers.fetch_wakeups.run().await }));
     tasks.push(tokio::spawn(shell.certificates.clone().reload_when_changed()));
     tasks.extend(shell.tokens.start());
+    tasks.push(tokio::spawn(push::supervise(Arc::clone(shell))));
     tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(shell))));
     if shell.config.security.reports_only {
         tasks.push(tokio::spawn(warn_without_enforcement()));

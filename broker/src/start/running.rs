@@ -13,7 +13,7 @@ use super::banner::Banner;
 use super::threads::NodeThreads;
 use crate::base::actions::Actions;
 use crate::base::limits;
-use crate::shell::Shell;
+use crate::shell::{OwnClients, Shell};
 
 /// A running node.
 pub struct Running {
@@ -24,6 +24,7 @@ pub struct Running {
     pub(super) threads: Vec<std::thread::JoinHandle<()>>,
     pub(super) stopping: watch::Sender<bool>,
     pub(super) tasks: Tasks,
+    pub(super) _own_clients: Arc<OwnClients>,
     pub(super) _lock: DirectoryLock,
 }
 

@@ -176,7 +176,7 @@ impl Admin {
         self.change_subscription(name, SubscriptionOperation::Alter, settings, dry_run).await
     }
 
-    /// Stops delivery. Requests that are on their way are abandoned, and their records are sent again later.
+    /// Stops delivery. Requests that are on their way get another 5 s, and a partition has [`DeliveryState::Paused`] after them.
     ///
     /// ```no_run
     /// # use highwater_client::{admin::*, *};
@@ -188,7 +188,7 @@ impl Admin {
         self.change_subscription(name, SubscriptionOperation::Pause, &[], false).await.map(drop)
     }
 
-    /// Continues delivery.
+    /// Continues delivery. Records that wait for their next attempt are sent at once, also if it was not paused.
     ///
     /// ```no_run
     /// # use highwater_client::{admin::*, *};

@@ -4,6 +4,7 @@ use super::{Origin, QueueId};
 use crate::cluster::Cluster;
 use crate::config::share::parse_duration_ms;
 use crate::controller::image::ResourceType;
+use crate::controller::security::NODE_PRINCIPAL;
 use crate::controller::subscriptions::{DeliverySettings, Subscription};
 
 /// How the queues of a group behave.
@@ -72,7 +73,10 @@ impl QueueSettings {
             topic,
             copies: true,
             drops_on_failure: false,
-            owner: Some((owner.principal.clone(), owner.address)),
+            owner: Some((
+                if owner.is_administrator { NODE_PRINCIPAL } else { &owner.principal }.to_owned(),
+                owner.address,
+            )),
         });
         Self {
             start: Start::Offset(subscription.map_or(0, |subscription| subscription.start(id.topic_id, id.partition))),

@@ -112,6 +112,7 @@ fn node_event(context: &RequestContext, change: &Change) -> Event {
         ApiKey::DeleteGroups => "deleted a group",
         ApiKey::AlterPartitionReassignments => "changed the replicas of a partition",
         ApiKey::ElectLeaders => "asked for elections",
+        ApiKey::AlterSubscriptions => "changed a subscription",
         ApiKey::CreateAcls => "created an ACL",
         ApiKey::DeleteAcls => "deleted an ACL",
         ApiKey::AlterUserScramCredentials => "changed a user",

@@ -29,7 +29,7 @@ impl KeyStore {
     pub(super) fn open(settings: &TokenSettings, interval: Duration) -> Result<Self, String> {
         let keys = match &settings.keys {
             KeySource::File(path) => source::read_file(path).and_then(|text| KeySet::parse(&text)),
-            KeySource::Https(_) => source::tls(settings).map(|_| KeySet::default()),
+            KeySource::Https(_) => source::authorities(settings).read().map(|_| KeySet::default()),
         };
         let keys = keys.map_err(|reason| format!("cannot use the keys in {}: {reason}", settings.keys))?;
         Ok(Self {

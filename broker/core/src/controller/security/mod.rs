@@ -15,6 +15,8 @@ use super::Reply;
 use super::change::{Change, Kind, SecretChange};
 use super::image::Image;
 
+/// The principal of a node that acts for itself, and may do everything. Those of all clients begin with `User:`.
+pub const NODE_PRINCIPAL: &str = "Node:highwater";
 /// Length of the cluster's secret.
 pub const SECRET_BYTES: usize = 32;
 

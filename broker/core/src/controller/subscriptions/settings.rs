@@ -275,6 +275,10 @@ pub(super) fn normalized(name: &str, value: Option<&str>) -> Result<(String, Opt
             Vec::from_iter(topics).join(",")
         }
         Some(value) if WORDS.contains(&name.as_str()) => value.trim().to_ascii_lowercase(),
+        // The letters in a time, such as 5M, are not ours to change.
+        Some(value) if name == START && !value.contains(|letter: char| letter.is_ascii_digit()) => {
+            value.trim().to_ascii_lowercase()
+        }
         Some(value) => value.trim().to_owned(),
         None => String::new(),
     };

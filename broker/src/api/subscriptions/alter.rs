@@ -1,0 +1,177 @@
+//! AlterSubscriptions (key 32006): creates, alters, pauses, resumes or deletes one subscription.
+
+use std::sync::Arc;
+
+use highwater_client::embedded::explain_denial;
+use highwater_core::controller::subscriptions::{
+    self, CONFLICT, Edit, Edited, Owner, SECRET_BYTES, URL, is_public_setting, not_found, without_query,
+};
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_subscriptions_request::AlteredSetting;
+use highwater_protocol::message::{AlterSubscriptionsRequest, AlterSubscriptionsResponse};
+use highwater_protocol::subscription::SubscriptionOperation;
+use tokio::time::Instant;
+
+use super::{Rejection, creation};
+use crate::api::request::changes::{Change, ChangeRequest, change};
+use crate::api::request::errors::controller_code;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
+use crate::security::access::Resource;
+use crate::shell::Shell;
+
+pub(crate) fn handle(context: &RequestContext, request: AlterSubscriptionsRequest, _: &mut Actions) -> Answer {
+    let failed = |(code, message): Rejection| AlterSubscriptionsResponse {
+        error_code: code.number(),
+        error_message: Some(format!("{message:.2000}")),
+        ..Default::default()
+    };
+    if let Err(denial) = require(context, Operation::AlterConfigs, Resource::Group(&request.name)) {
+        return context.respond(&failed(denial));
+    }
+
+    let own_context = context.clone();
+    context.respond_exclusively(async move {
+        let deadline = Instant::now() + CONTROLLER_WAIT;
+        loop {
+            match operate(&own_context, &request).await {
+                // Another change came first. All checks begin again with its result.
+                Err((CONFLICT, _)) if Instant::now() < deadline => tokio::time::sleep(CONTROLLER_CHECK).await,
+                response => return response.unwrap_or_else(failed),
+            }
+        }
+    })
+}
+
+async fn operate(
+    context: &RequestContext,
+    request: &AlterSubscriptionsRequest,
+) -> Result<AlterSubscriptionsResponse, Rejection> {
+    use SubscriptionOperation::{Alter, Create, Delete, Pause, Resume};
+
+    let invalid = |message| (ErrorCode::InvalidRequest, message);
+    let operation = SubscriptionOperation::from_number(request.operation)
+        .ok_or_else(|| invalid(format!("unknown operation {}: upgrade the nodes", request.operation)))?;
+    let image = context.shell.image();
+    let stored = || image.subscription(&request.name).ok_or_else(|| not_found(&request.name));
+
+    let mut response = AlterSubscriptionsResponse::default();
+    let change = match operation {
+        Create | Alter => {
+            let Edited { subscription, secret, changed } = edit(context, request, operation == Create).await?;
+            (response.secret, response.changed) = (secret.filter(|_| !request.validate_only), changed);
+            Request::PutSubscription(Box::new(subscription))
+        }
+        _ if !request.settings.is_empty() => {
+            return Err(invalid("only creating and altering take settings".to_owned()));
+        }
+        Pause | Resume => {
+            // A controller of an older release could not decode the request.
+            subscriptions::check_level(&image)?;
+            Request::PutSubscription(Box::new(stored()?.with_paused(operation == Pause)))
+        }
+        Delete => Request::DeleteSubscription { name: request.name.clone(), id: stored()?.id },
+    };
+    if !request.validate_only {
+        ask_controller(&context.shell, change).await?;
+    }
+    Ok(response)
+}
+
+/// Returns the next revision, once everything about it is checked.
+async fn edit(
+    context: &RequestContext,
+    request: &AlterSubscriptionsRequest,
+    creates: bool,
+) -> Result<Edited, Rejection> {
+    let (shell, name) = (&context.shell, &request.name);
+    require(context, Operation::Read, Resource::Group(name))?;
+    let image = shell.image();
+    subscriptions::check_level(&image)?;
+
+    let mut key = [0; SECRET_BYTES];
+    getrandom::fill(&mut key).expect("the operating system gives random numbers");
+    let owner = Owner {
+        principal: context.session.principal.clone(),
+        address: context.client.address.ip().to_canonical(),
+        is_administrator: context.session.is_administrator,
+    };
+    let edit = Edit { settings: &request.settings, owner, key, now_ms: shell.clock().wall.0 };
+    let old = image.subscription(name);
+    let mut edited = match old {
+        _ if creates => edit.create(&image, name, shell.node.random_id())?,
+        Some(old) => edit.alter(&image, old)?,
+        None => return Err(not_found(name)),
+    };
+
+    // The client becomes the owner of all of it, whichever part it changes.
+    let new = &mut edited.subscription;
+    let settings = new.settings.as_ref().expect("the edit has parsed them");
+    for topic in &new.topics {
+        require(context, Operation::Read, Resource::Topic(topic))?;
+    }
+    if let Some(topic) = &settings.dead_letter {
+        require(context, Operation::Write, Resource::Topic(topic))?;
+    }
+    if edited.changed.iter().any(|name| name == URL) {
+        shell.endpoints.check(&settings.url).await.map_err(|why| (ErrorCode::PolicyViolation, why))?;
+    }
+    subscriptions::check(&image, new)?;
+
+    creation::prepare(shell, new, old, request.validate_only).await?;
+    Ok(edited)
+}
+
+fn require(context: &RequestContext, operation: Operation, resource: Resource<'_>) -> Result<(), Rejection> {
+    let explained = |code| (code, explain_denial(context.session.user(), operation, resource.kind(), resource.name()));
+    context.require(operation, resource).map_err(explained)
+}
+
+async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<(), Rejection> {
+    let mut actions = Actions::default();
+    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
+    actions.run(&shell.notifiers);
+    match reply.await {
+        Ok(Reply::Accepted) => Ok(()),
+        Ok(Reply::Rejected { code, message }) => Err((code, message)),
+        other => {
+            Err((controller_code(other), "the controller does not answer: see `highwater cluster health`".to_owned()))
+        }
+    }
+}
+
+impl ChangeRequest for AlterSubscriptionsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let verb = match SubscriptionOperation::from_number(self.operation).filter(|_| !self.validate_only) {
+            Some(SubscriptionOperation::Create) => "create",
+            Some(SubscriptionOperation::Alter) => "alter",
+            Some(SubscriptionOperation::Pause) => "pause",
+            Some(SubscriptionOperation::Resume) => "resume",
+            Some(SubscriptionOperation::Delete) => "delete",
+            None => return Vec::new(),
+        };
+        let words: Vec<String> =
+            [verb.to_owned()].into_iter().chain(self.settings.iter().map(without_secrets)).collect();
+        vec![change(
+            format!("subscription:{}", self.name),
+            words.join(" "),
+            response.map(|response| response.error_code),
+        )]
+    }
+}
+
+fn without_secrets(AlteredSetting { name, value }: &AlteredSetting) -> String {
+    let name = name.trim().to_ascii_lowercase();
+    // A whole header, as in `Authorization: Bearer …`, may have been given as a name.
+    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
+    let shown = name.split(|letter| !is_in_name(letter)).next().unwrap_or_default();
+    match value {
+        Some(url) if name == URL => format!("{URL}={}", without_query(url)),
+        Some(value) if is_public_setting(&name) => format!("{shown}={value}"),
+        Some(_) => format!("{shown}=(hidden)"),
+        None => shown.to_owned(),
+    }
+}

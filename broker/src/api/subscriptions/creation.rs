@@ -1,0 +1,146 @@
+//! What a new subscription, or a new topic of one, needs from other nodes: that no group has the name, and where to begin.
+
+use std::fmt::Display;
+use std::sync::Arc;
+
+use highwater_client::embedded::BrokerConnection;
+use highwater_client::{Client, Isolation, StartFrom};
+use highwater_common::position::instant;
+use highwater_common::units;
+use highwater_core::controller::image::Topic;
+use highwater_core::controller::subscriptions::{START, Subscription};
+use highwater_core::group::OFFSETS_TOPIC;
+use highwater_node::coordinator_partition;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::ListGroupsRequest;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::Rejection;
+use crate::api::groups::coordinator::create_topic;
+use crate::base::limits::{CONTROLLER_WAIT, GROUP_REMOVAL_CHECK, GROUP_REMOVAL_WAIT};
+use crate::shell::Shell;
+
+/// The first version of ListGroups with the types of groups.
+const WITH_TYPES: i16 = 5;
+/// How far a client's clock may be ahead.
+const CLOCK_SKEW_MS: i64 = 60_000;
+
+/// Checks the name of a new subscription, and gives the topics that `old` did not have their starts.
+pub(super) async fn prepare(
+    shell: &Arc<Shell>,
+    new: &mut Subscription,
+    old: Option<&Subscription>,
+    is_dry_run: bool,
+) -> Result<(), Rejection> {
+    let image = shell.image();
+    let added = new.topics.iter().filter(|topic| old.is_none_or(|old| !old.topics.contains(topic)));
+    let added: Vec<&Arc<Topic>> = added.filter_map(|name| image.topic(name)).collect();
+    if old.is_some() && added.is_empty() {
+        return Ok(());
+    }
+    let start = parse_start(new.setting(START).expect("it has a default"), shell.clock().wall.0)?;
+    let client = shell.own_client().await.map_err(unavailable)?;
+
+    if old.is_none() {
+        in_time("the coordinator of its group", check_group(shell, &client, &new.name)).await?;
+    }
+    if is_dry_run {
+        return Ok(());
+    }
+    let reads_committed = new.settings.as_ref().is_ok_and(|settings| settings.reads_committed);
+    let mut offsets =
+        in_time("a leader of its topics", offsets(&client, &added, start, reads_committed)).await?.into_iter();
+    for topic in added {
+        new.starts.insert(topic.id, offsets.by_ref().take(topic.partitions.len()).collect());
+    }
+    if image.topic(OFFSETS_TOPIC).is_none() {
+        create_topic(shell, OFFSETS_TOPIC).await;
+    }
+    Ok(())
+}
+
+fn parse_start(text: &str, now_ms: i64) -> Result<StartFrom, Rejection> {
+    let wrong = |why: &str| (ErrorCode::InvalidConfig, format!("{START}={text:.100}: {why}"));
+    let time = text.strip_prefix('@').unwrap_or(text);
+    let time_ms = match text {
+        "latest" => return Ok(StartFrom::Latest),
+        "earliest" => return Ok(StartFrom::Earliest),
+        _ if units::span(time).is_ok() => instant(&format!("-{time}"), now_ms),
+        _ => instant(time, now_ms),
+    };
+    match time_ms {
+        Ok(time_ms) if time_ms > now_ms + CLOCK_SKEW_MS => {
+            Err(wrong("that is in the future: write latest, or an earlier time"))
+        }
+        Ok(time_ms) => Ok(StartFrom::Timestamp(time_ms)),
+        Err(_) => Err(wrong("write latest, earliest, an age such as 2h, or a time such as 2026-11-24T12:00:00Z")),
+    }
+}
+
+/// Returns the start of each partition of the topics, in their order.
+async fn offsets(
+    client: &Client,
+    topics: &[&Arc<Topic>],
+    start: StartFrom,
+    reads_committed: bool,
+) -> Result<Vec<i64>, Rejection> {
+    if topics.is_empty() {
+        return Ok(Vec::new());
+    }
+    let admin =
+        client.admin().isolation(if reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted });
+    let wanted = |start: StartFrom| {
+        let mut wanted = Vec::new();
+        for topic in topics {
+            wanted.extend(topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, start)));
+        }
+        wanted
+    };
+
+    // The ends come first, so that a record that arrives between both questions is not skipped.
+    let ends = admin.list_offsets(&wanted(StartFrom::Latest)).await.map_err(unavailable)?;
+    let starts = match start {
+        StartFrom::Latest => ends.clone(),
+        start => admin.list_offsets(&wanted(start)).await.map_err(unavailable)?,
+    };
+    Ok(starts.iter().zip(ends).map(|(start, end)| if start.offset < 0 { end.offset } else { start.offset }).collect())
+}
+
+/// Checks that no group has the name. Should one come in between, the coordinator keeps the subscription from it.
+async fn check_group(shell: &Shell, client: &Client, name: &str) -> Result<(), Rejection> {
+    let deadline = Instant::now() + GROUP_REMOVAL_WAIT;
+    loop {
+        match group_type(shell, client, name).await {
+            Some(None) => return Ok(()),
+            // A share group may be that of a subscription that was just deleted.
+            Some(Some(kind)) if !kind.eq_ignore_ascii_case("share") || Instant::now() >= deadline => {
+                let message = format!(
+                    "group {name} exists, and a subscription needs its name: choose another, or delete the group"
+                );
+                return Err((ErrorCode::DuplicateResource, message));
+            }
+            _ => sleep(GROUP_REMOVAL_CHECK).await,
+        }
+    }
+}
+
+/// Returns the type of a group if it exists, or nothing if its coordinator cannot tell now.
+async fn group_type(shell: &Shell, client: &Client, name: &str) -> Option<Option<String>> {
+    let image = shell.image();
+    let Some(topic) = image.topic(OFFSETS_TOPIC) else { return Some(None) };
+    let coordinator = shell.node.leader(topic.id, coordinator_partition(topic, name))?;
+    let connection = BrokerConnection::open(client, coordinator.node_id).await.ok()?;
+    let response = connection.call(&ListGroupsRequest::default(), WITH_TYPES).await.ok()?;
+    let group = response.groups.into_iter().find(|group| group.group_id == name);
+    (response.error_code == 0).then_some(group.map(|group| group.group_type))
+}
+
+async fn in_time<T>(whom: &str, asking: impl Future<Output = Result<T, Rejection>>) -> Result<T, Rejection> {
+    let silent =
+        |_| Err((ErrorCode::RequestTimedOut, format!("{whom} does not answer: see `highwater cluster health`")));
+    timeout(CONTROLLER_WAIT, asking).await.unwrap_or_else(silent)
+}
+
+fn unavailable(error: impl Display) -> Rejection {
+    (ErrorCode::LeaderNotAvailable, format!("cannot find where the subscription begins: {error}"))
+}

@@ -1,0 +1,104 @@
+//! DescribeSubscriptions (key 32007): returns subscriptions without their secrets, and what this node does for the partitions
+//! that it leads.
+
+use highwater_core::controller::subscriptions::{SettingValue, Subscription, not_found};
+use highwater_core::queue::QueueId;
+use highwater_protocol::acl::Operation::Describe;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::describe_subscriptions_response::{
+    DescribedDelivery, DescribedSetting, DescribedSubscription,
+};
+use highwater_protocol::message::{DescribeSubscriptionsRequest, DescribeSubscriptionsResponse};
+use highwater_protocol::subscription::DeliveryState;
+
+use crate::api::request::rights::{Rights, missing_right};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::deliveries::PartitionStatus;
+use crate::base::limits::DESCRIBED_SUBSCRIPTIONS;
+use crate::security::access::Resource;
+use crate::shell::Shell;
+
+pub(crate) fn handle(context: &RequestContext, request: DescribeSubscriptionsRequest, _: &mut Actions) -> Answer {
+    context.respond_broad(move |context| {
+        let image = context.shell.image();
+        let rights = context.rights(&image);
+        let leader = request.include_partitions.then_some(&*context.shell);
+        let subscriptions = match request.names {
+            Some(names) if names.len() > DESCRIBED_SUBSCRIPTIONS => return too_many(names.len()),
+            Some(names) => names.into_iter().map(|name| named(&rights, name, leader)).collect(),
+            None => {
+                let visible = image.subscriptions().filter(|one| rights.may(Describe, Resource::Group(&one.name)));
+                visible.map(|subscription| described(subscription, leader)).collect()
+            }
+        };
+        DescribeSubscriptionsResponse { subscriptions, ..Default::default() }
+    })
+}
+
+fn too_many(names: usize) -> DescribeSubscriptionsResponse {
+    DescribeSubscriptionsResponse {
+        error_code: ErrorCode::InvalidRequest.number(),
+        error_message: Some(format!("the request has {names} names, and the limit is {DESCRIBED_SUBSCRIPTIONS}")),
+        ..Default::default()
+    }
+}
+
+fn named(rights: &Rights<'_>, name: String, leader: Option<&Shell>) -> DescribedSubscription {
+    let allowed = rights.require(Describe, Resource::Group(&name)).map_err(|code| (code, missing_right(Describe)));
+    match allowed.and_then(|()| rights.image.subscription(&name).ok_or_else(|| not_found(&name))) {
+        Ok(subscription) => described(subscription, leader),
+        Err((code, message)) => DescribedSubscription {
+            name,
+            error_code: code.number(),
+            error_message: Some(message),
+            ..Default::default()
+        },
+    }
+}
+
+fn described(subscription: &Subscription, leader: Option<&Shell>) -> DescribedSubscription {
+    let setting =
+        |SettingValue { name, value, is_default, is_secret }| DescribedSetting { name, value, is_default, is_secret };
+    DescribedSubscription {
+        name: subscription.name.clone(),
+        id: subscription.id,
+        owner: subscription.owner.principal.clone(),
+        is_paused: subscription.is_paused,
+        settings: subscription.describe().into_iter().map(setting).collect(),
+        partitions: leader.map(|shell| partitions(shell, subscription)).unwrap_or_default(),
+        ..Default::default()
+    }
+}
+
+fn partitions(shell: &Shell, subscription: &Subscription) -> Vec<DescribedDelivery> {
+    let (image, mut partitions) = (shell.image(), Vec::new());
+    for topic in subscription.topics.iter().filter_map(|name| image.topic(name)) {
+        for (partition, mut status) in shell.deliveries.partitions(&subscription.name, &topic.name) {
+            // Records that wait for their letters fill the window, as blocked ones do.
+            let queue = QueueId { group: subscription.name.clone(), topic_id: topic.id, partition };
+            let unwritten = shell.queues.unwritten_letters.lock().get(&queue).cloned();
+            if let Some((_, why)) =
+                unwritten.filter(|_| status.state < DeliveryState::Blocked && !subscription.is_paused)
+            {
+                status.state = DeliveryState::Blocked;
+                status.last_error = Some((format!("cannot write dead letters: {why}"), shell.clock().wall.0));
+            }
+            partitions.push(delivery(&topic.name, partition, status));
+        }
+    }
+    partitions
+}
+
+fn delivery(topic: &str, partition: i32, status: PartitionStatus) -> DescribedDelivery {
+    let (last_error, last_error_ms) = status.last_error.unzip();
+    DescribedDelivery {
+        topic: topic.to_owned(),
+        partition,
+        state: status.state.name().to_owned(),
+        since_ms: status.since_ms,
+        in_flight: i32::try_from(status.in_flight).expect("a partition has few lanes"),
+        last_error,
+        last_error_ms: last_error_ms.unwrap_or(-1),
+    }
+}

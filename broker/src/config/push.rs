@@ -1,0 +1,144 @@
+//! `push.allow` and `push.ca.file`: where subscriptions may send records, and whose certificates count there.
+
+use std::net::IpAddr;
+
+use super::{ConfigError, PemSource, RawConfig};
+
+pub(super) const ALLOW: &str = "push.allow";
+pub(super) const CA_FILE: &str = "push.ca.file";
+
+/// What `dev` adds to `push.allow`.
+const LOOPBACK: &str = "127.0.0.0/8:*,[::1]:*";
+/// Most entries of `push.allow`.
+const DESTINATIONS: usize = 1000;
+
+/// Settings of push subscriptions.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PushSettings {
+    /// Without any, subscriptions send nothing.
+    pub(crate) allowed: Vec<Destination>,
+    /// CAs beside those of the system.
+    pub(crate) authorities: Option<PemSource>,
+}
+
+/// An entry of `push.allow`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Destination {
+    pub(crate) hosts: Hosts,
+    /// `None` for every port.
+    pub(crate) port: Option<u16>,
+}
+
+/// The hosts of an entry. Names are in lower case, without a final dot.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Hosts {
+    /// Addresses of the internet.
+    Public,
+    /// The addresses whose first bits are those of this one.
+    Range(IpAddr, u32),
+    Name(String),
+    /// The names with this end, which begins with a dot.
+    Suffix(String),
+}
+
+impl PushSettings {
+    pub(super) fn read(given: &RawConfig) -> Result<Self, ConfigError> {
+        let authorities = given.own.get(CA_FILE).filter(|path| !path.is_empty());
+        Ok(Self {
+            allowed: Destination::parse_list(given.own.get(ALLOW).map_or("", String::as_str))?,
+            authorities: authorities.map(|path| PemSource::File(path.into(), "ca.crt")),
+        })
+    }
+}
+
+impl RawConfig {
+    /// Lets subscriptions send records to this host, too.
+    pub fn allow_push_to_loopback(&mut self) {
+        let allowed = self.own.entry(ALLOW.to_owned()).or_default();
+        *allowed = format!("{allowed},{LOOPBACK}");
+    }
+}
+
+impl Destination {
+    pub(crate) fn parse_list(list: &str) -> Result<Vec<Self>, ConfigError> {
+        let entries: Vec<&str> = list.split([',', ' ', '\t', '\r', '\n']).filter(|entry| !entry.is_empty()).collect();
+        if entries.len() > DESTINATIONS {
+            let count = entries.len();
+            return Err(ConfigError::BadValue(format!("{ALLOW} has {count} entries, and the limit is {DESTINATIONS}")));
+        }
+        let wrong = |entry: &str| {
+            ConfigError::BadValue(format!(
+                "{ALLOW} {entry}: write HOSTS:PORT, as in billing.example:443, *.svc.cluster.local:80, 10.20.0.0/16:8443, \
+                 [fd00::/8]:* or public:443"
+            ))
+        };
+        entries.into_iter().map(|entry| Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| wrong(entry))).collect()
+    }
+
+    fn parse(entry: &str) -> Option<Self> {
+        let (hosts, port) = entry.rsplit_once(':')?;
+        let port = if port == "*" { None } else { Some(port.parse().ok().filter(|port| *port > 0)?) };
+        Some(Self { hosts: Hosts::parse(hosts)?, port })
+    }
+}
+
+impl Hosts {
+    fn parse(text: &str) -> Option<Self> {
+        if text == "public" {
+            return Some(Self::Public);
+        }
+        let plain = text.replace(['[', ']'], "");
+        let (address, bits) = plain.split_once('/').map_or((plain.as_str(), None), |(first, bits)| (first, Some(bits)));
+        if let Ok(address) = address.parse::<IpAddr>() {
+            let all = if address.is_ipv4() { 32 } else { 128 };
+            let bits = bits.map_or(Some(all), |bits| bits.parse().ok().filter(|bits| *bits <= all))?;
+            // Without brackets, the last group of an IPv6 address could have been taken for the port.
+            return (address.is_ipv6() == text.starts_with('[')).then_some(Self::Range(address, bits));
+        }
+
+        let name = text.strip_suffix('.').unwrap_or(text);
+        match name.strip_prefix("*.") {
+            Some(domain) => is_name(domain).then(|| Self::Suffix(format!(".{domain}"))),
+            None => is_name(name).then(|| Self::Name(name.to_owned())),
+        }
+    }
+}
+
+/// A name does not end in a number, as a mistyped address does.
+fn is_name(text: &str) -> bool {
+    let is_label =
+        |label: &str| !label.is_empty() && label.bytes().all(|c| c.is_ascii_alphanumeric() || b"-_".contains(&c));
+    text.split('.').all(is_label) && text.rsplit('.').next().is_some_and(|last| last.parse::<u64>().is_err())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_are_read_as_people_write_them() {
+        let range = |address: &str, bits| Hosts::Range(address.parse().expect("an address"), bits);
+        let list = "Billing.Example.:443, *.svc:80\r\n10.20.0.0/16:*,,[fd00::/8]:1 [fd00::]/8:1 10.0.0.1:2 PUBLIC:443";
+        let found = Destination::parse_list(list).expect("good").into_iter().map(|entry| (entry.hosts, entry.port));
+        let expected = [
+            (Hosts::Name("billing.example".to_owned()), Some(443)),
+            (Hosts::Suffix(".svc".to_owned()), Some(80)),
+            (range("10.20.0.0", 16), None),
+            (range("fd00::", 8), Some(1)),
+            (range("fd00::", 8), Some(1)),
+            (range("10.0.0.1", 32), Some(2)),
+            (Hosts::Public, Some(443)),
+        ];
+        assert_eq!(found.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn an_entry_that_could_mean_something_else_is_rejected() {
+        let entries =
+            "public * *:* a a:0 a:65536 https://a:443 a*.b:1 *.:1 10.0.0.0/33:1 10.0.0:1 10.0.0.*:1 fd00::1:80 a/8:1";
+        for entry in entries.split(' ') {
+            let error = Destination::parse_list(entry).expect_err(entry).to_string();
+            assert!(error.starts_with(&format!("push.allow {entry}: write HOSTS:PORT")), "{error}");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Sends a request on a connection of a pool, and reads the answer, within limits of time and size.
+
+use std::error::Error as _;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Incoming;
+use hyper::header::{HeaderValue, USER_AGENT};
+use hyper::http::Extensions;
+use hyper::{HeaderMap, Request, Response, StatusCode, Uri};
+use hyper_util::client::legacy::connect::capture_connection;
+use hyper_util::client::legacy::{Client, Error};
+use hyper_util::rt::{TokioExecutor, TokioTimer};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::connector::{Authorities, Connector, HasAnswered, PoolConnector, RequestError};
+use super::guard::Guard;
+use super::network::Network;
+use crate::base::limits::{
+    OUTGOING_BUFFER_BYTES, OUTGOING_CONNECT_TIME, OUTGOING_IDLE_CONNECTIONS, OUTGOING_IDLE_TIME, OUTGOING_RESENDS,
+};
+
+/// Firewalls reject requests that name no program.
+const PROGRAM: &str = concat!("highwater/", env!("CARGO_PKG_VERSION"));
+
+/// An HTTP/1.1 client.
+pub(crate) struct HttpClient {
+    connector: Arc<Connector>,
+    pool: Client<PoolConnector, Full<Bytes>>,
+}
+
+/// What a server has answered.
+pub(crate) struct HttpResponse {
+    pub(crate) status: StatusCode,
+    pub(crate) headers: HeaderMap,
+    /// The whole body, or why it could not be read.
+    pub(crate) body: Result<Bytes, RequestError>,
+}
+
+impl HttpClient {
+    /// Without a guard, requests may go anywhere. That is only for URLs from the node's configuration.
+    pub(crate) fn new(network: Arc<dyn Network>, guard: Option<Guard>, authorities: Authorities) -> Self {
+        let connector = Arc::new(Connector::new(network, guard, authorities));
+        let pool = Client::builder(TokioExecutor::new())
+            .pool_timer(TokioTimer::new())
+            .pool_idle_timeout(OUTGOING_IDLE_TIME)
+            .pool_max_idle_per_host(OUTGOING_IDLE_CONNECTIONS)
+            .http1_max_buf_size(OUTGOING_BUFFER_BYTES)
+            .build(PoolConnector(Arc::clone(&connector)));
+        Self { connector, pool }
+    }
+
+    /// Checks a URL as a connection would, without opening one. A name that the guard lists need not resolve yet.
+    pub(crate) async fn check(&self, url: &Uri) -> Result<(), String> {
+        match timeout(OUTGOING_CONNECT_TIME, self.connector.addresses(url)).await {
+            Ok(Err(RequestError::Forbidden(why))) => Err(why),
+            Ok(_) => Ok(()),
+            Err(_) => Err(format!("the name servers do not answer for {}: try again", url.host().unwrap_or_default())),
+        }
+    }
+
+    /// Sends a request that may arrive more than once, and reads at most `body_bytes` of the answer's body.
+    pub(crate) async fn send(
+        &self,
+        mut request: Request<Bytes>,
+        within: Duration,
+        body_bytes: usize,
+    ) -> Result<HttpResponse, RequestError> {
+        let deadline = Instant::now() + within;
+        request.headers_mut().entry(USER_AGENT).or_insert(HeaderValue::from_static(PROGRAM));
+        let (head, body) = self.exchange(&request, deadline).await?.into_parts();
+        if let Some(HasAnswered(has_answered)) = head.extensions.get() {
+            has_answered.store(true, Ordering::Relaxed);
+        }
+
+        let body = match timeout_at(deadline, Limited::new(body, body_bytes).collect()).await {
+            Ok(body) => body.map(|body| body.to_bytes()).map_err(|error| RequestError::Broken(error.to_string())),
+            Err(_) => Err(RequestError::TimedOut),
+        };
+        Ok(HttpResponse { status: head.status, headers: head.headers, body })
+    }
+
+    async fn exchange(&self, request: &Request<Bytes>, deadline: Instant) -> Result<Response<Incoming>, RequestError> {
+        let mut resends = 0;
+        loop {
+            let mut copy = request.clone().map(Full::new);
+            let connection = capture_connection(&mut copy);
+            match timeout_at(deadline, self.pool.request(copy)).await {
+                Ok(Ok(response)) => return Ok(response),
+                // A server may close an idle connection just as a request sets out. That says nothing about the request.
+                Ok(Err(error)) if was_reused(&error) && resends < OUTGOING_RESENDS => resends += 1,
+                Ok(Err(error)) => return Err(request_error(&error)),
+                Err(_) if connection.connection_metadata().is_some() => return Err(RequestError::TimedOut),
+                Err(_) => return Err(RequestError::Unconnected("cannot connect: timed out".to_owned())),
+            }
+        }
+    }
+}
+
+fn was_reused(error: &Error) -> bool {
+    let mut extras = Extensions::new();
+    if let Some(connection) = error.connect_info() {
+        connection.get_extras(&mut extras);
+    }
+    extras.get().is_some_and(|HasAnswered(has_answered)| has_answered.load(Ordering::Relaxed))
+}
+
+fn request_error(error: &Error) -> RequestError {
+    match error.source() {
+        Some(cause) => cause.downcast_ref().cloned().unwrap_or_else(|| RequestError::Broken(cause.to_string())),
+        None => RequestError::Broken(error.to_string()),
+    }
+}

@@ -1,0 +1,217 @@
+//! Opens the connections of the HTTP client: resolves a name once, checks its addresses, and connects to one of those.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::task::{Context, Poll};
+
+use futures_util::future::BoxFuture;
+use highwater_client::embedded::Duplex;
+use highwater_keystore::Flaw;
+use hyper::Uri;
+use hyper::rt::{Read, ReadBufCursor, Write};
+use hyper_util::client::legacy::connect::{Connected, Connection};
+use hyper_util::rt::TokioIo;
+use rustls::pki_types::ServerName;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, timeout};
+use tokio_rustls::TlsConnector;
+
+use super::guard::Guard;
+use super::network::Network;
+use crate::base::limits::{AUTHORITIES_TIME, OUTGOING_ADDRESSES, OUTGOING_CONNECT_TIME};
+use crate::config::{PemSource, StorePasswords};
+use crate::tls::certificate::config_for_servers;
+
+/// Why a request got no answer.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub(crate) enum RequestError {
+    /// The guard does not allow the destination.
+    #[error("{0}")]
+    Forbidden(String),
+    /// The server has not got the request.
+    #[error("{0}")]
+    Unconnected(String),
+    /// The server may have got the request.
+    #[error("cannot read the answer: {0}")]
+    Broken(String),
+    /// The server may have got the request.
+    #[error("no answer in time")]
+    TimedOut,
+}
+
+/// The CAs that count beside those of the system.
+#[derive(Clone, Default)]
+pub(crate) struct Authorities {
+    pub(crate) source: Option<PemSource>,
+    pub(crate) passwords: StorePasswords,
+}
+
+impl Authorities {
+    /// Reads all CAs.
+    pub(crate) fn read(&self) -> Result<TlsConnector, String> {
+        config_for_servers(self.source.as_ref(), &self.passwords).map(|config| TlsConnector::from(Arc::new(config)))
+    }
+}
+
+/// Opens connections.
+pub(super) struct Connector {
+    network: Arc<dyn Network>,
+    guard: Option<Guard>,
+    authorities: Authorities,
+    /// The CAs, and when they were read.
+    tls: Mutex<Option<(TlsConnector, Instant)>>,
+}
+
+impl Connector {
+    pub(super) fn new(network: Arc<dyn Network>, guard: Option<Guard>, authorities: Authorities) -> Self {
+        Self { network, guard, authorities, tls: Mutex::default() }
+    }
+
+    /// Returns the addresses of a URL, if all of them are allowed.
+    pub(super) async fn addresses(&self, url: &Uri) -> Result<Vec<SocketAddr>, RequestError> {
+        let (host, port) = host_and_port(url);
+        if let Some(guard) = &self.guard {
+            guard.check_name(&host, port).map_err(RequestError::Forbidden)?;
+        }
+
+        let resolved = match host.parse::<IpAddr>() {
+            Ok(address) => Ok(vec![address]),
+            Err(_) => self.network.resolve(&host).await,
+        };
+        let addresses: Vec<IpAddr> = resolved.iter().flatten().map(IpAddr::to_canonical).collect();
+        if let Some(guard) = &self.guard {
+            guard.check_addresses(&*self.network, (&host, port), &addresses).await.map_err(RequestError::Forbidden)?;
+        }
+        resolved.map_err(unconnected)?;
+        Ok(addresses.into_iter().take(OUTGOING_ADDRESSES).map(|address| SocketAddr::new(address, port)).collect())
+    }
+
+    async fn connect(&self, url: &Uri) -> Result<Box<dyn Duplex>, RequestError> {
+        let socket = self.dial(&self.addresses(url).await?).await.map_err(unconnected)?;
+        if !is_https(url) {
+            return Ok(socket);
+        }
+        let name = ServerName::try_from(host_and_port(url).0).map_err(|error| unconnected(io::Error::other(error)))?;
+        let tls = self.tls().await.map_err(RequestError::Unconnected)?;
+        Ok(Box::new(tls.connect(name, socket).await.map_err(unconnected)?))
+    }
+
+    /// Tries one address after another. Each gets its part of the time, so that a silent one does not hide the others.
+    async fn dial(&self, addresses: &[SocketAddr]) -> io::Result<Box<dyn Duplex>> {
+        let time = OUTGOING_CONNECT_TIME / u32::try_from(addresses.len().max(1)).expect("there are few");
+        let mut failure = io::Error::other("the name has no address");
+        for address in addresses {
+            match timeout(time, self.network.dial(*address)).await {
+                Ok(Ok(socket)) => return Ok(socket),
+                Ok(Err(error)) => failure = error,
+                Err(_) => failure = io::ErrorKind::TimedOut.into(),
+            }
+        }
+        Err(failure)
+    }
+
+    /// Reads the CAs at their first use, and again from time to time, so that new ones need no restart.
+    async fn tls(&self) -> Result<TlsConnector, String> {
+        let mut known = self.tls.lock().await;
+        if let Some((tls, _)) = known.as_ref().filter(|(_, read_at)| read_at.elapsed() < AUTHORITIES_TIME) {
+            return Ok(tls.clone());
+        }
+        let authorities = self.authorities.clone();
+        let tls =
+            tokio::task::spawn_blocking(move || authorities.read()).await.map_err(|error| error.to_string())??;
+        *known = Some((tls.clone(), Instant::now()));
+        Ok(tls)
+    }
+}
+
+fn is_https(url: &Uri) -> bool {
+    url.scheme_str() == Some("https")
+}
+
+fn host_and_port(url: &Uri) -> (String, u16) {
+    // An IPv6 address has brackets only in a URL.
+    let host = url.host().unwrap_or_default().trim_matches(['[', ']']).to_ascii_lowercase();
+    (host, url.port_u16().unwrap_or(if is_https(url) { 443 } else { 80 }))
+}
+
+fn unconnected(error: io::Error) -> RequestError {
+    RequestError::Unconnected(match error.get_ref().and_then(|inner| inner.downcast_ref()).and_then(Flaw::of) {
+        Some(flaw) => format!("its certificate {flaw}"),
+        None => format!("cannot connect: {error}"),
+    })
+}
+
+/// The connector, as the pool calls it.
+#[derive(Clone)]
+pub(super) struct PoolConnector(pub(super) Arc<Connector>);
+
+impl tower_service::Service<Uri> for PoolConnector {
+    type Response = Stream;
+    type Error = RequestError;
+    type Future = BoxFuture<'static, Result<Stream, RequestError>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), RequestError>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, url: Uri) -> Self::Future {
+        let connector = Arc::clone(&self.0);
+        Box::pin(async move {
+            let stream = timeout(OUTGOING_CONNECT_TIME, connector.connect(&url)).await;
+            let stream = stream.map_err(|_| unconnected(io::ErrorKind::TimedOut.into()))??;
+            Ok(Stream { io: TokioIo::new(stream), has_answered: HasAnswered::default() })
+        })
+    }
+}
+
+/// Whether a connection has carried an answer.
+#[derive(Clone, Default)]
+pub(super) struct HasAnswered(pub(super) Arc<AtomicBool>);
+
+/// An open connection.
+pub(super) struct Stream {
+    io: TokioIo<Box<dyn Duplex>>,
+    has_answered: HasAnswered,
+}
+
+impl Connection for Stream {
+    fn connected(&self) -> Connected {
+        Connected::new().extra(self.has_answered.clone())
+    }
+}
+
+impl Read for Stream {
+    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, to: ReadBufCursor<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_read(context, to)
+    }
+}
+
+impl Write for Stream {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.io).poll_write(context, bytes)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        slices: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.io).poll_write_vectored(context, slices)
+    }
+
+    /// Otherwise each connection copies its bodies, and keeps a buffer as large as the largest.
+    fn is_write_vectored(&self) -> bool {
+        self.io.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_shutdown(context)
+    }
+}

@@ -1,0 +1,107 @@
+//! Decides where the requests of subscriptions may go. A node that calls any URL is a way into its network.
+
+use std::net::{IpAddr, SocketAddr};
+
+use super::addresses::{Scope, is_in_range, scope};
+use super::network::Network;
+use crate::config::address::joined;
+use crate::config::{Destination, Hosts};
+
+/// What the operator allows, less the cluster's own ports.
+pub(crate) struct Guard {
+    pub(crate) allowed: Vec<Destination>,
+    pub(crate) own: OwnPorts,
+}
+
+/// The ports of the cluster.
+pub(crate) struct OwnPorts {
+    /// Where this node listens.
+    pub(crate) bound: Vec<SocketAddr>,
+    /// Returns the hosts and ports that the nodes tell clients and each other.
+    pub(crate) advertised: Box<dyn Fn() -> Vec<(String, u16)> + Send + Sync>,
+}
+
+impl Guard {
+    /// Checks what can be known without the addresses of a name. A name that no entry could allow is not even resolved.
+    pub(super) fn check_name(&self, host: &str, port: u16) -> Result<(), String> {
+        let goes_by_address = |hosts: &Hosts| matches!(hosts, Hosts::Public | Hosts::Range(..));
+        if self.lists_name(host, port) || self.hosts(port).any(goes_by_address) {
+            Ok(())
+        } else {
+            Err(unlisted(host, port))
+        }
+    }
+
+    /// Checks all addresses of a host. The error says nothing about them that its reader does not know.
+    pub(super) async fn check_addresses(
+        &self,
+        network: &dyn Network,
+        (host, port): (&str, u16),
+        addresses: &[IpAddr],
+    ) -> Result<(), String> {
+        let is_named = self.lists_name(host, port);
+        if addresses.is_empty() && !is_named {
+            return Err(unlisted(host, port));
+        }
+        for address in addresses {
+            let scope = scope(*address);
+            let allows = |hosts: &Hosts| match hosts {
+                Hosts::Public => scope == Scope::Public,
+                Hosts::Range(first, bits) => scope != Scope::Unusable && is_in_range(*address, *first, *bits),
+                Hosts::Name(_) | Hosts::Suffix(_) => is_named && scope <= Scope::Private,
+            };
+            if !self.hosts(port).any(allows) {
+                return Err(if is_named { needs_range(host, port) } else { unlisted(host, port) });
+            }
+        }
+
+        if self.own.includes(network, addresses, port).await {
+            return Err(format!("{} is a port of this cluster: name another endpoint", joined(host, port)));
+        }
+        Ok(())
+    }
+
+    fn hosts(&self, port: u16) -> impl Iterator<Item = &Hosts> {
+        self.allowed.iter().filter(move |entry| entry.port.is_none_or(|own| own == port)).map(|entry| &entry.hosts)
+    }
+
+    fn lists_name(&self, host: &str, port: u16) -> bool {
+        let host = host.strip_suffix('.').unwrap_or(host);
+        self.hosts(port).any(|hosts| match hosts {
+            Hosts::Name(name) => host == name,
+            Hosts::Suffix(end) => host.ends_with(end),
+            Hosts::Public | Hosts::Range(..) => false,
+        })
+    }
+}
+
+impl OwnPorts {
+    async fn includes(&self, network: &dyn Network, addresses: &[IpAddr], port: u16) -> bool {
+        let reaches = |own: IpAddr, address: &IpAddr| match own.is_unspecified() {
+            true => network.is_local(*address),
+            false => own.to_canonical() == *address,
+        };
+        let mut own: Vec<IpAddr> = self.bound.iter().filter(|bound| bound.port() == port).map(SocketAddr::ip).collect();
+        let advertised: Vec<(String, u16)> = (self.advertised)();
+        for (host, _) in advertised.into_iter().filter(|(_, own)| *own == port) {
+            match host.parse() {
+                Ok(address) => own.push(address),
+                Err(_) => own.extend(network.resolve(&host).await.unwrap_or_default()),
+            }
+        }
+        own.into_iter().any(|own| addresses.iter().any(|address| reaches(own, address)))
+    }
+}
+
+fn unlisted(host: &str, port: u16) -> String {
+    let entry = joined(host, port);
+    format!("push.allow has no entry for {entry}: check the URL, or have an operator add {entry} on all nodes")
+}
+
+fn needs_range(host: &str, port: u16) -> String {
+    format!(
+        "{} has a loopback or link-local address, which a name in push.allow does not allow: have an operator add the address \
+         itself on all nodes",
+        joined(host, port)
+    )
+}

@@ -1,0 +1,40 @@
+//! The resolver and the dialler of the HTTP client.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr, UdpSocket};
+
+use futures_util::future::BoxFuture;
+use highwater_client::embedded::Duplex;
+use tokio::net::{TcpStream, lookup_host};
+
+/// All that the client does outside the process.
+pub(crate) trait Network: Send + Sync {
+    /// Returns the addresses of a name.
+    fn resolve<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>>;
+    /// Opens a connection.
+    fn dial(&self, address: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>>;
+    /// Whether an address belongs to this host.
+    fn is_local(&self, address: IpAddr) -> bool;
+}
+
+/// The operating system's network.
+pub(crate) struct SystemNetwork;
+
+impl Network for SystemNetwork {
+    fn resolve<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>> {
+        Box::pin(async move { Ok(lookup_host((name, 0)).await?.map(|address| address.ip()).collect()) })
+    }
+
+    fn dial(&self, address: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>> {
+        Box::pin(async move {
+            let socket = TcpStream::connect(address).await?;
+            socket.set_nodelay(true)?;
+            Ok(Box::new(socket) as Box<dyn Duplex>)
+        })
+    }
+
+    /// A socket binds only to an address of this host. Any other error, such as a lack of files, proves nothing.
+    fn is_local(&self, address: IpAddr) -> bool {
+        !UdpSocket::bind((address, 0)).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
+    }
+}

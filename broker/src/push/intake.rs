@@ -1,0 +1,218 @@
+//! Takes records from a queue, and reads them again when their bytes were not kept.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use highwater_core::controller::subscriptions::Order;
+use highwater_core::queue::{Holder, Limits, LockId, LockTime, LockedRange, MAX_HEADERS, Mode, QueueError};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::records::batch::{Batch, RecordsError};
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::record::{Record, records};
+
+use super::payload::Payload;
+use super::plan::Plan;
+use crate::base::limits::{PUSH_KEPT_BYTES, PUSH_READ_BYTES, READ_BYTES};
+use crate::queue::{self, Queue};
+use crate::shell::Shell;
+
+/// The queue of one partition, as one holder uses it.
+#[derive(Clone, Copy)]
+pub(super) struct Source<'a> {
+    pub(super) shell: &'a Arc<Shell>,
+    pub(super) plan: &'a Arc<Plan>,
+    pub(super) partition: i32,
+    pub(super) queue: &'a Queue,
+    pub(super) holder: Holder,
+}
+
+/// Records that were just locked.
+pub(super) struct Intake {
+    pub(super) lock: LockId,
+    pub(super) ranges: Vec<LockedRange>,
+    /// One for each offset of the ranges.
+    pub(super) records: Vec<Found>,
+}
+
+/// What the log has at an offset.
+pub(super) enum Found {
+    Record {
+        lane: usize,
+        timestamp: i64,
+        bytes: usize,
+        payload: Option<Payload>,
+    },
+    /// A record that the filter does not match.
+    Filtered,
+    /// A batch that its producer has not encoded correctly, and what is wrong with it.
+    Unreadable(String),
+    /// Compaction or retention has removed the record.
+    Gone,
+}
+
+impl Source<'_> {
+    /// Waits for records, and locks at most so many. While it waits, it has no timer and little memory.
+    pub(super) async fn take(self, max_records: usize) -> Result<Intake, QueueError> {
+        loop {
+            self.queue.wait().await?;
+            if let Some(intake) = Box::pin(self.take_available(max_records)).await? {
+                return Ok(intake);
+            }
+        }
+    }
+
+    async fn take_available(self, max_records: usize) -> Result<Option<Intake>, QueueError> {
+        let max_bytes = self.wait_for_quota().await;
+        let _memory = self.plan.resources.bytes.take(PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
+        let limits = Limits { max_records, max_bytes, mode: Mode::Driver, lock: LockTime::Unlimited };
+        let queue::Found::Records(taken) = self.queue.take(self.holder, limits, true).await? else { return Ok(None) };
+        if !self.plan.is_in_force(self.shell) {
+            return Err(QueueError::new(ErrorCode::InvalidRecordState, "the subscription or its rights have changed"));
+        }
+
+        let offsets: Vec<i64> = taken.ranges.iter().flat_map(|range| range.first..=range.last).collect();
+        let count = offsets.len();
+        self.plan.charge(self.shell, taken.records.len());
+        let mut records = self.decode(taken.records, offsets, PUSH_KEPT_BYTES).await?;
+        records.resize_with(count, || Found::Gone);
+        Ok(Some(Intake { lock: taken.lock, ranges: taken.ranges, records }))
+    }
+
+    /// Waits until the owner is within its quota. Returns how much to read then: what it may read in a second.
+    async fn wait_for_quota(self) -> usize {
+        loop {
+            match self.plan.charge(self.shell, 0) {
+                None => return PUSH_READ_BYTES,
+                // The conversion keeps to the limits of the type.
+                Some((wait, rate)) if wait.is_zero() => return (rate as usize).clamp(1, PUSH_READ_BYTES),
+                // The quota may be raised meanwhile.
+                Some((wait, _)) => tokio::time::sleep(wait.min(std::time::Duration::from_secs(1))).await,
+            }
+        }
+    }
+
+    /// Reads records that are locked already. Returns one result for each of the offsets, which are in ascending order.
+    pub(super) async fn read_again(self, offsets: &[i64]) -> Result<Vec<Found>, QueueError> {
+        let mut found = Vec::with_capacity(offsets.len());
+        while let rest @ [first, ..] = &offsets[found.len()..] {
+            let batches = self.queue.read(*first..=rest[rest.len() - 1], PUSH_READ_BYTES).await?;
+            let decoded = self.decode(batches, rest.to_vec(), usize::MAX).await?;
+            if decoded.is_empty() {
+                found.resize_with(offsets.len(), || Found::Gone);
+            }
+            found.extend(decoded);
+        }
+        Ok(found)
+    }
+
+    /// Decodes outside the threads that serve sockets, unless that costs more than the work.
+    async fn decode(self, bytes: Bytes, offsets: Vec<i64>, keep_bytes: usize) -> Result<Vec<Found>, QueueError> {
+        let failed =
+            |why: String| QueueError::new(ErrorCode::KafkaStorageError, format!("cannot decode records: {why}"));
+        let is_small = bytes.len() <= READ_BYTES;
+        let batches = Batch::all(bytes).map_err(|error| failed(error.to_string()))?;
+        let is_light =
+            is_small && batches.iter().all(|batch| matches!(batch.header.compression(), Ok(Compression::None)));
+
+        let decoder = Decoder {
+            plan: Arc::clone(self.plan),
+            partition: self.partition,
+            max_decompressed_bytes: self.queue.max_decompressed_bytes(),
+            offsets,
+            keep_bytes,
+            found: Vec::new(),
+        };
+        if is_light {
+            return Ok(decoder.run(&batches));
+        }
+        let decoded = self.plan.resources.decoding.run(0, move || decoder.run(&batches)).await;
+        decoded.ok_or_else(|| failed("see the node's log".to_owned()))
+    }
+}
+
+/// Finds the records at some offsets, in ascending order.
+struct Decoder {
+    plan: Arc<Plan>,
+    partition: i32,
+    max_decompressed_bytes: usize,
+    offsets: Vec<i64>,
+    /// Further records keep only their size.
+    keep_bytes: usize,
+    /// The results for the first offsets.
+    found: Vec<Found>,
+}
+
+impl Decoder {
+    /// Returns the results for all offsets up to the end of the batches.
+    fn run(mut self, batches: &[Batch]) -> Vec<Found> {
+        for batch in batches {
+            let (first, end) = (batch.header.base_offset, batch.header.next_offset().0);
+            self.fill_below(first, || Found::Gone);
+            if self.next_offset().is_none_or(|offset| offset >= end) {
+                continue;
+            }
+            // Only compaction leaves holes. In a full batch, a missing record is its producer's mistake.
+            let is_full = end - first == i64::from(batch.header.count);
+            let missing = || if is_full { Found::Unreadable("its offset is wrong".to_owned()) } else { Found::Gone };
+            match self.add_batch(batch, missing) {
+                Ok(()) => self.fill_below(end, missing),
+                Err(error) => self.fill_below(end, || Found::Unreadable(error.to_string())),
+            }
+        }
+        self.found
+    }
+
+    fn add_batch(&mut self, batch: &Batch, missing: impl Fn() -> Found) -> Result<(), RecordsError> {
+        let end = batch.header.next_offset().0;
+        for record in records(batch, self.max_decompressed_bytes)?.with_header_limit(MAX_HEADERS) {
+            let record = record?;
+            if record.offset < end {
+                self.fill_below(record.offset, &missing);
+            }
+            match self.next_offset().filter(|offset| *offset < end) {
+                Some(offset) if offset == record.offset => self.add(&record),
+                Some(_) => {}
+                None => break,
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, record: &Record) {
+        if !self.plan.filter.matches(record) {
+            return self.found.push(Found::Filtered);
+        }
+        let payload = Payload::of(&self.plan, self.partition, record);
+        let (bytes, is_kept) = (payload.bytes(), self.keep_bytes > 0);
+        self.keep_bytes = self.keep_bytes.saturating_sub(bytes);
+        let (lane, timestamp) = (self.lane_of(record), record.timestamp);
+        self.found.push(Found::Record { lane, timestamp, bytes, payload: is_kept.then_some(payload) });
+    }
+
+    fn lane_of(&self, record: &Record) -> usize {
+        let settings = &self.plan.settings;
+        let number = match &record.key {
+            _ if settings.order != Order::Key => 0,
+            // Not the hash of the partitioner, by which all keys of a partition may have the same remainder.
+            Some(key) => {
+                let mut hasher = DefaultHasher::new();
+                key.hash(&mut hasher);
+                hasher.finish()
+            }
+            // Records without a key have no order. Neighbours stay together, so that batches are full.
+            None => record.offset.unsigned_abs() / settings.max_records as u64,
+        };
+        usize::try_from(number % settings.lanes as u64).expect("there are few lanes")
+    }
+
+    fn next_offset(&self) -> Option<i64> {
+        self.offsets.get(self.found.len()).copied()
+    }
+
+    fn fill_below(&mut self, below: i64, result: impl Fn() -> Found) {
+        while self.next_offset().is_some_and(|offset| offset < below) {
+            self.found.push(result());
+        }
+    }
+}

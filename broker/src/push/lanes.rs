@@ -1,0 +1,360 @@
+//! The records that a task has locked, and the batches in which they go out. Times are monotonic, in ms.
+//!
+//! With an order, a lane has its records in the order of their offsets, and sends only its first ones, one request at a time.
+//! Without one, new records share one lane, and those that are blocked wait in another for their time.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use highwater_core::controller::subscriptions::{DeliverySettings, Order};
+
+use super::payload::{BODY_OVERHEAD, Payload};
+use crate::base::limits::PUSH_KEPT_BYTES;
+
+/// The lane of records without an order that wait for their back-off.
+const ASIDE: usize = 1;
+
+/// A locked record.
+pub(super) struct Held {
+    pub(super) offset: i64,
+    /// Number of attempts that have failed.
+    pub(super) attempts: u32,
+    /// The end of its back-off, or 0.
+    pub(super) due_at: i64,
+    pub(super) taken_at: i64,
+    /// When it is too old.
+    pub(super) expires_at: i64,
+    /// The size of its payload.
+    pub(super) bytes: usize,
+    /// `None` if it has to be read again.
+    pub(super) payload: Option<Payload>,
+}
+
+/// Records of one lane with the same number of attempts, for one request.
+pub(super) struct LaneBatch {
+    pub(super) lane: usize,
+    pub(super) records: Vec<Held>,
+}
+
+/// All locked records.
+pub(super) struct Lanes<'a> {
+    settings: &'a DeliverySettings,
+    /// Only those with records or requests.
+    lanes: BTreeMap<usize, Lane>,
+    in_flight: usize,
+    /// The numbers of records, also in requests: all, those that have failed, and those without attempts left.
+    records: usize,
+    retried: usize,
+    exhausted: usize,
+    /// No record that waits expires before this.
+    next_expiry: i64,
+}
+
+#[derive(Default)]
+struct Lane {
+    waiting: VecDeque<Held>,
+    in_flight: usize,
+    /// The size of the payloads in `waiting`.
+    kept_bytes: usize,
+}
+
+/// The first records of a lane.
+struct NextBatch {
+    records: usize,
+    /// Whether waiting would add none.
+    is_full: bool,
+    ready_at: i64,
+}
+
+impl<'a> Lanes<'a> {
+    pub(super) fn new(settings: &'a DeliverySettings) -> Self {
+        Self {
+            settings,
+            lanes: BTreeMap::new(),
+            in_flight: 0,
+            records: 0,
+            retried: 0,
+            exhausted: 0,
+            next_expiry: i64::MAX,
+        }
+    }
+
+    pub(super) fn in_flight(&self) -> usize {
+        self.in_flight
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.records == 0
+    }
+
+    pub(super) fn has_retried(&self) -> bool {
+        self.retried > 0
+    }
+
+    pub(super) fn has_exhausted(&self) -> bool {
+        self.exhausted > 0
+    }
+
+    /// Returns for how many more records the window has room.
+    pub(super) fn room(&self) -> usize {
+        self.settings.window().saturating_sub(self.records)
+    }
+
+    pub(super) fn kept_bytes(&self) -> usize {
+        self.lanes.values().map(|lane| lane.kept_bytes).sum()
+    }
+
+    /// Whether more records could make a batch larger, or give a lane its first.
+    pub(super) fn wants_more(&self) -> bool {
+        let open = if self.settings.order == Order::Key { self.settings.lanes } else { 1 };
+        let is_served = |lane: &Lane| self.next_batch(lane).is_some_and(|batch| batch.is_full);
+        self.room() > 0 && (0..open).any(|number| !self.lanes.get(&number).is_some_and(is_served))
+    }
+
+    /// Adds a record that was taken, or that comes back from a request.
+    pub(super) fn add(&mut self, lane: usize, record: Held) {
+        self.count(&record, 1);
+        self.next_expiry = self.next_expiry.min(record.expires_at);
+        let is_unordered = self.settings.order == Order::None;
+        let number = if is_unordered { usize::from(record.due_at > 0) * ASIDE } else { lane };
+        let place = |record: &Held| (if is_unordered { record.due_at } else { 0 }, record.offset);
+
+        let lane = self.lanes.entry(number).or_default();
+        lane.kept_bytes += kept_bytes(&record);
+        lane.waiting.insert(lane.waiting.partition_point(|other| place(other) < place(&record)), record);
+    }
+
+    /// Returns when the next batch is ready, unless that depends on an answer.
+    pub(super) fn ready_at(&self) -> Option<i64> {
+        self.candidates().map(|(_, _, batch)| batch.ready_at).min()
+    }
+
+    /// Removes a batch that is ready. A `probe` is one record, and the one that can best afford to fail.
+    pub(super) fn start(&mut self, now: i64, is_probe: bool) -> Option<LaneBatch> {
+        let ready = self.candidates().filter(|(_, _, batch)| batch.ready_at <= now);
+        let (number, _, batch) =
+            ready.min_by_key(|(_, first, _)| (if is_probe { first.attempts } else { 0 }, first.offset))?;
+
+        let lane = self.lanes.get_mut(&number).expect("it was a candidate");
+        let records: Vec<Held> = lane.waiting.drain(..if is_probe { 1 } else { batch.records }).collect();
+        lane.kept_bytes -= records.iter().map(kept_bytes).sum::<usize>();
+        lane.in_flight += 1;
+        self.in_flight += 1;
+        Some(LaneBatch { lane: number, records })
+    }
+
+    /// Ends a request. Its records that are not finished have to be added again.
+    pub(super) fn finish(&mut self, batch: &LaneBatch) {
+        batch.records.iter().for_each(|record| self.count(record, -1));
+        self.in_flight -= 1;
+        self.lanes.get_mut(&batch.lane).expect("a lane with a request stays").in_flight -= 1;
+        self.remove_empty();
+    }
+
+    /// Returns the next offsets of a lane whose payloads are missing, as far as they are worth reading with a batch that is.
+    pub(super) fn missing_after(&self, batch: &LaneBatch) -> Vec<i64> {
+        let (mut offsets, mut bytes) = (Vec::new(), 0);
+        for record in self.lanes[&batch.lane].waiting.iter().take_while(|record| record.payload.is_none()) {
+            bytes += record.bytes;
+            let last = offsets.last().or(batch.records.last().map(|last| &last.offset));
+            if bytes > PUSH_KEPT_BYTES || last.is_some_and(|last| *last > record.offset) {
+                break;
+            }
+            offsets.push(record.offset);
+        }
+        offsets
+    }
+
+    /// Keeps payloads that were read again, in ascending order, for the records that still wait.
+    pub(super) fn keep(&mut self, lane: usize, payloads: Vec<(i64, Payload)>) {
+        let Some(lane) = self.lanes.get_mut(&lane) else { return };
+        for (offset, payload) in payloads {
+            let Ok(index) = lane.waiting.binary_search_by_key(&offset, |record| record.offset) else { continue };
+            let record = &mut lane.waiting[index];
+            lane.kept_bytes += record.bytes - kept_bytes(record);
+            record.payload = Some(payload);
+        }
+    }
+
+    /// Drops the payloads of the lanes whose back-off ends after a time.
+    pub(super) fn drop_payloads(&mut self, after: i64) {
+        let waits =
+            |lane: &&mut Lane| lane.kept_bytes > 0 && lane.waiting.front().is_some_and(|first| first.due_at > after);
+        for lane in self.lanes.values_mut().filter(waits) {
+            lane.waiting.iter_mut().for_each(|record| record.payload = None);
+            lane.kept_bytes = 0;
+        }
+    }
+
+    /// Returns when a record that waits may be too old.
+    pub(super) fn next_expiry(&self) -> Option<i64> {
+        Some(self.next_expiry).filter(|time| *time < i64::MAX && !self.is_empty())
+    }
+
+    /// Removes the records that wait and are too old, and returns their offsets.
+    pub(super) fn expire(&mut self, now: i64) -> Vec<i64> {
+        if now < self.next_expiry {
+            return Vec::new();
+        }
+        let mut expired = Vec::new();
+        self.next_expiry = i64::MAX;
+        for lane in self.lanes.values_mut() {
+            for record in std::mem::take(&mut lane.waiting) {
+                if record.expires_at <= now {
+                    lane.kept_bytes -= kept_bytes(&record);
+                    expired.push(record);
+                } else {
+                    self.next_expiry = self.next_expiry.min(record.expires_at);
+                    lane.waiting.push_back(record);
+                }
+            }
+        }
+
+        self.remove_empty();
+        expired.iter().for_each(|record| self.count(record, -1));
+        expired.into_iter().map(|record| record.offset).collect()
+    }
+
+    /// Returns the lanes that may send, each with its first record and its next batch.
+    fn candidates(&self) -> impl Iterator<Item = (usize, &Held, NextBatch)> {
+        let has_room = self.in_flight < self.settings.lanes;
+        let may_send = move |lane: &Lane| has_room && (lane.in_flight == 0 || self.settings.order == Order::None);
+        let free = self.lanes.iter().filter(move |(_, lane)| may_send(lane));
+        free.filter_map(|(number, lane)| Some((*number, lane.waiting.front()?, self.next_batch(lane)?)))
+    }
+
+    fn next_batch(&self, lane: &Lane) -> Option<NextBatch> {
+        let (first, settings) = (lane.waiting.front()?, self.settings);
+        // Each failure halves the batch, and the last attempt is made alone. So a bad record takes no others with it.
+        let is_last = first.attempts > 0 && settings.retry.is_exhausted(first.attempts.saturating_add(1));
+        let most = if is_last { 1 } else { settings.max_records.checked_shr(first.attempts).unwrap_or(0).max(1) };
+
+        let (mut records, mut bytes) = (1, BODY_OVERHEAD + first.bytes);
+        for record in lane.waiting.iter().take(most).skip(1) {
+            bytes += record.bytes;
+            if bytes > settings.max_bytes || record.attempts != first.attempts || record.due_at > first.due_at {
+                break;
+            }
+            records += 1;
+        }
+
+        let is_cut = records == most || records < lane.waiting.len() || bytes >= settings.max_bytes;
+        let is_full = is_cut || first.attempts > 0 || self.room() == 0;
+        let ready_at = if is_full { first.due_at } else { first.taken_at + settings.window_ms };
+        Some(NextBatch { records, is_full, ready_at })
+    }
+
+    fn count(&mut self, record: &Held, change: isize) {
+        let is_exhausted = self.settings.retry.is_exhausted(record.attempts);
+        let counts =
+            [(&mut self.records, true), (&mut self.retried, record.attempts > 0), (&mut self.exhausted, is_exhausted)];
+        for (count, _) in counts.into_iter().filter(|(_, applies)| *applies) {
+            *count = count.checked_add_signed(change).expect("a record is removed once");
+        }
+    }
+
+    /// An idle partition keeps no memory from its busy times.
+    fn remove_empty(&mut self) {
+        self.lanes.retain(|_, lane| lane.in_flight > 0 || !lane.waiting.is_empty());
+    }
+}
+
+fn kept_bytes(record: &Held) -> usize {
+    if record.payload.is_some() { record.bytes } else { 0 }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_core::controller::image::Image;
+    use highwater_core::controller::subscriptions::{Edit, Owner};
+    use highwater_protocol::message::alter_subscriptions_request::AlteredSetting;
+
+    use super::*;
+
+    fn settings(text: &str) -> DeliverySettings {
+        let pairs = text.split(' ').chain(["topics=t", "url=http://a"]).filter_map(|pair| pair.split_once('='));
+        let settings: Vec<_> =
+            pairs.map(|(name, value)| AlteredSetting { name: name.into(), value: Some(value.into()) }).collect();
+        let owner = Owner { principal: String::new(), address: [0; 4].into(), is_administrator: false };
+        let edited = Edit { settings: &settings, owner, key: [0; 32], now_ms: 0 }.create(
+            &Image::default(),
+            "s",
+            uuid::Uuid::nil(),
+        );
+        edited.expect("good").subscription.settings.expect("good")
+    }
+
+    fn held(offset: i64, attempts: u32, due_at: i64) -> Held {
+        Held { offset, attempts, due_at, taken_at: 0, expires_at: i64::MAX, bytes: 100, payload: None }
+    }
+
+    fn offsets(batch: Option<LaneBatch>) -> Vec<i64> {
+        batch.into_iter().flat_map(|batch| batch.records).map(|record| record.offset).collect()
+    }
+
+    #[test]
+    fn each_failure_halves_a_batch_and_the_last_attempt_is_made_alone() {
+        for (text, attempts, expected) in [
+            ("", 0, 100),
+            ("", 2, 25),
+            ("retry.max=-1", 70, 1),
+            ("retry.max=2", 1, 50),
+            ("retry.max=2", 2, 1),
+            ("retry.max=0", 0, 100),
+            ("batch.max_bytes=650", 0, 3),
+            ("batch.max_bytes=1", 0, 1),
+        ] {
+            let settings = settings(text);
+            let mut lanes = Lanes::new(&settings);
+            (0..200).for_each(|offset| lanes.add(0, held(offset, attempts, 0)));
+            assert_eq!(offsets(lanes.start(0, false)).len(), expected, "{text} {attempts}");
+        }
+    }
+
+    #[test]
+    fn a_record_holds_back_its_lane_and_no_other() {
+        let settings = settings("");
+        let mut lanes = Lanes::new(&settings);
+        lanes.add(0, held(2, 0, 0));
+        lanes.add(0, held(1, 1, 50));
+        lanes.add(1, held(3, 0, 0));
+        assert_eq!((offsets(lanes.start(49, false)), lanes.ready_at()), (vec![3], Some(50)));
+
+        let first = lanes.start(50, false).expect("it is due");
+        assert_eq!((first.records.len(), lanes.ready_at()), (1, None));
+        lanes.finish(&first);
+        assert_eq!(offsets(lanes.start(50, false)), [2]);
+    }
+
+    #[test]
+    fn a_batch_waits_for_its_window_unless_it_or_the_queue_is_full() {
+        for (text, records, expected) in [("", 99, 500), ("", 100, 0), ("batch.max_records=2000 lanes=3", 4000, 0)] {
+            let settings = settings(&format!("batch.window_ms=500 {text}"));
+            let mut lanes = Lanes::new(&settings);
+            (0..records).for_each(|offset| lanes.add(offset % (records / 2000 + 1), held(offset as i64, 0, 0)));
+            assert_eq!(lanes.ready_at(), Some(expected), "{text} {records}");
+        }
+    }
+
+    #[test]
+    fn without_an_order_a_blocked_record_holds_back_nothing() {
+        let settings = settings("order=none lanes=2 batch.max_records=1");
+        let mut lanes = Lanes::new(&settings);
+        for record in [held(0, 11, 90), held(1, 11, 50), held(2, 0, 0), held(3, 0, 0), held(4, 0, 0)] {
+            lanes.add(0, record);
+        }
+        let started = [(); 3].map(|()| lanes.start(0, false));
+        lanes.finish(started[0].as_ref().expect("a batch"));
+        assert_eq!(started.map(offsets), [vec![2], vec![3], vec![]]);
+        assert_eq!(offsets(lanes.start(50, false)), [1]);
+    }
+
+    #[test]
+    fn records_expire_wherever_they_wait() {
+        let settings = settings("");
+        let mut lanes = Lanes::new(&settings);
+        lanes.add(0, Held { expires_at: 20, ..held(0, 11, 90) });
+        lanes.add(0, Held { expires_at: 10, ..held(1, 0, 0) });
+        assert_eq!((lanes.expire(10), lanes.next_expiry(), lanes.has_exhausted()), (vec![1], Some(20), true));
+        assert_eq!((lanes.expire(20), lanes.next_expiry(), lanes.has_exhausted()), (vec![0], None, false));
+    }
+}

@@ -1,0 +1,25 @@
+//! Delivers records to the endpoints of push subscriptions.
+//!
+//! One task for each subscription and each partition that this node leads drives that partition's queue: it locks records in
+//! the order of their offsets, sorts them into lanes, sends each lane's batches, and takes the answers as acknowledgements.
+//! The queue keeps everything that must outlive the task, and writes the dead letters.
+//!
+//! Invariants: a record is done only if the endpoint has said so or the filter does not match it. Only a request that may
+//! have reached the endpoint counts as an attempt. The bytes of records in memory are within the budgets of the node.
+
+mod answer;
+mod budget;
+mod driver;
+mod intake;
+mod lanes;
+mod pacing;
+mod payload;
+mod plan;
+mod request;
+mod supervisor;
+mod task;
+
+pub(crate) use self::supervisor::supervise;
+
+/// The header that names the cluster from which a request comes. That cluster's HTTP ports reject it.
+pub(crate) const CLUSTER_HEADER: &str = "highwater-cluster";

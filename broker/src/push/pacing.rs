@@ -1,0 +1,104 @@
+//! Slows a partition down while its endpoint is unavailable, or fails at everything.
+
+use highwater_core::controller::subscriptions::Retry;
+
+use crate::base::limits::{PUSH_FAILURES, PUSH_PROBE_PAUSE_MS};
+use crate::base::random;
+
+/// What the last answers say about an endpoint. Times are monotonic, in ms.
+pub(super) struct Pacing {
+    retry: Retry,
+    /// Failed requests in a row.
+    failures: u32,
+    /// Pauses in a row because the endpoint was unavailable.
+    outages: u32,
+    resume_at: i64,
+}
+
+impl Pacing {
+    pub(super) fn new(retry: Retry) -> Self {
+        Self { retry, failures: 0, outages: 0, resume_at: 0 }
+    }
+
+    /// Whether only one request may be in flight.
+    pub(super) fn is_probing(&self) -> bool {
+        self.outages > 0 || self.fails_always()
+    }
+
+    /// Whether a request is likely to cost its records an attempt that they do not deserve.
+    pub(super) fn fails_always(&self) -> bool {
+        self.failures >= PUSH_FAILURES
+    }
+
+    /// Returns the time before which no request may be sent.
+    pub(super) fn resume_at(&self) -> i64 {
+        self.resume_at
+    }
+
+    /// Notes that the endpoint has taken a record. A pause that it has asked for stays.
+    pub(super) fn note_success(&mut self) {
+        (self.failures, self.outages) = (0, 0);
+    }
+
+    pub(super) fn note_failure(&mut self, now: i64) {
+        (self.failures, self.outages) = (self.failures.saturating_add(1), 0);
+        if self.fails_always() {
+            self.pause(self.failures - PUSH_FAILURES + 1, 0, now);
+        }
+    }
+
+    pub(super) fn note_outage(&mut self, retry_after_ms: i64, now: i64) {
+        // The other requests that were in flight report the same outage.
+        if now >= self.resume_at || self.outages == 0 {
+            self.outages = self.outages.saturating_add(1);
+        }
+        self.pause(self.outages, retry_after_ms, now);
+    }
+
+    /// The pause has a lower limit than a record's back-off, because all records of the partition wait for it.
+    fn pause(&mut self, count: u32, at_least_ms: i64, now: i64) {
+        let pause_ms = with_jitter(self.retry.backoff_ms(count).min(PUSH_PROBE_PAUSE_MS));
+        self.resume_at = self.resume_at.max(now + pause_ms.max(at_least_ms));
+    }
+}
+
+/// Changes a time by up to a fifth, so that what failed together does not come back together.
+pub(super) fn with_jitter(ms: i64) -> i64 {
+    ms + ms * ((random() % 401).cast_signed() - 200) / 1000
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const RETRY: Retry = Retry { max: Some(10), min_ms: 1000, max_ms: 600_000 };
+
+    #[test]
+    fn the_pause_of_an_outage_doubles_once_for_all_requests_in_flight() {
+        let mut pacing = Pacing::new(RETRY);
+        for expected in [1000, 2000, 4000, 8000, 16_000, 30_000, 30_000] {
+            let now = pacing.resume_at();
+            (0..8).for_each(|_| pacing.note_outage(0, now));
+            assert!((pacing.resume_at() - now - expected).abs() <= expected / 5, "{expected}");
+        }
+    }
+
+    #[test]
+    fn a_success_does_not_shorten_retry_after() {
+        let mut pacing = Pacing::new(RETRY);
+        pacing.note_outage(90_000, 5);
+        pacing.note_success();
+        assert_eq!((pacing.is_probing(), pacing.resume_at()), (false, 90_005));
+    }
+
+    #[test]
+    fn twenty_failures_in_a_row_begin_probes() {
+        let mut pacing = Pacing::new(RETRY);
+        (0..19).for_each(|_| pacing.note_failure(0));
+        pacing.note_success();
+        (0..19).for_each(|_| pacing.note_failure(0));
+        assert_eq!((pacing.is_probing(), pacing.resume_at()), (false, 0));
+        pacing.note_failure(0);
+        assert!(pacing.is_probing() && pacing.resume_at() >= 800);
+    }
+}

@@ -1,0 +1,169 @@
+//! What is sent: records as JSON or as CloudEvents, with the signatures of Standard Webhooks.
+
+use base64::Engine;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use bytes::Bytes;
+use highwater_common::json::http::{Encoding, Format};
+use highwater_core::controller::subscriptions::{PayloadFormat, SigningKey};
+use highwater_core::queue::Generation;
+use highwater_protocol::records::record::Record;
+use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
+use hyper::{Method, Request};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use ring::{digest, hmac};
+use serde_json::value::RawValue;
+use uuid::Uuid;
+
+use super::CLUSTER_HEADER;
+use super::plan::Plan;
+use crate::base::limits::PUSH_ATTRIBUTE_BYTES;
+
+/// The most that a body adds to the JSON of a record, and to all its records together.
+const RECORD_OVERHEAD: usize = 64;
+pub(super) const BODY_OVERHEAD: usize = 300;
+/// What CloudEvents encodes in a header, beside everything that is not ASCII.
+const ENCODED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'%');
+const JSON: HeaderValue = HeaderValue::from_static("application/json");
+
+/// A record in the form in which it is sent. It shares no memory with its batch.
+pub(super) struct Payload {
+    body: Bytes,
+    headers: Vec<(HeaderName, HeaderValue)>,
+}
+
+/// The records of one request.
+pub(super) struct Message<'a> {
+    pub(super) partition: i32,
+    pub(super) generation: Generation,
+    pub(super) offsets: &'a [i64],
+    pub(super) payloads: Vec<Payload>,
+    /// Counts from 1.
+    pub(super) attempt: u32,
+}
+
+impl Payload {
+    pub(super) fn of(plan: &Plan, partition: i32, record: &Record) -> Self {
+        match plan.settings.format {
+            PayloadFormat::Json => {
+                let json =
+                    Format { encoding: Encoding::Json, preview: usize::MAX }.json(&plan.topic, partition, record);
+                Self { body: json.into_boxed_slice().into(), headers: Vec::new() }
+            }
+            PayloadFormat::CloudEvents => Self::cloud_event(plan, partition, record),
+        }
+    }
+
+    /// Returns at least what it adds to a request.
+    pub(super) fn bytes(&self) -> usize {
+        self.body.len()
+            + RECORD_OVERHEAD
+            + self.headers.iter().map(|(_, value)| RECORD_OVERHEAD + value.len()).sum::<usize>()
+    }
+
+    fn cloud_event(plan: &Plan, partition: i32, record: &Record) -> Self {
+        // Servers reject long headers, and no retry would help.
+        let fits = |bytes: &&[u8]| (1..=PUSH_ATTRIBUTE_BYTES).contains(&bytes.len());
+        let header = |name: &str| {
+            let last = record.headers.iter().rfind(|header| header.key.eq_ignore_ascii_case(name.as_bytes()));
+            last.and_then(|header| header.value.as_deref()).filter(fits)
+        };
+        let encoded = |bytes: &[u8]| utf8_percent_encode(&String::from_utf8_lossy(bytes), ENCODED).to_string();
+        let time = jiff::Timestamp::from_millisecond(record.timestamp).ok().filter(|_| record.timestamp >= 0);
+        let attributes = [
+            ("ce-specversion", Some("1.0".to_owned())),
+            ("ce-id", Some(format!("{}-{partition}-{}", short_id(plan.topic_id), record.offset))),
+            ("ce-source", Some(format!("/topics/{}/{partition}", plan.topic))),
+            ("ce-type", Some(header("ce_type").map_or("highwater.record".to_owned(), encoded))),
+            ("ce-time", time.map(|time| time.to_string())),
+            ("ce-partitionkey", record.key.as_deref().filter(fits).map(encoded)),
+        ];
+        let mut headers: Vec<_> =
+            attributes.into_iter().filter_map(|(name, value)| Some(own_header(name, &value?))).collect();
+
+        let body = Bytes::copy_from_slice(record.value.as_deref().unwrap_or_default());
+        let given =
+            header("content-type").filter(|text| text.is_ascii()).and_then(|text| HeaderValue::from_bytes(text).ok());
+        let content_type = given.unwrap_or_else(|| match serde_json::from_slice::<&RawValue>(&body) {
+            Ok(_) => JSON,
+            Err(_) => HeaderValue::from_static("application/octet-stream"),
+        });
+        headers.push((CONTENT_TYPE, content_type));
+        Self { body, headers }
+    }
+}
+
+impl Message<'_> {
+    /// Returns the signed request.
+    pub(super) fn into_request(mut self, plan: &Plan, now_ms: i64) -> Request<Bytes> {
+        let Payload { body, headers } = match plan.settings.format {
+            PayloadFormat::Json => {
+                Payload { body: self.json(&plan.subscription.name), headers: vec![(CONTENT_TYPE, JSON)] }
+            }
+            PayloadFormat::CloudEvents => self.payloads.pop().expect("a request has a record"),
+        };
+        let (id, timestamp) = (self.id(plan), (now_ms / 1000).to_string());
+        let replaced = plan.replaced_key.iter().filter(|(_, until_ms)| now_ms < *until_ms).map(|(key, _)| key);
+        let keys = [&plan.settings.key].into_iter().chain(replaced);
+        let signatures: Vec<String> = keys.map(|key| signature(key, &id, &timestamp, &body)).collect();
+
+        let mut request = Request::new(body);
+        *request.method_mut() = Method::POST;
+        *request.uri_mut() = plan.settings.url.clone();
+        request.headers_mut().extend(plan.settings.headers.iter().cloned().chain(headers).chain([
+            own_header("webhook-id", &id),
+            own_header("webhook-timestamp", &timestamp),
+            own_header("webhook-signature", &signatures.join(" ")),
+            own_header("highwater-attempt", &self.attempt.to_string()),
+            own_header(CLUSTER_HEADER, &plan.cluster_id.to_string()),
+        ]));
+        request
+    }
+
+    fn json(&mut self, subscription: &str) -> Bytes {
+        let mut body = Vec::with_capacity(BODY_OVERHEAD + self.payloads.iter().map(Payload::bytes).sum::<usize>());
+        // The name of a subscription has nothing that JSON escapes.
+        body.extend_from_slice(format!("{{\"subscription\":\"{subscription}\",\"records\":[").as_bytes());
+        for (offset, payload) in self.offsets.iter().zip(self.payloads.drain(..)) {
+            let start = format!("{{\"id\":\"{}\",\"attempt\":{},", record_id(self.partition, *offset), self.attempt);
+            body.extend_from_slice(start.as_bytes());
+            body.extend_from_slice(payload.body.strip_prefix(b"{").expect("a record is an object"));
+            body.push(b',');
+        }
+        body.pop();
+        body.extend_from_slice(b"]}");
+        body.into()
+    }
+
+    /// The same records have the same id, unless they are replayed or go to another subscription.
+    fn id(&self, plan: &Plan) -> String {
+        let mut hash = digest::Context::new(&digest::SHA256);
+        hash.update(plan.subscription.id.as_bytes());
+        for number in [self.generation.term.into(), self.generation.offset].iter().chain(self.offsets) {
+            hash.update(&number.to_be_bytes());
+        }
+        let hash = u64::from_be_bytes(*hash.finish().as_ref().first_chunk().expect("it has 32 bytes"));
+        format!("{}-{}-{hash:016x}", short_id(plan.topic_id), self.partition)
+    }
+}
+
+/// Returns the name of a record in requests and in partial answers.
+pub(super) fn record_id(partition: i32, offset: i64) -> String {
+    format!("{partition}:{offset}")
+}
+
+/// Returns an id as Kafka prints it.
+fn short_id(id: Uuid) -> String {
+    URL_SAFE_NO_PAD.encode(id.as_bytes())
+}
+
+fn own_header(name: &'static str, value: &str) -> (HeaderName, HeaderValue) {
+    (HeaderName::from_static(name), HeaderValue::from_str(value).expect("it is printable ASCII"))
+}
+
+fn signature(key: &SigningKey, id: &str, timestamp: &str, body: &[u8]) -> String {
+    let mut signer = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, &key.0));
+    for part in [id.as_bytes(), b".", timestamp.as_bytes(), b".", body] {
+        signer.update(part);
+    }
+    format!("v1,{}", STANDARD.encode(signer.sign()))
+}

@@ -1,0 +1,107 @@
+//! What the tasks of one subscription and one topic are to do, as of one revision and the rights of its owner.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_client::embedded::explain_denial;
+use highwater_core::controller::image::Image;
+use highwater_core::controller::security::quotas::QuotaKey;
+use highwater_core::controller::subscriptions::{DeliverySettings, SigningKey, Subscription};
+use highwater_core::filter::Filter;
+use highwater_protocol::acl::Operation;
+use highwater_protocol::api::ApiKey;
+use uuid::Uuid;
+
+use super::budget::Share;
+use crate::base::deliveries::TopicDelivery;
+use crate::base::heavy_tasks::HeavyTasks;
+use crate::security::access::{Requester, Resource};
+use crate::security::{Access, Session};
+use crate::shell::Shell;
+
+/// The client id of all subscriptions, in quotas and in the audit log.
+const CLIENT_ID: &str = "push";
+
+/// What a task is to do.
+#[derive(Clone)]
+pub(super) enum Instruction {
+    Deliver(Arc<Plan>),
+    Pause,
+    /// Wait until somebody has removed this obstacle.
+    Stop(String),
+}
+
+/// How to deliver the records of a topic.
+pub(super) struct Plan {
+    pub(super) subscription: Arc<Subscription>,
+    pub(super) settings: DeliverySettings,
+    pub(super) filter: Filter,
+    /// The key of the previous secret, and until when it signs too.
+    pub(super) replaced_key: Option<(SigningKey, i64)>,
+    pub(super) cluster_id: Uuid,
+    pub(super) topic: String,
+    pub(super) topic_id: Uuid,
+    pub(super) owner: Session,
+    pub(super) resources: Arc<Resources>,
+    pub(super) delivery: Arc<TopicDelivery>,
+}
+
+/// What one subscription may use of its node.
+pub(super) struct Resources {
+    pub(super) requests: Share,
+    /// Bytes in requests and in reads.
+    pub(super) bytes: Share,
+    /// Bytes of records that wait for their requests.
+    pub(super) waiting_bytes: Share,
+    /// Decodes records. Producers have their own threads for that, and never wait behind subscriptions.
+    pub(super) decoding: Arc<HeavyTasks>,
+}
+
+impl Plan {
+    /// Whether the newest image still lets the plan's records out. The supervisor hears of a change a moment later than clients.
+    pub(super) fn is_in_force(&self, shell: &Shell) -> bool {
+        let (image, own) = (shell.image(), &self.subscription);
+        let may_read = |resource: Resource<'_>| {
+            shell.authorizer.decide(&image, &self.owner, Operation::Read, resource.kind(), resource.name())
+                == Access::Allowed
+        };
+        image.subscription(&own.name).is_some_and(|newest| (newest.id, newest.revision) == (own.id, own.revision))
+            && may_read(Resource::Topic(&self.topic))
+            && may_read(Resource::Group(&own.name))
+    }
+
+    /// Charges the owner for bytes that were read. If it has a quota, returns for how long it has to wait, and its rate.
+    pub(super) fn charge(&self, shell: &Shell, bytes: usize) -> Option<(Duration, f64)> {
+        let (quotas, client) = (&shell.image().security.quotas, (self.owner.user(), CLIENT_ID));
+        shell.meters.charge_client(quotas, client, QuotaKey::ConsumerByteRate, bytes as f64, shell.clocks.uptime())
+    }
+}
+
+pub(super) fn owner_of(subscription: &Subscription) -> Session {
+    let owner = &subscription.owner;
+    Session::certified(owner.address, owner.principal.clone(), owner.is_administrator)
+}
+
+/// Returns why a subscription may not deliver a topic, if there is a reason. The audit log gets the lines of a ShareFetch.
+pub(super) fn obstacle(shell: &Shell, image: &Image, subscription: &Subscription, topic: &str) -> Option<String> {
+    let settings = match &subscription.settings {
+        Ok(settings) => settings,
+        Err(why) => return Some(format!("this release cannot use the settings: {why}")),
+    };
+    if image.share_version() == 0 {
+        return Some("share.version is 0: run `highwater cluster upgrade finish`".to_owned());
+    }
+
+    let owner = owner_of(subscription);
+    let requester = Requester { session: &owner, client_id: CLIENT_ID, key: ApiKey::ShareFetch };
+    let reads =
+        [Resource::Group(&subscription.name), Resource::Topic(topic)].map(|resource| (Operation::Read, resource));
+    let writes = settings.dead_letter.as_deref().map(|letters| (Operation::Write, Resource::Topic(letters)));
+    let (operation, resource) = reads.into_iter().chain(writes).find(|(operation, resource)| {
+        requester.require(&shell.authorizer, &shell.audit, image, *operation, *resource).is_err()
+    })?;
+    Some(format!(
+        "its owner lacks a right: {}",
+        explain_denial(owner.user(), operation, resource.kind(), resource.name())
+    ))
+}

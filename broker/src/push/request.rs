@@ -1,0 +1,129 @@
+//! One request: waits for its share of the node, reads the records whose bytes were not kept, and sends them.
+
+use std::time::{Duration, Instant};
+
+use highwater_core::queue::{Generation, QueueError};
+use highwater_protocol::error_code::ErrorCode;
+use tokio::sync::watch;
+
+use super::answer::{Answer, PartialRecords};
+use super::budget::Permit;
+use super::intake::{Found, Source};
+use super::lanes::LaneBatch;
+use super::payload::{Message, Payload};
+use crate::base::deliveries::RequestOutcome;
+use crate::base::limits::{PUSH_ANSWER_BYTES, PUSH_KEPT_BYTES, PUSH_READ_BYTES};
+
+/// A batch on its way.
+pub(super) struct Attempt<'a> {
+    pub(super) source: Source<'a>,
+    pub(super) generation: Generation,
+    pub(super) batch: LaneBatch,
+    /// Offsets after the batch that are read with it, if it has to be read.
+    pub(super) following: Vec<i64>,
+    /// Once this is set, a request that has not set out stays here.
+    pub(super) is_ending: watch::Receiver<bool>,
+}
+
+/// What became of an attempt.
+pub(super) struct Attempted {
+    /// The records, without their payloads.
+    pub(super) batch: LaneBatch,
+    /// `None` if nothing was sent.
+    pub(super) answer: Result<Option<Answer>, QueueError>,
+    /// The payloads of the following records.
+    pub(super) following: Vec<(i64, Payload)>,
+}
+
+impl<'a> Attempt<'a> {
+    pub(super) async fn run(mut self) -> Attempted {
+        let mut following = Vec::new();
+        let answer = self.send(&mut following).await;
+        Attempted { batch: self.batch, answer, following }
+    }
+
+    async fn send(&mut self, following: &mut Vec<(i64, Payload)>) -> Result<Option<Answer>, QueueError> {
+        let Some(_permits) = self.take_permits().await else { return Ok(None) };
+        if let Some(unreadable) = self.read_missing(following).await? {
+            return Ok(Some(Answer::Failed(unreadable)));
+        }
+
+        let Source { shell, plan, partition, .. } = self.source;
+        let records = &mut self.batch.records;
+        let offsets: Vec<i64> = records.iter().map(|record| record.offset).collect();
+        let payloads = records.iter_mut().map(|record| record.payload.take().expect("all were read")).collect();
+        let attempt = records[0].attempts.saturating_add(1);
+        let message = Message { partition, generation: self.generation, offsets: &offsets, payloads, attempt };
+        let request = message.into_request(plan, shell.clock().wall.0);
+
+        let (started, within) = (Instant::now(), Duration::from_millis(plan.settings.timeout_ms.unsigned_abs()));
+        let response = shell.endpoints.send(request, within, PUSH_ANSWER_BYTES).await;
+        let partial = plan.settings.is_partial.then_some(PartialRecords { partition, offsets: &offsets });
+        let answer = Answer::of(response, partial, shell.clock().wall.0);
+        let outcome = match answer {
+            Answer::Done => RequestOutcome::Done,
+            Answer::Partial(_) => RequestOutcome::Partial,
+            Answer::Failed(_) => RequestOutcome::Failed,
+            Answer::Unavailable { .. } | Answer::Forbidden(_) => RequestOutcome::Unavailable,
+        };
+        plan.delivery.count_request(outcome, started.elapsed());
+        Ok(Some(answer))
+    }
+
+    /// Takes a request and its memory from the budgets. A request that has to wait for them keeps no payloads meanwhile.
+    async fn take_permits(&mut self) -> Option<(Permit<'a>, Permit<'a>)> {
+        let resources = &self.source.plan.resources;
+        if let Some(request) = resources.requests.try_take(1)
+            && let Some(bytes) = resources.bytes.try_take(self.bytes())
+        {
+            return Some((request, bytes));
+        }
+
+        self.batch.records.iter_mut().for_each(|record| record.payload = None);
+        let bytes = self.bytes();
+        tokio::select! {
+            biased;
+            _ = self.is_ending.wait_for(|is_ending| *is_ending) => None,
+            permits = async { (resources.requests.take(1).await, resources.bytes.take(bytes).await) } => Some(permits),
+        }
+    }
+
+    /// Returns the memory that the request needs.
+    fn bytes(&self) -> usize {
+        let has_all = self.batch.records.iter().all(|record| record.payload.is_some());
+        let reading = if has_all { 0 } else { PUSH_READ_BYTES + PUSH_KEPT_BYTES };
+        reading + self.batch.records.iter().map(|record| record.bytes).sum::<usize>()
+    }
+
+    /// Reads the payloads that are missing. Returns why the batch fails, if one of its records cannot be decoded.
+    async fn read_missing(&mut self, following: &mut Vec<(i64, Payload)>) -> Result<Option<String>, QueueError> {
+        let missing: Vec<_> = self.batch.records.iter_mut().filter(|record| record.payload.is_none()).collect();
+        if missing.is_empty() {
+            return Ok(None);
+        }
+        let offsets: Vec<i64> =
+            missing.iter().map(|record| record.offset).chain(self.following.iter().copied()).collect();
+        let mut found = self.source.read_again(&offsets).await?.into_iter();
+
+        for (record, found) in missing.into_iter().zip(&mut found) {
+            match found {
+                Found::Record { payload, .. } => record.payload = payload,
+                Found::Unreadable(why) => {
+                    return Ok(Some(format!("offset {} cannot be decoded: {why}", record.offset)));
+                }
+                // The next take learns from the queue what became of it.
+                Found::Gone | Found::Filtered => return Err(gone(record.offset)),
+            }
+        }
+        for (offset, found) in self.following.iter().zip(found) {
+            if let Found::Record { payload: Some(payload), .. } = found {
+                following.push((*offset, payload));
+            }
+        }
+        Ok(None)
+    }
+}
+
+pub(super) fn gone(offset: i64) -> QueueError {
+    QueueError::new(ErrorCode::OffsetOutOfRange, format!("the log no longer has offset {offset}"))
+}

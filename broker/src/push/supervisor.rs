@@ -1,0 +1,207 @@
+//! Keeps one task for each subscription and each of its partitions that this node leads.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use highwater_core::controller::image::{Image, Topic};
+use highwater_core::controller::subscriptions::Subscription;
+use highwater_node::Node;
+use tokio::sync::watch;
+use tokio::task::AbortHandle;
+use uuid::Uuid;
+
+use super::budget::Budget;
+use super::plan::{Instruction, Plan, Resources, obstacle, owner_of};
+use super::task;
+use crate::base::deliveries::TopicDelivery;
+use crate::base::heavy_tasks::HeavyTasks;
+use crate::base::limits::{PUSH_BYTES, PUSH_RECONCILE_PAUSE, PUSH_REQUESTS, PUSH_WAITING_BYTES};
+use crate::shell::Shell;
+
+/// The partitions that this node leads, by topic id.
+type Led = BTreeMap<Uuid, BTreeSet<i32>>;
+
+/// Starts and ends tasks as the image and the leaders change. All of them end when this future is dropped.
+pub(crate) async fn supervise(shell: Arc<Shell>) {
+    let mut supervisor = Supervisor::new(Arc::clone(&shell));
+    loop {
+        let image = shell.image();
+        let topics = subscribed_topics(&image);
+        let led = led_partitions(&shell.node, &topics);
+        supervisor.reconcile(&image, &led);
+        drop(image);
+
+        tokio::time::sleep(PUSH_RECONCILE_PAUSE).await;
+        tokio::select! {
+            () = shell.notifiers.subscriptions.notified() => {}
+            () = shell.node.when(move |node| led_partitions(node, &topics) != led) => {}
+        }
+    }
+}
+
+/// Returns the number of partitions of each topic that has a subscription.
+fn subscribed_topics(image: &Image) -> BTreeMap<Uuid, i32> {
+    let names = image.subscriptions().flat_map(|subscription| &subscription.topics);
+    let count = |topic: &Topic| i32::try_from(topic.partitions.len()).expect("partitions have numbers");
+    names.filter_map(|name| image.topic(name)).map(|topic| (topic.id, count(topic))).collect()
+}
+
+fn led_partitions(node: &Node, topics: &BTreeMap<Uuid, i32>) -> Led {
+    let leads =
+        |topic: Uuid, partition: i32| node.data(topic, partition).is_some_and(|replica| replica.serving().is_some());
+    topics.iter().map(|(topic, count)| (*topic, (0..*count).filter(|index| leads(*topic, *index)).collect())).collect()
+}
+
+struct Supervisor {
+    shell: Arc<Shell>,
+    requests: Arc<Budget>,
+    bytes: Arc<Budget>,
+    waiting_bytes: Arc<Budget>,
+    decoding: Arc<HeavyTasks>,
+    /// By the id of the subscription.
+    resources: BTreeMap<Uuid, Arc<Resources>>,
+    /// By the ids of subscription and topic, from the first partition that this node leads.
+    topics: BTreeMap<(Uuid, Uuid), TopicTasks>,
+}
+
+/// The tasks of one subscription for one topic.
+struct TopicTasks {
+    /// The names of both.
+    names: (String, String),
+    delivery: Arc<TopicDelivery>,
+    instructions: watch::Sender<Instruction>,
+    /// The revision, the security epoch and `share.version` for which the instruction was checked.
+    checked: Option<(u64, u64, i16)>,
+    tasks: BTreeMap<i32, Task>,
+}
+
+/// Dropping it ends the task.
+struct Task(AbortHandle);
+
+impl Drop for Task {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
+impl Supervisor {
+    fn new(shell: Arc<Shell>) -> Self {
+        Self {
+            shell,
+            requests: Budget::new(PUSH_REQUESTS),
+            bytes: Budget::new(PUSH_BYTES),
+            waiting_bytes: Budget::new(PUSH_WAITING_BYTES),
+            decoding: Arc::new(HeavyTasks::new()),
+            resources: BTreeMap::new(),
+            topics: BTreeMap::new(),
+        }
+    }
+
+    fn reconcile(&mut self, image: &Image, led: &Led) {
+        self.remove_deleted(image);
+        for subscription in image.subscriptions() {
+            for topic in subscription.topics.iter().filter_map(|name| image.topic(name)) {
+                let (key, partitions) = ((subscription.id, topic.id), &led[&topic.id]);
+                if partitions.is_empty() && !self.topics.contains_key(&key) {
+                    continue;
+                }
+                let resources = self.resources_of(subscription);
+                let tasks = self.topics.entry(key).or_insert_with(|| TopicTasks::new(&self.shell, subscription, topic));
+                tasks.instruct(&self.shell, image, subscription, topic, resources);
+                tasks.run_for(&self.shell, partitions);
+            }
+        }
+    }
+
+    fn remove_deleted(&mut self, image: &Image) {
+        self.topics.retain(|(id, topic_id), TopicTasks { names: (name, topic), .. }| {
+            let is_subscribed = image.subscription(name).is_some_and(|now| now.id == *id && now.topics.contains(topic));
+            let stays = is_subscribed && image.topic_by_id(*topic_id).is_some();
+            if !stays {
+                self.shell.deliveries.remove(name, topic);
+            }
+            stays
+        });
+        let used: BTreeSet<Uuid> = self.topics.keys().map(|(id, _)| *id).collect();
+        self.resources.retain(|id, _| used.contains(id));
+    }
+
+    fn resources_of(&mut self, subscription: &Subscription) -> Arc<Resources> {
+        let new = || Resources {
+            requests: self.requests.share(),
+            bytes: self.bytes.share(),
+            waiting_bytes: self.waiting_bytes.share(),
+            decoding: Arc::clone(&self.decoding),
+        };
+        Arc::clone(self.resources.entry(subscription.id).or_insert_with(|| Arc::new(new())))
+    }
+}
+
+impl TopicTasks {
+    fn new(shell: &Shell, subscription: &Subscription, topic: &Topic) -> Self {
+        Self {
+            names: (subscription.name.clone(), topic.name.clone()),
+            delivery: shell.deliveries.open(&subscription.name, &topic.name),
+            instructions: watch::Sender::new(Instruction::Pause),
+            checked: None,
+            tasks: BTreeMap::new(),
+        }
+    }
+
+    /// Gives the tasks a new instruction, if the subscription or what its owner may do has changed.
+    fn instruct(
+        &mut self,
+        shell: &Shell,
+        image: &Image,
+        subscription: &Arc<Subscription>,
+        topic: &Topic,
+        resources: Arc<Resources>,
+    ) {
+        let versions = (subscription.revision, image.security.epoch, image.share_version());
+        let before = self.checked.replace(versions);
+        if before == Some(versions) {
+            return;
+        }
+        if subscription.is_paused {
+            self.instructions.send_replace(Instruction::Pause);
+            return;
+        }
+        if let Some(obstacle) = obstacle(shell, image, subscription, &topic.name) {
+            self.instructions.send_replace(Instruction::Stop(obstacle));
+            return;
+        }
+
+        let is_delivering = matches!(*self.instructions.borrow(), Instruction::Deliver(_));
+        if is_delivering && before.is_some_and(|(revision, ..)| revision == subscription.revision) {
+            return;
+        }
+        let settings = subscription.settings.clone().expect("settings that do not parse are an obstacle");
+        self.instructions.send_replace(Instruction::Deliver(Arc::new(Plan {
+            subscription: Arc::clone(subscription),
+            filter: settings.filter(),
+            settings,
+            replaced_key: subscription.replaced_key(),
+            cluster_id: image.cluster_id,
+            topic: topic.name.clone(),
+            topic_id: topic.id,
+            owner: owner_of(subscription),
+            resources,
+            delivery: Arc::clone(&self.delivery),
+        })));
+    }
+
+    /// Leaves one task for each of these partitions.
+    fn run_for(&mut self, shell: &Arc<Shell>, partitions: &BTreeSet<i32>) {
+        for (partition, _) in self.tasks.extract_if(.., |partition, _| !partitions.contains(partition)) {
+            self.delivery.remove_partition(partition);
+        }
+        for &partition in partitions {
+            self.tasks.entry(partition).or_insert_with(|| {
+                self.delivery.add_partition(partition, shell.clock().wall.0);
+                let task =
+                    task::run(Arc::clone(shell), partition, Arc::clone(&self.delivery), self.instructions.subscribe());
+                Task(tokio::spawn(task).abort_handle())
+            });
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! The task of one partition: follows its instructions, and begins again whenever its queue has failed.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+
+use futures_util::FutureExt as _;
+use highwater_core::queue::{Holder, Origin, QueueError};
+use highwater_protocol::subscription::DeliveryState;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
+
+use super::driver::Driver;
+use super::intake::Source;
+use super::pacing::Pacing;
+use super::plan::{Instruction, Plan};
+use crate::base::deliveries::TopicDelivery;
+use crate::base::limits::{PUSH_LONGEST_RESTART_PAUSE, PUSH_QUEUE_PATIENCE, PUSH_RESTART_PAUSE};
+use crate::queue::Queue;
+use crate::shell::Shell;
+
+pub(super) async fn run(
+    shell: Arc<Shell>,
+    partition: i32,
+    delivery: Arc<TopicDelivery>,
+    mut instructions: watch::Receiver<Instruction>,
+) {
+    let stop = |why: &str| {
+        let now_ms = shell.clock().wall.0;
+        delivery.set_error(partition, why, now_ms);
+        delivery.set_state(partition, DeliveryState::Stopped, 0, now_ms);
+    };
+    let mut is_changed = false;
+    loop {
+        let instruction = instructions.borrow_and_update().clone();
+        match instruction {
+            Instruction::Pause => delivery.set_state(partition, DeliveryState::Paused, 0, shell.clock().wall.0),
+            Instruction::Stop(why) => stop(&why),
+            Instruction::Deliver(plan) => {
+                let delivering = deliver(&shell, &plan, partition, is_changed, instructions.clone());
+                if AssertUnwindSafe(delivering).catch_unwind().await.is_err() {
+                    stop("delivery has failed on a bug: see the node's log, and resume the subscription");
+                }
+            }
+        }
+        if instructions.changed().await.is_err() {
+            return;
+        }
+        is_changed = true;
+    }
+}
+
+/// Delivers records until there is a new instruction. After a change, which may be the cure, no record waits out its back-off.
+async fn deliver(
+    shell: &Arc<Shell>,
+    plan: &Arc<Plan>,
+    partition: i32,
+    is_changed: bool,
+    mut next: watch::Receiver<Instruction>,
+) {
+    let mut pacing = Pacing::new(plan.settings.retry);
+    let mut skips_backoff = is_changed;
+    let (mut failing_since, mut pause) = (None, PUSH_RESTART_PAUSE);
+    let mut is_stopped = false;
+    loop {
+        let started = Instant::now();
+        let mut has_worked = false;
+        let driven = match Queue::open(shell, &plan.subscription.name, plan.topic_id, partition, Origin::Subscription) {
+            Ok(queue) => {
+                let locks = Locks { queue, holder: shell.queues.new_holder() };
+                let source = Source { shell, plan, partition, queue: &locks.queue, holder: locks.holder };
+                let mut driver = Driver::new(source, &mut pacing, skips_backoff, is_stopped);
+                let driven = driver.run(&mut next).await;
+                has_worked = driver.has_taken();
+                driven
+            }
+            Err(error) => Err(error),
+        };
+        let Err(QueueError { message, .. }) = driven else { return };
+        tracing::debug!(subscription = plan.subscription.name, topic = plan.topic, partition, %message, "delivery begins again");
+
+        // An election takes a moment, and is nothing to report.
+        skips_backoff &= !has_worked;
+        if has_worked || started.elapsed() >= PUSH_QUEUE_PATIENCE {
+            (failing_since, pause) = (None, PUSH_RESTART_PAUSE);
+        }
+        is_stopped = failing_since.get_or_insert_with(Instant::now).elapsed() >= PUSH_QUEUE_PATIENCE;
+        if is_stopped {
+            plan.delivery.set_error(partition, &message, shell.clock().wall.0);
+            plan.delivery.set_state(partition, DeliveryState::Stopped, 0, shell.clock().wall.0);
+        }
+
+        if timeout(pause, next.changed()).await.is_ok() {
+            return;
+        }
+        pause = (pause * 2).min(PUSH_LONGEST_RESTART_PAUSE);
+    }
+}
+
+/// The locks of a driver. Dropping it ends them, also when the task is cancelled.
+struct Locks {
+    queue: Queue,
+    holder: Holder,
+}
+
+impl Drop for Locks {
+    fn drop(&mut self) {
+        self.queue.release(self.holder);
+    }
+}
