@@ -11,7 +11,10 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DistinguishedName, DnType,
     IsCa, KeyIdMethod, KeyPair, RevokedCertParams, SerialNumber,
 };
+use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tempfile::TempDir;
 
 use crate::process::binary;
@@ -46,7 +49,17 @@ impl Certificates {
         self.0.path().join(name)
     }
 
-    /// Returns the same as text.
+    /// Returns the configuration of a server that has the certificate of a node.
+    pub fn server_config(&self, node: &str) -> Arc<ServerConfig> {
+        let chain = CertificateDer::pem_file_iter(self.path(node).join("tls.crt")).expect("a file");
+        let chain = chain.collect::<Result<Vec<_>, _>>().expect("certificates");
+        let key = PrivateKeyDer::from_pem_file(self.path(node).join("tls.key")).expect("a key");
+        let config = ServerConfig::builder_with_provider(crypto_provider()).with_safe_default_protocol_versions();
+        let config = config.expect("known versions").with_no_client_auth().with_single_cert(chain, key);
+        Arc::new(config.expect("they fit together"))
+    }
+
+    /// Returns the path of a directory or of a file as text.
     pub fn text(&self, name: &str) -> String {
         self.path(name).to_str().expect("a path of letters").to_owned()
     }

@@ -10,12 +10,10 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::{Value, json};
 
-use crate::certificates::{Certificates, crypto_provider};
+use crate::certificates::Certificates;
 use crate::wait;
 
 /// `iss` of its tokens.
@@ -92,13 +90,7 @@ pub struct IdentityProvider {
 impl IdentityProvider {
     /// Starts a provider on `localhost`, which the certificates have to name.
     pub fn start(certificates: &Certificates, reply: Reply) -> Self {
-        let (chain, key) = (certificates.path("localhost/tls.crt"), certificates.path("localhost/tls.key"));
-        let chain = CertificateDer::pem_file_iter(chain).expect("a file").collect::<Result<Vec<_>, _>>();
-        let key = PrivateKeyDer::from_pem_file(key).expect("a key");
-        let config = ServerConfig::builder_with_provider(crypto_provider()).with_safe_default_protocol_versions();
-        let config = config.expect("known versions").with_no_client_auth();
-        let config = config.with_single_cert(chain.expect("certificates"), key);
-        let config = Arc::new(config.expect("they fit together"));
+        let config = certificates.server_config("localhost");
         let socket = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let port = socket.local_addr().expect("is bound").port();
         let provider = Self { port, reply: Arc::new(reply.into()), requests: Arc::default() };

@@ -5,6 +5,7 @@ pub mod caller;
 pub mod calls;
 pub mod certificates;
 pub mod cluster;
+pub mod endpoint;
 pub mod foreign;
 pub mod http;
 pub mod identity_provider;

@@ -11,6 +11,7 @@ mod old_directories;
 mod operating;
 mod peers;
 mod placing;
+mod push;
 mod recovery;
 mod resizing;
 mod rolling_restart;

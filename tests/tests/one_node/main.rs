@@ -28,6 +28,7 @@ mod live_settings;
 mod login;
 mod made_for_kafka;
 mod openapi;
+mod push;
 mod queues;
 mod released;
 mod restart;

@@ -1,0 +1,658 @@
+//! Push subscriptions on one node, against an endpoint of the test.
+
+use std::net::{IpAddr, Ipv4Addr, TcpListener};
+use std::process::Command;
+use std::time::{Duration, SystemTime};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use highwater_client::admin::{Admin, DeliveryState, PartitionDelivery};
+use highwater_client::{Client, Error};
+use highwater_protocol::acl::{Acl, Operation, Permission, ResourceType};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_share_group_offsets_request::{
+    AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+};
+use highwater_protocol::message::alter_subscriptions_request::AlteredSetting;
+use highwater_protocol::message::receive_records_request::ReceiveTopic;
+use highwater_protocol::message::{AlterShareGroupOffsetsRequest, AlterSubscriptionsRequest, ReceiveRecordsRequest};
+use highwater_protocol::queue::letter;
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::record::{Header, Record};
+use highwater_protocol::subscription::SubscriptionOperation;
+use highwater_tests::caller::Caller;
+use highwater_tests::certificates::Certificates;
+use highwater_tests::endpoint::{Call, Endpoint, Reply};
+use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::rights::{self, Place, allow};
+use highwater_tests::wire::Wire;
+use highwater_tests::{calls, http, wait};
+use ring::hmac;
+use serde_json::json;
+use tempfile::TempDir;
+use tokio::runtime::Runtime;
+
+const DEADLINE: Duration = Duration::from_secs(60);
+/// Settings with which retries take no time.
+const QUICK: &str = "retry.min_ms=5 retry.max_ms=20";
+const STOPPED: &str = "a subscription has stopped delivering";
+
+/// A node with the topics `t` and `failed`, and an endpoint that it may call. The subscription of a test is `s`.
+struct Stand {
+    process: Process,
+    wire: Wire,
+    endpoint: Endpoint,
+    client: Client,
+    admin: Admin,
+    runtime: Runtime,
+    dir: TempDir,
+}
+
+impl Stand {
+    fn start(handler: impl FnMut(&Call) -> Reply + Send + 'static) -> Self {
+        Self::with_settings(&[], handler)
+    }
+
+    fn with_settings(settings: &[(&str, &str)], handler: impl FnMut(&Call) -> Reply + Send + 'static) -> Self {
+        let dir = tempfile::tempdir().expect("a directory");
+        let usual = [
+            ("push.allow", "127.0.0.1:*"),
+            ("cluster.topics", "t:1:1,failed:1:1"),
+            ("offsets.topic.num.partitions", "1"),
+        ];
+        let process =
+            Process::start(&Start { dir: dir.path(), settings: &[&usual, settings].concat(), kafka: any_port() });
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        let client = runtime.block_on(Client::builder(process.kafka().to_string()).connect()).expect("connects");
+        let wire = Wire::connect(process.kafka()).expect("connects");
+        Self { process, wire, endpoint: Endpoint::start(handler), admin: client.admin(), client, runtime, dir }
+    }
+
+    /// Creates a subscription, by default for `t` and the endpoint. Returns its secret.
+    fn try_create(&self, name: &str, settings: &str) -> Result<String, Error> {
+        let (url, mut settings) = (self.endpoint.url(), pairs(settings));
+        for usual in [("topics", "t"), ("url", &url)] {
+            settings.extend(settings.iter().all(|(name, _)| *name != usual.0).then_some(usual));
+        }
+        let created = self.runtime.block_on(self.admin.create_subscription(name, &settings, false))?;
+        Ok(created.secret.expect("a new secret"))
+    }
+
+    fn create(&self, settings: &str) -> String {
+        self.try_create("s", settings).expect("creates")
+    }
+
+    fn alter(&self, settings: &str) -> Option<String> {
+        let settings: Vec<_> = pairs(settings).into_iter().map(|(name, value)| (name, Some(value))).collect();
+        self.runtime.block_on(self.admin.alter_subscription("s", &settings, false)).expect("alters").secret
+    }
+
+    /// Produces one batch. A word is a value, or `KEY=VALUE`.
+    fn produce(&mut self, words: &str) {
+        let record = |word: &str| {
+            let (key, value) = word.split_once('=').map_or((None, word), |(key, value)| (Some(key), value));
+            Record::new(key, Some(value), now_ms())
+        };
+        self.produce_to("t", Compression::None, &words.split_whitespace().map(record).collect::<Vec<_>>());
+    }
+
+    fn produce_to(&mut self, topic: &str, compression: Compression, records: &[Record]) {
+        let mut builder = BatchBuilder::new(compression);
+        for record in records {
+            builder.push(record);
+        }
+        let produced = calls::produce(&mut self.wire, topic, 0, -1, builder.build().expect("a batch"));
+        assert_eq!(produced.expect("answers").error_code, 0);
+    }
+
+    fn wait_for_state(&self, state: DeliveryState) -> PartitionDelivery {
+        wait::until_some(&format!("the subscription is {}", state.name()), DEADLINE, || {
+            let mut subscription = self.runtime.block_on(self.admin.describe_subscription("s")).expect("describes");
+            subscription.partitions.pop().filter(|delivery| delivery.state == state)
+        })
+    }
+
+    fn letters(&mut self) -> Vec<Record> {
+        calls::read_all(&mut self.wire, "failed", 0, 0).expect("reads")
+    }
+
+    fn wait_for_letters(&mut self, count: usize) -> Vec<Record> {
+        wait::until_some("the dead letters are written", DEADLINE, || {
+            Some(self.letters()).filter(|all| all.len() >= count)
+        })
+    }
+
+    /// Waits until a metric of `s` and `t` has a value.
+    fn wait_for_metric(&self, name: &str, outcome: &str, value: usize) {
+        let outcome = if outcome.is_empty() { String::new() } else { format!(",outcome=\"{outcome}\"") };
+        let line = format!("highwater_subscription_{name}{{subscription=\"s\",topic=\"t\"{outcome}}} {value}\n");
+        wait::until(&line, DEADLINE, || http::get(self.process.http(), "/metrics").expect("answers").1.contains(&line));
+    }
+
+    /// Moves the group of `s` to an offset of `t`.
+    fn reset(&mut self, start_offset: i64) -> ErrorCode {
+        let partitions = vec![AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset }];
+        let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name: "t".to_owned(), partitions }];
+        let response = self.wire.call(&AlterShareGroupOffsetsRequest { group_id: "s".to_owned(), topics }, 0);
+        ErrorCode::from_number(response.expect("answers").error_code)
+    }
+
+    /// Checks that the node has logged these warnings, and no others.
+    fn finish(self, expected: &[&str]) {
+        let log = self.process.log();
+        let warnings: Vec<&String> =
+            log.iter().filter(|line| line.contains("\"WARN\"") || line.contains("\"ERROR\"")).collect();
+        let are_expected = warnings.iter().zip(expected).all(|(line, text)| line.contains(text));
+        assert!(are_expected && warnings.len() == expected.len(), "{warnings:#?}");
+    }
+}
+
+fn pairs(settings: &str) -> Vec<(&str, &str)> {
+    settings.split_whitespace().map(|pair| pair.split_once('=').expect("NAME=VALUE")).collect()
+}
+
+fn now_ms() -> i64 {
+    i64::try_from(SystemTime::UNIX_EPOCH.elapsed().expect("after 1970").as_millis()).expect("fits")
+}
+
+fn numbered(pattern: &str, count: usize) -> String {
+    (0..count).map(|number| pattern.replace('#', &number.to_string()) + " ").collect()
+}
+
+fn ok(_: &Call) -> Reply {
+    Reply::Status(200)
+}
+
+fn fails_at_bad(call: &Call) -> Reply {
+    Reply::Status(if call.has("bad") { 500 } else { 200 })
+}
+
+fn header_of<'a>(record: &'a Record, name: &str) -> &'a str {
+    let header = record.headers.iter().find(|header| header.key == name).expect("the header");
+    str::from_utf8(header.value.as_deref().expect("a value")).expect("text")
+}
+
+fn signature(secret: &str, call: &Call) -> String {
+    let key = STANDARD.decode(secret.strip_prefix("whsec_").expect("the prefix")).expect("base64");
+    let start = format!("{}.{}.", call.headers["webhook-id"], call.headers["webhook-timestamp"]);
+    let signed = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), &[start.as_bytes(), &call.body].concat());
+    format!("v1,{}", STANDARD.encode(signed))
+}
+
+#[test]
+fn new_records_are_sent_as_signed_json_and_secrets_are_shown_nowhere() {
+    let mut stand = Stand::start(ok);
+    stand.produce("before");
+    let secret =
+        stand.create(&format!("url={}?code=open-sesame headers.Authorization=tiger-lily", stand.endpoint.url()));
+    stand.produce_to("t", Compression::Zstd, &[Record::new(Some("c-17"), Some(r#"{"total":1.50}"#), 7)]);
+    let call = stand.endpoint.wait_for_calls(1).remove(0);
+    let record = r#""id":"0:1","attempt":1,"topic":"t","partition":0,"offset":"1","timestamp":7,"key":"c-17""#;
+    let expected = format!(r#"{{"subscription":"s","records":[{{{record},"value":{{"total":1.50}},"headers":[]}}]}}"#);
+    assert_eq!(String::from_utf8_lossy(&call.body), expected);
+    assert_eq!([&call.path, &call.headers["authorization"]], ["/hook?code=open-sesame", "tiger-lily"]);
+    assert_eq!(call.headers["webhook-signature"], signature(&secret, &call));
+
+    // The endpoint may learn the new secret later.
+    let new_secret = stand.alter("secret=new").expect("a new secret");
+    stand.produce("after");
+    let call = stand.endpoint.wait_for_calls(2).remove(1);
+    assert_eq!(
+        call.headers["webhook-signature"],
+        [&new_secret, &secret].map(|secret| signature(secret, &call)).join(" ")
+    );
+    stand.wait_for_metric("records_total", "done", 2);
+    stand.wait_for_metric("delivery_seconds_count", "", 2);
+
+    let described = stand.runtime.block_on(stand.admin.describe_subscription("s")).expect("describes");
+    let events = stand.runtime.block_on(stand.admin.events(&Default::default())).expect("answers").events;
+    let logged = format!("{events:?} {:?}", stand.process.log());
+    assert!(logged.contains("headers.authorization=(hidden)") && !logged.contains("open-sesame"), "{logged}");
+    assert!(stand.process.stop().success());
+    let inspected = Command::new(binary()).args(["inspect", "--entries"]).arg(stand.dir.path()).output().expect("runs");
+    assert!(inspected.status.success(), "{inspected:?}");
+    let shown = format!("{described:?} {logged} {inspected:?}");
+    assert!([&secret, &new_secret, "tiger-lily"].iter().all(|secret| !shown.contains(secret)), "{shown}");
+}
+
+#[test]
+fn a_subscription_begins_where_it_is_told_and_later_topics_at_their_start() {
+    let mut stand = Stand::start(ok);
+    let hours_ago = |value, hours: i64| Record::new(None, Some(value), now_ms() - hours * 3_600_000);
+    stand.produce_to("t", Compression::None, &[hours_ago("old", 3), hours_ago("recent", 1)]);
+    for (name, start) in [("a", "Earliest"), ("b", "2h"), ("c", "1m")] {
+        let settings = format!("topics=t,later start={start} url={}/{name}", stand.endpoint.url());
+        stand.try_create(name, &settings).expect("creates");
+    }
+    for (round, value) in [(1, "first"), (2, "again")] {
+        calls::create_topic(&mut stand.wire, "later", 1, &[]).expect("answers").expect("creates");
+        stand.produce_to("later", Compression::None, &[hours_ago(value, 9)]);
+        stand.endpoint.wait_for_accepted(3 + 3 * round);
+        calls::delete_topic(&mut stand.wire, "later").expect("answers").expect("deletes");
+    }
+
+    for (name, expected) in [("a", "again first old recent"), ("b", "again first recent"), ("c", "again first")] {
+        let calls = stand.endpoint.calls();
+        let mut values: Vec<String> =
+            calls.iter().filter(|call| call.path.ends_with(name)).flat_map(Call::values).collect();
+        values.sort();
+        assert_eq!(values.join(" "), expected);
+    }
+    for (start, why) in [("soon", "write latest, earliest"), ("2999-01-01", "in the future")] {
+        assert!(stand.try_create("d", &format!("start={start}")).expect_err(start).to_string().contains(why));
+    }
+    stand.finish(&[]);
+}
+
+#[test]
+fn a_batch_goes_out_when_it_is_full_or_its_window_ends_and_has_only_what_the_filters_match() {
+    let mut stand = Stand::start(|_| Reply::Status(204));
+    stand.create("order=partition batch.max_records=3 batch.window_ms=300000 filter.where=n>1 filter.key=k");
+    for words in [r#"k={"n":1} k={"n":2} other={"n":3}"#, r#"k={"n":4} k=text"#, r#"k={"n":5} k={"n":6}"#] {
+        stand.produce(words);
+    }
+    let numbers =
+        |call: &Call| call.records().iter().map(|record| record["value"]["n"].to_string()).collect::<String>();
+    assert_eq!(numbers(&stand.endpoint.wait_for_calls(1)[0]), "245");
+    stand.wait_for_metric("records_total", "filtered", 3);
+    assert_eq!(stand.endpoint.calls().len(), 1);
+    stand.alter("batch.window_ms=50");
+    assert_eq!(numbers(&stand.endpoint.wait_for_calls(2)[1]), "6");
+    stand.finish(&[]);
+}
+
+#[test]
+fn aborted_records_are_not_sent() {
+    let stand = Stand::with_settings(&[("transaction.state.log.num.partitions", "1")], ok);
+    stand.create("order=partition");
+    let record = |value: &'static str| highwater_client::Record::new("t").value(value);
+    let produced: Result<(), Error> = stand.runtime.block_on(async {
+        let mut producer = stand.client.producer().transactional("shop").build().await?;
+        let aborted = producer.begin().await?;
+        aborted.send(record("aborted")).await?;
+        aborted.abort().await?;
+        let committed = producer.begin().await?;
+        committed.send(record("committed")).await?;
+        committed.commit().await
+    });
+    produced.expect("produces");
+    assert_eq!(stand.endpoint.wait_for_accepted(1), ["committed"]);
+    stand.finish(&[]);
+}
+
+#[test]
+fn cloud_events_have_one_record_each_and_encode_what_comes_from_it() {
+    let mut stand = Stand::start(ok);
+    stand.create("format=cloudevents order=partition");
+    let header = |key: &'static str, value: &'static str| Header { key: key.into(), value: Some(value.into()) };
+    let typed = vec![header("ce_type", "a\r\nx: y"), header("Content-Type", "text/csv")];
+    let records = [
+        Record::new(Some("grün 1%"), Some("{}"), 1500),
+        Record { headers: typed, ..Record::new(Some(&"k".repeat(2000)), Some("a,b"), 1500) },
+        Record { headers: vec![header("content-type", "a\nb")], ..Record::new(None, None, 1500) },
+    ];
+    stand.produce_to("t", Compression::None, &records);
+
+    let calls = stand.endpoint.wait_for_calls(3);
+    let shown = |call: &Call| {
+        let headers = ["ce-type", "ce-partitionkey", "content-type"]
+            .map(|name| call.headers.get(name).map_or("-", String::as_str));
+        format!("{} {}", headers.join(" "), String::from_utf8_lossy(&call.body))
+    };
+    let expected = [
+        "highwater.record gr%C3%BCn%201%25 application/json {}",
+        "a%0D%0Ax:%20y - text/csv a,b",
+        "highwater.record - application/octet-stream ",
+    ];
+    assert_eq!(calls.iter().map(shown).collect::<Vec<_>>(), expected);
+    let headers = &calls[1].headers;
+    assert_eq!(
+        ["ce-specversion", "ce-source", "ce-time"].map(|name| &headers[name]),
+        ["1.0", "/topics/t/0", "1970-01-01T00:00:01.5Z"]
+    );
+    assert!(headers["ce-id"].ends_with("-0-1"), "{headers:?}");
+    stand.finish(&[]);
+}
+
+#[test]
+fn one_bad_record_becomes_a_dead_letter_and_takes_no_others_with_it() {
+    for order in ["key", "none"] {
+        let mut stand = Stand::start(fails_at_bad);
+        stand.create(&format!("{QUICK} order={order} retry.max=3 batch.max_records=16 dead_letter=failed"));
+        stand.produce(&format!("{} k=bad {}", numbered("k=a#", 10), numbered("k=b#", 10)));
+        let mut accepted = stand.endpoint.wait_for_accepted(20);
+        if order == "none" {
+            accepted.sort();
+        }
+        assert_eq!(accepted.join(" ") + " ", numbered("a#", 10) + &numbered("b#", 10));
+
+        let letters = stand.wait_for_letters(1);
+        let told = [letter::OFFSET, letter::DELIVERY_COUNT, letter::MESSAGE].map(|name| header_of(&letters[0], name));
+        assert_eq!(told, ["10", "4", "the endpoint answered 500 Internal Server Error"]);
+        assert_eq!((letters.len(), letters[0].value.as_deref()), (1, Some(b"bad".as_slice())));
+        stand.wait_for_metric("records_total", "exhausted", 1);
+        stand.finish(&[]);
+    }
+}
+
+#[test]
+fn without_dead_letters_a_bad_record_blocks_its_key_until_somebody_acts() {
+    let mut stand = Stand::start(fails_at_bad);
+    stand.create("retry.max=0 batch.max_records=1 lanes=64");
+    stand.produce("k=bad k=behind");
+    let blocked = stand.wait_for_state(DeliveryState::Blocked);
+    assert_eq!(blocked.last_error.as_deref(), Some("the endpoint answered 500 Internal Server Error"));
+    stand.wait_for_metric("stopped", "", 1);
+    stand.produce("other=free");
+    assert_eq!(stand.endpoint.wait_for_accepted(1), ["free"]);
+
+    // Neither change waits for the ten minutes of retry.max_ms.
+    stand.runtime.block_on(stand.admin.resume_subscription("s")).expect("resumes");
+    let calls = stand.endpoint.wait_for_calls(3);
+    assert_eq!((calls[2].attempt(), &calls[2].headers["webhook-id"]), (2, &calls[0].headers["webhook-id"]));
+    stand.alter("exhausted=drop");
+    assert_eq!(stand.endpoint.wait_for_accepted(2), ["free", "behind"]);
+    stand.wait_for_metric("stopped", "", 0);
+    stand.finish(&[STOPPED]);
+}
+
+/// A function that crashes before it writes its list of failures, or misspells it, must not have its records counted as done.
+#[test]
+fn a_partial_answer_that_is_empty_or_wrong_fails_the_whole_batch() {
+    let bodies = ["", r#"{"batchItemFailures":[]}"#, r#"{"failed":["0:9"]}"#, r#"{"failed":["0:1"]}"#];
+    let mut bodies = bodies.into_iter();
+    let mut stand = Stand::start(move |_| Reply::Body(bodies.next().unwrap_or(r#"{"failed":[]}"#).to_owned()));
+    stand.create(&format!("{QUICK} partial=true"));
+    stand.produce("k=a k=b k=c");
+    stand.wait_for_metric("records_total", "done", 3);
+    let calls = stand.endpoint.calls();
+    let sent: Vec<String> = calls.iter().map(|call| format!("{}{}", call.values().concat(), call.attempt())).collect();
+    assert_eq!(sent, ["abc1", "abc2", "abc3", "abc4", "b5", "c4"]);
+
+    // Without an order, only the named records come again.
+    stand.alter("order=none");
+    stand
+        .endpoint
+        .set(|call| Reply::Body(json!({ "failed": if call.has("d") { vec!["0:4"] } else { vec![] } }).to_string()));
+    stand.produce("k=d k=e k=f");
+    stand.wait_for_metric("records_total", "done", 6);
+    assert_eq!(stand.endpoint.calls()[6..].iter().map(|call| call.values().concat()).collect::<Vec<_>>(), ["def", "e"]);
+    stand.finish(&[]);
+}
+
+/// An endpoint is down, or has lost its password, for much longer than all attempts of a record would take.
+#[test]
+fn an_unavailable_endpoint_costs_no_attempts() {
+    let mut stand = Stand::start(ok);
+    let reserved = tokio::net::TcpSocket::new_v4().expect("a socket");
+    reserved.bind(any_port()).expect("a port");
+    let url = format!("http://{}/", reserved.local_addr().expect("is bound"));
+    stand.create(&format!("{QUICK} retry.max=0 dead_letter=failed order=partition url={url}"));
+    stand.produce("a b");
+    assert!(
+        stand.wait_for_state(DeliveryState::BackingOff).last_error.expect("an error").starts_with("cannot connect")
+    );
+
+    let mut replies =
+        [401, 403, 404, 410, 503].map(Reply::Status).into_iter().chain([Reply::Header(429, "Retry-After: 0.3".into())]);
+    stand.endpoint.set(move |_| replies.next().unwrap_or(Reply::Status(200)));
+    stand.alter(&format!("url={}", stand.endpoint.url()));
+    assert_eq!(stand.endpoint.wait_for_accepted(2), ["a", "b"]);
+    let calls = stand.endpoint.calls();
+    assert_eq!(calls.iter().map(Call::attempt).collect::<Vec<_>>(), [1; 7]);
+    assert!(calls[6].at - calls[5].at >= Duration::from_millis(290), "it waits for Retry-After");
+    assert!(stand.letters().is_empty());
+    stand.finish(&[]);
+}
+
+/// A bad release of a function answers 500 to everything, and would turn a whole topic into dead letters within seconds.
+#[test]
+fn an_endpoint_that_fails_at_everything_is_only_probed() {
+    let mut stand = Stand::start(|_| Reply::Status(500));
+    stand.create("retry.max=0 retry.min_ms=600000 batch.max_records=1 lanes=1 dead_letter=failed");
+    stand.produce(&numbered("v#", 100));
+    stand.wait_for_letters(20);
+    stand.wait_for_state(DeliveryState::BackingOff);
+    assert_eq!(stand.endpoint.calls().len(), 20);
+
+    stand.endpoint.set(ok);
+    stand.runtime.block_on(stand.admin.resume_subscription("s")).expect("resumes");
+    assert_eq!((stand.endpoint.wait_for_accepted(80).len(), stand.letters().len()), (80, 20));
+    stand.finish(&[]);
+}
+
+#[test]
+fn silence_a_closed_connection_and_a_redirect_are_failed_attempts() {
+    let elsewhere = Endpoint::start(ok);
+    let mut replies =
+        [Reply::Silent, Reply::Close, Reply::Header(307, format!("Location: {}", elsewhere.url()))].into_iter();
+    let mut stand = Stand::start(move |_| replies.next().unwrap_or(Reply::Status(200)));
+    stand.create(&format!("{QUICK} timeout_ms=1000"));
+    stand.produce("a");
+    stand.endpoint.wait_for_accepted(1);
+    assert_eq!(stand.endpoint.calls().iter().map(Call::attempt).collect::<Vec<_>>(), [1, 2, 3, 4]);
+    assert!(elsewhere.calls().is_empty());
+    stand.finish(&[]);
+}
+
+#[test]
+fn records_get_too_old_also_while_they_wait_for_an_endpoint() {
+    let mut stand = Stand::start(|_| Reply::Status(503));
+    stand.create("max_age_ms=60000 retry.min_ms=600000 dead_letter=failed");
+    let aged = |value, age_ms| Record::new(None, Some(value), now_ms() - age_ms);
+    stand.produce_to("t", Compression::None, &[aged("old", 70_000), aged("ageing", 59_000), aged("young", 0)]);
+    let letters = stand.wait_for_letters(2);
+    let told: Vec<_> =
+        letters.iter().map(|one| [letter::OFFSET, letter::MESSAGE].map(|name| header_of(one, name))).collect();
+    assert_eq!(told, [["0", "too old"], ["1", "too old"]]);
+    assert!(stand.endpoint.calls().iter().all(|call| !call.has("old")));
+    stand.finish(&[]);
+}
+
+#[test]
+fn a_paused_subscription_sends_nothing_and_can_be_replayed() {
+    let mut stand = Stand::start(ok);
+    stand.create("order=partition");
+    stand.produce("a");
+    let first = stand.endpoint.wait_for_calls(1).remove(0);
+    assert_eq!(stand.reset(0), ErrorCode::NonEmptyGroup);
+
+    stand.runtime.block_on(stand.admin.pause_subscription("s")).expect("pauses");
+    stand.produce("b");
+    stand.wait_for_state(DeliveryState::Paused);
+    assert_eq!((stand.reset(0), stand.endpoint.calls().len()), (ErrorCode::None, 1));
+    stand.alter("batch.max_records=1");
+    stand.runtime.block_on(stand.admin.resume_subscription("s")).expect("resumes");
+    assert_eq!(stand.endpoint.wait_for_accepted(3), ["a", "a", "b"]);
+    assert_ne!(
+        stand.endpoint.calls()[1].headers["webhook-id"],
+        first.headers["webhook-id"],
+        "a replay is no duplicate"
+    );
+    stand.finish(&[]);
+}
+
+/// A client that repeats its request must not move a subscription, nor may one take over a consumer's group.
+#[test]
+fn creation_never_resets_a_group() {
+    let mut stand = Stand::start(|_| Reply::Status(503));
+    stand.create(QUICK);
+    stand.produce("a");
+    assert_eq!(stand.try_create("s", "").expect_err("exists").code(), Some(ErrorCode::DuplicateResource));
+    stand.endpoint.set(ok);
+    assert_eq!(stand.endpoint.wait_for_accepted(1), ["a"]);
+
+    let topic_id = calls::metadata(&mut stand.wire, Some(&["t"])).expect("answers")[0].topic_id;
+    let commit = rights::commit(&Place { version: 9, topic: "t".to_owned(), topic_id, group: "readers".to_owned() });
+    assert_eq!(stand.wire.call(&commit, 9).expect("answers").topics[0].partitions[0].error_code, 0);
+    assert!(stand.try_create("readers", "").expect_err("a group").to_string().contains("group readers exists"));
+
+    // A subscription of the same name has nothing from the deleted one.
+    stand.runtime.block_on(stand.admin.delete_subscription("s")).expect("deletes");
+    stand.produce("between");
+    stand.create("");
+    stand.produce("b");
+    assert_eq!(stand.endpoint.wait_for_accepted(2), ["a", "b"]);
+    stand.finish(&[]);
+}
+
+/// A worker asks for the records of a subscription's group. A user who may edit the subscription points it at a URL of its own,
+/// to get a topic that it may not read and the password in the headers. An owner has its dead letters written where it may not.
+#[test]
+fn nobody_takes_the_records_or_borrows_the_rights_of_a_subscription() {
+    use Operation::{All, Read, Write};
+    use ResourceType::{Group, Topic};
+
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let mut stand = Stand::with_settings(&[authorizer, ("allow.everyone.if.no.acl.found", "true")], ok);
+    let [administrator, ann, eve] = [1, 2, 3].map(|last| IpAddr::V4(Ipv4Addr::new(127, 0, 0, last)));
+    let grant = |wire: &mut Wire, rules: &[Acl]| {
+        assert!(wire.call(&rights::creation(rules), 3).expect("answers").results.iter().all(|one| one.error_code == 0));
+    };
+    grant(&mut stand.wire, &rights::everything(administrator));
+    grant(&mut stand.wire, &[allow(All, Group, "s", ann), allow(Read, Topic, "t", ann), allow(All, Group, "s", eve)]);
+    let address = stand.process.kafka();
+    let send = |host, operation: SubscriptionOperation, settings: &str| {
+        let setting =
+            |(name, value): (&str, &str)| AlteredSetting { name: name.to_owned(), value: Some(value.to_owned()) };
+        let settings = pairs(settings).into_iter().map(setting).collect();
+        let request = AlterSubscriptionsRequest {
+            name: "s".to_owned(),
+            operation: operation.number(),
+            validate_only: false,
+            settings,
+        };
+        ErrorCode::from_number(
+            Wire::connect_from(host, address).expect("connects").call(&request, 0).expect("answers").error_code,
+        )
+    };
+
+    let settings = format!("topics=t url={} headers.authorization=ann dead_letter=failed", stand.endpoint.url());
+    assert_eq!(send(ann, SubscriptionOperation::Create, &settings), ErrorCode::TopicAuthorizationFailed);
+    grant(&mut stand.wire, &[allow(Write, Topic, "failed", ann)]);
+    assert_eq!(send(ann, SubscriptionOperation::Create, &settings), ErrorCode::None);
+    let (eves, topic_id) =
+        (Endpoint::start(ok), calls::metadata(&mut stand.wire, Some(&["t"])).expect("answers")[0].topic_id);
+    let new_url = format!("url={}", eves.url());
+    assert_eq!(send(eve, SubscriptionOperation::Alter, &new_url), ErrorCode::TopicAuthorizationFailed);
+    stand.produce("a");
+    assert_eq!(stand.endpoint.wait_for_accepted(1), ["a"]);
+
+    let topics = vec![ReceiveTopic { topic_id, partitions: vec![0] }];
+    let receive = ReceiveRecordsRequest {
+        group_id: "s".to_owned(),
+        max_records: 1,
+        max_bytes: 1000,
+        topics,
+        ..Default::default()
+    };
+    let received = stand.wire.call(&receive, 0).expect("answers");
+    let codes: Vec<i16> = received.partitions.iter().map(|one| one.error_code).chain([received.error_code]).collect();
+    assert!(codes.contains(&ErrorCode::GroupIdNotFound.number()), "{received:?}");
+
+    grant(&mut stand.wire, &[Acl { permission: Permission::Deny, ..allow(Write, Topic, "failed", ann) }]);
+    let why = stand.wait_for_state(DeliveryState::Stopped).last_error.expect("a reason");
+    assert!(why.contains("lacks a right") && why.contains("topic failed"), "{why}");
+    stand.produce("b");
+
+    grant(&mut stand.wire, &[allow(Read, Topic, "t", eve), allow(Write, Topic, "failed", eve)]);
+    assert_eq!(send(eve, SubscriptionOperation::Alter, &new_url), ErrorCode::None);
+    assert_eq!((eves.wait_for_accepted(1), stand.endpoint.accepted()), (vec!["b".to_owned()], vec!["a".to_owned()]));
+    assert!(!eves.calls()[0].headers.contains_key("authorization"));
+}
+
+#[test]
+fn the_quota_of_the_owner_slows_a_subscription_down() {
+    let mut stand = Stand::start(ok);
+    let mut set_rate = |rate| calls::set_quota(&mut stand.wire, ("client-id", "push"), "consumer_byte_rate", rate);
+    set_rate(1.0).expect("answers").expect("sets");
+    stand.create("");
+    stand.produce(&"x".repeat(1000));
+    stand.endpoint.wait_for_calls(1);
+    stand.produce("held");
+    stand.wait_for_metric("records_total", "done", 1);
+    assert_eq!(stand.endpoint.calls().len(), 1);
+    calls::set_quota(&mut stand.wire, ("client-id", "push"), "consumer_byte_rate", 1e6)
+        .expect("answers")
+        .expect("sets");
+    assert_eq!(stand.endpoint.wait_for_accepted(2)[1], "held");
+}
+
+#[test]
+fn only_listed_destinations_outside_the_cluster_get_requests() {
+    let mut stand = Stand::start(ok);
+    let unlisted = Endpoint::start_on(TcpListener::bind("127.0.0.2:0").expect("a free port"));
+    let own = [stand.process.http(), stand.process.kafka()]
+        .map(|address| (format!("http://{address}/"), "a port of this cluster"));
+    for (url, why) in own.into_iter().chain([(unlisted.url(), "push.allow has no entry for 127.0.0.2:")]) {
+        let error = stand.try_create("s", &format!("url={url}")).expect_err(&url);
+        assert!(error.code() == Some(ErrorCode::PolicyViolation) && error.to_string().contains(why), "{error}");
+    }
+    stand.create("");
+    stand.produce("a");
+    let cluster = &stand.endpoint.wait_for_calls(1)[0].headers["highwater-cluster"];
+    Caller::new(stand.process.http())
+        .with("Highwater-Cluster", cluster)
+        .post("/v1/topics/t/records", "{}")
+        .fails(403, "its own cluster");
+
+    // The operator takes the entry away.
+    stand.wait_for_metric("records_total", "done", 1);
+    let kafka = stand.process.kafka();
+    assert!(stand.process.stop().success());
+    stand.process = Process::start(&Start { dir: stand.dir.path(), settings: &[], kafka });
+    stand.wire = Wire::connect(kafka).expect("connects");
+    stand.produce("b");
+    assert!(
+        stand
+            .wait_for_state(DeliveryState::Stopped)
+            .last_error
+            .expect("a reason")
+            .starts_with("push.allow has no entry")
+    );
+    assert_eq!((stand.endpoint.calls().len(), unlisted.calls().len()), (1, 0));
+}
+
+#[test]
+fn https_needs_a_certificate_of_a_known_ca_for_the_name_in_the_url() {
+    let certificates = Certificates::new(&["localhost".to_owned()]);
+    let (endpoint, ca) = (Endpoint::start_with_tls(&certificates), certificates.text("localhost/ca.crt"));
+    let url = format!("url=https://localhost:{}/", endpoint.address().port());
+    let allowed = format!("127.0.0.1:{0},[::1]:{0}", endpoint.address().port());
+
+    let mut stand = Stand::with_settings(&[("push.allow", &allowed)], ok);
+    stand.create(&url);
+    stand.produce("a");
+    assert!(
+        stand.wait_for_state(DeliveryState::BackingOff).last_error.expect("a reason").starts_with("its certificate")
+    );
+
+    let mut stand = Stand::with_settings(&[("push.allow", &allowed), ("push.ca.file", &ca)], ok);
+    stand.create(&url);
+    stand.produce("b");
+    assert_eq!(endpoint.wait_for_accepted(1), ["b"]);
+    stand.finish(&[]);
+}
+
+/// The bytes of records that wait are dropped. Those that come out later have to be the right ones, in the right order.
+#[test]
+fn a_backlog_comes_out_whole_and_in_order_after_an_outage() {
+    let mut stand = Stand::start(|_| Reply::Status(503));
+    stand.create(QUICK);
+    for batch in 0..10 {
+        let record =
+            |number: i64| Record::new(Some(&format!("k{}", number % 7)), Some(&format!("v{number}")), now_ms());
+        let compression = [Compression::None, Compression::Lz4][batch as usize % 2];
+        stand.produce_to("t", compression, &(batch * 300..batch * 300 + 300).map(record).collect::<Vec<_>>());
+    }
+    stand.wait_for_state(DeliveryState::BackingOff);
+    stand.endpoint.set(ok);
+    stand.wait_for_metric("records_total", "done", 3000);
+
+    let mut numbers: Vec<i64> =
+        stand.endpoint.accepted().iter().map(|value| value[1..].parse().expect("a number")).collect();
+    numbers.sort_by_key(|number| number % 7);
+    assert_eq!(numbers, (0..7).flat_map(|key| (key..3000).step_by(7)).collect::<Vec<_>>());
+    stand.finish(&[]);
+}
