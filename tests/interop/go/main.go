@@ -96,6 +96,10 @@ func main() {
 		runMember(os.Args[2:])
 		return
 	}
+	if os.Args[1] == "share" {
+		runShareWorker(os.Args[2:])
+		return
+	}
 	if os.Args[1] == "transactions" {
 		runTransactions(os.Args[2:])
 		return
