@@ -83,8 +83,13 @@ async fn check_group(admin: &Admin, group: &str) -> Result<(), Failure> {
         Ok(found) if !found.is_share_group() => {
             Err(Failure::Usage(format!("{group} is a consumer group: join it with --group, or name another group")))
         }
-        Err(error) if error.code() != Some(ErrorCode::GroupIdNotFound) => Err(error.needing(Operation::Read).into()),
-        _ => Ok(()),
+        // The group is new, or its members read topics that this worker may not see.
+        Err(error)
+            if matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::TopicAuthorizationFailed)) =>
+        {
+            Ok(())
+        }
+        described => Ok(described.map(drop).map_err(|error| error.needing(Operation::Read))?),
     }
 }
 
