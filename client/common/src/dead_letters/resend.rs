@@ -157,7 +157,7 @@ impl Resender {
     fn target(&self, letter: &Letter) -> Result<(Uuid, i32, i64), Outcome> {
         let Some(topic) = self.sources.get(&letter.topic) else {
             return Err(Outcome::Impossible(format!(
-                "{} does not read the topic that the letter names",
+                "{} does not read the topic that the letter names, or has not read it since it was created again",
                 self.letters.group
             )));
         };
