@@ -8,6 +8,7 @@ mod groups;
 mod health;
 mod input;
 mod names;
+mod queues;
 mod quotas;
 mod records;
 mod security;

@@ -15,6 +15,7 @@ mod push;
 mod recovery;
 mod resizing;
 mod rolling_restart;
+mod share_consumer;
 mod tls_between_nodes;
 mod upgrade;
 mod users_of_a_cluster;

@@ -6,6 +6,7 @@ mod audit;
 mod authorization;
 mod client;
 mod client_groups;
+mod client_share;
 mod client_transactions;
 mod compaction;
 mod consumer_groups;

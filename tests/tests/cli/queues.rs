@@ -1,0 +1,169 @@
+//! Share groups on the command line: `consume --share`, `group`, `dead-letter` and `produce --delay`.
+
+use std::time::{Duration, Instant};
+
+use highwater_client::Client;
+use highwater_tests::wait;
+use serde_json::{Value, json};
+
+use crate::test_broker::{DEADLINE, ERROR, NOT_FOUND, TestBroker, USAGE};
+
+/// Starts a broker whose topic `jobs` has these lines.
+fn broker_with(lines: &str) -> TestBroker {
+    let broker = TestBroker::with_settings(&[("offsets.topic.num.partitions", "1")]);
+    broker.ok(&["produce", "jobs", "--create"], lines);
+    broker
+}
+
+/// Takes records of `jobs` in a share group, and returns their values.
+fn work(broker: &TestBroker, group: &str, options: &[&str]) -> String {
+    broker.ok(&[&["consume", "jobs", "--share", group, "-f", "%v"], options].concat(), "").text().to_owned()
+}
+
+/// Rejects this many records in the group `workers`, and waits until `waiting` letters wait.
+fn reject(broker: &TestBroker, mut count: usize, waiting: usize) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    runtime.block_on(async {
+        let client = Client::builder(broker.process.kafka().to_string()).connect().await.expect("connects");
+        let mut consumer = client.share_consumer("workers").topic("jobs").build().await.expect("joins");
+        wait::until_async("the records arrive", DEADLINE, async || {
+            for record in consumer.poll(count, Duration::from_millis(100)).await.expect("polls") {
+                consumer.reject(&record);
+                count -= 1;
+            }
+            count == 0
+        })
+        .await;
+        consumer.close().await.expect("closes");
+    });
+    wait::until("the letters are written", DEADLINE, || letters(broker, &[]).len() == waiting);
+}
+
+fn letters(broker: &TestBroker, options: &[&str]) -> Vec<Value> {
+    broker.ok(&[&["dead-letter", "list", "workers", "--json"], options].concat(), "").objects()
+}
+
+fn with_letters(lines: &str) -> TestBroker {
+    let broker = broker_with(lines);
+    broker.ok(
+        &["group", "alter", "workers", "--dead-letter", "dlq.jobs", "--set", "share.auto.offset.reset=earliest"],
+        "",
+    );
+    broker
+}
+
+#[test]
+fn workers_take_what_they_print_and_their_group_is_shown_reset_and_deleted() {
+    let broker = broker_with("a\nb\nc\nd\n");
+    assert_eq!(work(&broker, "workers", &["-n", "1"]), "a");
+    assert_eq!(work(&broker, "workers", &["-n", "2"]), "bc");
+    let lag = json!({ "group": "workers", "topic": "jobs", "partition": 0, "offset": 3, "end_offset": 4, "lag": 1 });
+    assert_eq!(broker.ok(&["group", "lag", "workers", "--json"], "").objects(), [lag]);
+    assert_eq!(broker.ok(&["group", "lag", "--json"], "").objects()[0]["lag"], json!(1));
+    assert_eq!(broker.ok(&["group", "list", "--type", "share", "--json"], "").objects()[0]["group"], json!("workers"));
+    assert_eq!(broker.ok(&["group", "describe", "workers", "--json"], "").objects()[0]["type"], json!("share"));
+    let findings = broker.ok(&["doctor", "-t", "jobs", "-g", "workers"], "");
+    assert!(findings.text().contains("workers has 1 record to finish in jobs"), "{}", findings.text());
+
+    broker.ok(&["group", "reset", "workers", "--all-topics", "--to", "+1", "--yes"], "");
+    assert_eq!(work(&broker, "workers", &["-e"]), "bcd");
+    broker.ok(&["group", "delete", "workers", "--yes"], "");
+    assert_eq!(work(&broker, "workers", &["-e", "-o", "-1"]), "d");
+}
+
+#[test]
+fn a_record_that_is_not_written_out_is_not_accepted() {
+    let broker = broker_with("a\nb\n");
+    let mut command = std::process::Command::new(highwater_tests::process::binary());
+    command.args(["consume", "jobs", "--share", "workers", "-e", "-b", &broker.process.kafka().to_string()]);
+    let full = std::fs::File::options().write(true).open("/dev/full").expect("opens");
+    assert_eq!(command.stdout(full).output().expect("runs").status.code(), Some(ERROR));
+    assert_eq!(work(&broker, "workers", &["-e"]), "ab");
+}
+
+#[test]
+fn mistakes_with_share_groups_change_nothing() {
+    let broker = broker_with("a\n");
+    broker.ok(&["group", "reset", "readers", "-t", "jobs", "--to", "start", "--yes"], "");
+    for (code, arguments, why) in [
+        (USAGE, &["consume", "jobs", "--share", "g", "--group", "g"][..], "cannot be used with"),
+        (USAGE, &["consume", "jobs", "--share", "g", "-p", "0"], "cannot be used with"),
+        (USAGE, &["consume", "jobs", "--share", "g", "-o", "1:2"], "cannot have an end"),
+        (USAGE, &["consume", "jobs", "--share", "g", "--committed"], "share.isolation.level=read_committed"),
+        (USAGE, &["consume", "jobs", "--share", "readers"], "is a consumer group"),
+        (NOT_FOUND, &["consume", "job", "--share", "g"], "did you mean jobs?"),
+        (USAGE, &["group", "reset", "readers", "--share", "-t", "jobs", "--to", "end"], "is a consumer group"),
+        (USAGE, &["group", "alter", "g", "--unset", "share.delivery.count"], "unknown group setting"),
+        (ERROR, &["group", "alter", "g", "--dead-letter", "failed"], "dlq."),
+        (ERROR, &["group", "alter", "g", "--dead-letter", "dlq.g", "--set", "share.delivery.count.limit=0"], "limit"),
+        (NOT_FOUND, &["dead-letter", "list", "g"], "GROUP_ID_NOT_FOUND"),
+        (ERROR, &["produce", "jobs", "--delay", "1m"], "--set delivery.delay.enable=true"),
+    ] {
+        let stderr = broker.fails(code, arguments);
+        assert!(stderr.contains(why), "{arguments:?}: {stderr}");
+    }
+    assert_eq!(broker.ok(&["group", "list", "--json"], "").objects().len(), 1);
+    assert_eq!(broker.ok(&["topics", "--json"], "").objects().len(), 1);
+    assert_eq!(broker.ok(&["group", "config", "g", "--json"], "").objects()[0]["configs"], json!([]));
+}
+
+#[test]
+fn letters_are_sent_again_once_and_only_to_their_group() {
+    let broker = with_letters("a\nb\nc\n");
+    assert_eq!(work(&broker, "others", &["-e"]), "abc");
+    reject(&broker, 2, 2);
+    let second = letters(&broker, &[]).remove(1);
+    assert_eq!(
+        [&second["letter"], &second["offset"], &second["copy"]["value"]],
+        [&json!("0:1"), &json!(1), &json!("b")]
+    );
+    assert!(second["reason"].as_str().is_some_and(|reason| reason.contains("reject")), "{second}");
+    assert_eq!(work(&broker, "workers", &["-e"]), "c");
+
+    let resend = ["dead-letter", "resend", "workers", "--json"];
+    assert_eq!(broker.ok(&resend, "").objects().len(), 2);
+    reject(&broker, 1, 1);
+    assert_eq!(work(&broker, "workers", &["-e"]), "b");
+    assert_eq!(broker.ok(&resend, "").objects()[0]["letter"], json!("0:2"), "only the letter of the second failure");
+    assert_eq!(work(&broker, "workers", &["-e"]), "a");
+    assert_eq!(broker.ok(&resend, "").text(), "");
+    assert_eq!((letters(&broker, &[]).len(), letters(&broker, &["--all"]).len()), (0, 3));
+
+    broker.ok(&["dead-letter", "resend", "workers", "0:1"], "");
+    assert_eq!(work(&broker, "workers", &["-e"]), "b");
+    assert_eq!(work(&broker, "others", &["-e"]), "");
+    broker.fails(NOT_FOUND, &["dead-letter", "resend", "workers", "0:9"]);
+}
+
+#[test]
+fn a_copy_is_produced_only_on_request_and_only_to_a_topic_of_the_group() {
+    let broker = with_letters("a\n");
+    reject(&broker, 1, 1);
+    broker.ok(&["topic", "trim", "jobs", "--offset", "end", "--yes"], "");
+    let stderr = broker.fails(ERROR, &["dead-letter", "resend", "workers"]);
+    assert!(stderr.contains("no longer has") && stderr.contains("resend workers 0:0 --copy"), "{stderr}");
+    assert_eq!(broker.consumed(&["jobs"]), "");
+    broker.ok(&["dead-letter", "resend", "workers", "0:0", "--copy"], "");
+    assert_eq!(work(&broker, "workers", &["-e"]), "a");
+
+    broker.ok(&["topic", "create", "payments"], "");
+    for (group, topic) in [("workers", "payments"), ("others", "jobs")] {
+        let headers = [("group", group), ("topic", topic), ("partition", "0"), ("offset", "1")];
+        let headers = headers.map(|(name, value)| (format!("__dlq.errors.{name}"), value));
+        broker.ok(&["produce", "dlq.jobs", "--input", "json"], json!({ "value": "x", "headers": headers }).to_string());
+    }
+    let stderr = broker.fails(ERROR, &["dead-letter", "resend", "workers", "--copy"]);
+    assert!(stderr.contains("0:1: workers does not read") && stderr.contains("skipped 1 record"), "{stderr}");
+    assert_eq!((broker.consumed(&["payments"]), work(&broker, "workers", &["-e"])), (String::new(), String::new()));
+}
+
+#[test]
+fn a_delayed_record_does_not_come_early() {
+    let broker = TestBroker::with_settings(&[("offsets.topic.num.partitions", "1")]);
+    broker.ok(&["produce", "jobs", "--create", "--delay", "1h"], "never\n");
+    let start = Instant::now();
+    broker.ok(&["produce", "jobs", "--delay", "1s"], "late\n");
+    broker.ok(&["produce", "jobs", "--deliver-at", "2020-01-01"], "due\n");
+    let values = work(&broker, "workers", &["-n", "2"]);
+    assert!(["duelate", "latedue"].contains(&values.as_str()) && start.elapsed() >= Duration::from_secs(1), "{values}");
+}

@@ -1,0 +1,175 @@
+//! The client's share consumer, on a real broker.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use highwater_client::admin::{ConfigChange, NewTopic};
+use highwater_client::{AcquireMode, Client, ErrorCode, Kind, Record, ShareConsumer, ShareRecord};
+use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::wait;
+
+const DEADLINE: Duration = Duration::from_secs(30);
+const WAIT: Duration = Duration::from_millis(50);
+const TOPIC: &str = "jobs";
+const GROUP: &str = "workers";
+/// Locks and heartbeats may be short.
+const SETTINGS: &[(&str, &str)] = &[
+    ("offsets.topic.num.partitions", "1"),
+    ("group.share.min.record.lock.duration.ms", "1000"),
+    ("group.share.min.heartbeat.interval.ms", "100"),
+    ("group.share.heartbeat.interval.ms", "100"),
+    ("group.share.assignment.interval.ms", "0"),
+];
+
+/// A broker with a topic of one partition, which the group reads from its start.
+struct Stand {
+    _dir: tempfile::TempDir,
+    _process: Process,
+    client: Client,
+}
+
+impl Stand {
+    /// The topic has one batch with this number of records.
+    async fn new(records: usize, settings: &[(&str, &str)]) -> Self {
+        let dir = tempfile::tempdir().expect("a directory");
+        let process = Process::start(&Start { dir: dir.path(), settings: SETTINGS, kafka: any_port() });
+        let client = Client::builder(process.kafka().to_string()).connect().await.expect("connects");
+        client.admin().create_topic(NewTopic::new(TOPIC).partitions(1), false).await.expect("is created");
+        let settings = settings.iter().chain(&[("share.auto.offset.reset", "earliest")]);
+        let changes: Vec<_> =
+            settings.map(|(name, value)| ConfigChange::Set((*name).to_owned(), (*value).to_owned())).collect();
+        client.admin().alter_group_configs(GROUP, &changes, false).await.expect("valid settings");
+
+        let producer = client.producer().linger(DEADLINE).build();
+        for number in 0..records {
+            drop(producer.enqueue(Record::new(TOPIC).value(number.to_string())).await.expect("there is room"));
+        }
+        producer.flush().await;
+        Self { _dir: dir, _process: process, client }
+    }
+
+    async fn consumer(&self) -> ShareConsumer {
+        self.client.share_consumer(GROUP).topic(TOPIC).build().await.expect("joins")
+    }
+
+    async fn lag(&self) -> Option<i64> {
+        self.client.admin().share_group_offsets(GROUP).await.expect("offsets")[0].lag
+    }
+
+    async fn members(&self) -> usize {
+        self.client.admin().describe_group(GROUP).await.expect("exists").members.len()
+    }
+}
+
+async fn take(consumer: &mut ShareConsumer, count: usize) -> Vec<ShareRecord> {
+    let mut records = Vec::new();
+    wait::until_async("records arrive", DEADLINE, async || {
+        records.extend(consumer.poll(count - records.len(), WAIT).await.expect("polls"));
+        records.len() == count
+    })
+    .await;
+    records
+}
+
+async fn commit(consumer: &mut ShareConsumer) -> Vec<Result<(), Kind>> {
+    consumer.commit().await.into_values().map(|result| result.map_err(|error| error.kind())).collect()
+}
+
+fn deliveries(records: &[ShareRecord]) -> Vec<(i64, u16)> {
+    records.iter().map(|one| (one.record.offset, one.delivery_count)).collect()
+}
+
+fn offsets(records: &[ShareRecord]) -> BTreeSet<i64> {
+    records.iter().map(|one| one.record.offset).collect()
+}
+
+#[tokio::test]
+async fn only_accepted_and_rejected_records_are_finished() {
+    let stand = Stand::new(4, &[]).await;
+    let mut consumer = stand.consumer().await;
+    let records = take(&mut consumer, 4).await;
+    assert_eq!(deliveries(&records), [(0, 1), (1, 1), (2, 1), (3, 1)]);
+    consumer.accept(&records[0]);
+    consumer.release(&records[2]);
+    consumer.reject(&records[3]);
+    assert_eq!(commit(&mut consumer).await, [Ok(())]);
+    assert_eq!(commit(&mut consumer).await, []);
+    assert_eq!(stand.lag().await, Some(2));
+
+    let again = take(&mut consumer, 1).await;
+    assert_eq!(deliveries(&again), [(2, 2)]);
+    consumer.accept(&records[2]);
+    assert_eq!(commit(&mut consumer).await, [Err(Kind::Lost)], "the first delivery is over");
+    consumer.accept(&again[0]);
+    consumer.close().await.expect("closes");
+    assert_eq!((stand.lag().await, stand.members().await), (Some(1), 0));
+
+    // Offset 1 never had an acknowledgement. It also survives a consumer that is dropped.
+    assert_eq!(offsets(&take(&mut stand.consumer().await, 1).await), [1].into());
+    assert_eq!(offsets(&take(&mut stand.consumer().await, 1).await), [1].into());
+}
+
+#[tokio::test]
+async fn a_poll_locks_its_limit_or_a_whole_batch() {
+    let stand = Stand::new(10, &[]).await;
+    let (mut first, mut second) = (stand.consumer().await, stand.consumer().await);
+    assert_eq!(offsets(&take(&mut first, 3).await), (0..3).collect());
+    assert_eq!(offsets(&take(&mut second, 2).await), (3..5).collect());
+
+    let builder = stand.client.share_consumer(GROUP).topic(TOPIC).acquire_mode(AcquireMode::BatchOptimized);
+    let mut greedy = builder.build().await.expect("joins");
+    assert_eq!(offsets(&take(&mut greedy, 1).await), [5].into());
+    assert_eq!(first.poll(10, WAIT).await.expect("polls"), []);
+    assert_eq!(offsets(&take(&mut greedy, 4).await), (6..10).collect());
+}
+
+#[tokio::test]
+async fn a_renewed_lock_outlasts_another_whose_end_spoils_no_acknowledgement() {
+    let stand = Stand::new(2, &[("share.record.lock.duration.ms", "2000")]).await;
+    let mut consumer = stand.consumer().await;
+    let records = take(&mut consumer, 2).await;
+    wait::until_async("the other lock ends", DEADLINE, async || {
+        consumer.renew(&records[0]);
+        assert_eq!(commit(&mut consumer).await, [Ok(())]);
+        consumer.lock_time_left(&records[1]).is_none()
+    })
+    .await;
+
+    records.iter().for_each(|record| consumer.accept(record));
+    assert_eq!(commit(&mut consumer).await, [Err(Kind::Lost)]);
+    assert_eq!(stand.lag().await, Some(1));
+    assert_eq!(deliveries(&take(&mut consumer, 1).await), [(1, 2)]);
+}
+
+#[tokio::test]
+async fn a_member_leaves_while_it_does_not_poll_and_changes_its_topics() {
+    let stand = Stand::new(1, &[]).await;
+    let builder = stand.client.share_consumer(GROUP).topic("later").max_poll_interval(Duration::from_millis(300));
+    let mut consumer = builder.build().await.expect("joins");
+    wait::until_async("it leaves", DEADLINE, async || stand.members().await == 0).await;
+    consumer.subscribe([TOPIC]).expect("has a topic");
+    assert_eq!(deliveries(&take(&mut consumer, 1).await), [(0, 1)]);
+}
+
+#[tokio::test]
+async fn offsets_are_reset_and_deleted_only_without_members() {
+    let stand = Stand::new(2, &[]).await;
+    let (admin, topics) = (stand.client.admin(), [TOPIC.to_owned()]);
+    let start = [highwater_client::admin::CommittedOffset { topic: TOPIC.to_owned(), partition: 0, offset: 1 }];
+    let consumer = stand.consumer().await;
+    for result in
+        [admin.alter_share_group_offsets(GROUP, &start).await, admin.delete_share_group_offsets(GROUP, &topics).await]
+    {
+        assert_eq!(result.map_err(|error| error.code()), Err(Some(ErrorCode::NonEmptyGroup)));
+    }
+    consumer.close().await.expect("closes");
+
+    admin.alter_share_group_offsets(GROUP, &start).await.expect("is empty");
+    assert_eq!(stand.lag().await, Some(1));
+    admin.delete_share_group_offsets(GROUP, &topics).await.expect("is empty");
+    assert_eq!(admin.share_group_offsets(GROUP).await.expect("offsets"), []);
+
+    admin.alter_group_offsets("readers", &start).await.expect("commits");
+    let refused = stand.client.share_consumer("readers").topic(TOPIC).build().await.expect_err("another type");
+    assert_eq!(refused.code(), Some(ErrorCode::GroupIdNotFound));
+}
