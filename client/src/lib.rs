@@ -68,4 +68,5 @@ pub use tls::Tls;
 #[doc = include_str!("../../docs/build/client.md")]
 #[doc = include_str!("../../docs/build/client-producer.md")]
 #[doc = include_str!("../../docs/build/client-consumer.md")]
+#[doc = include_str!("../../docs/build/queues.md")]
 mod guide {}
