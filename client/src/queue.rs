@@ -65,7 +65,7 @@ struct Shared {
     idle: Mutex<HashMap<i32, Vec<Connection>>>,
     /// Topics that were looked up lately, and when.
     topics: Mutex<Vec<(Instant, Arc<Topic>)>>,
-    /// Decides which leader and which partition come first.
+    /// Decides which leader comes first.
     turn: AtomicUsize,
 }
 
@@ -79,7 +79,7 @@ impl Client {
     /// # }
     /// ```
     pub fn queue(&self, group: &str) -> Queue {
-        // Short-lived queues must not all begin with the same partition.
+        // Short-lived queues must not all begin with the same leader.
         let turn = AtomicUsize::new(Uuid::new_v4().as_fields().0 as usize);
         let shared = Shared { idle: Mutex::default(), topics: Mutex::default(), turn };
         Queue { client: self.clone(), group: group.into(), shared: Arc::new(shared) }

@@ -60,6 +60,7 @@ fn first_version(key: ApiKey) -> Option<i16> {
         ApiKey::EndTxn | ApiKey::TxnOffsetCommit => 1,
         ApiKey::ConsumerGroupHeartbeat | ApiKey::ShareGroupHeartbeat => 0,
         ApiKey::ShareFetch | ApiKey::ShareAcknowledge => 0,
+        ApiKey::ReceiveRecords | ApiKey::SettleRecords => 0,
         _ => return None,
     })
 }

@@ -212,7 +212,7 @@ impl Queue {
         }
     }
 
-    /// Sorts the partitions by leader. Each call begins with another leader, topic and partition, so that none starves.
+    /// Sorts the partitions by leader. Each call begins with another leader, so that none starves.
     fn leaders(&self, round: &mut Round) -> Vec<Leader> {
         let mut by_leader: BTreeMap<i32, Vec<ReceiveTopic>> = BTreeMap::new();
         for topic in round.topics.clone() {
@@ -233,13 +233,8 @@ impl Queue {
 
         let mut leaders: Vec<Leader> =
             by_leader.into_iter().map(|(id, partitions)| Leader { id, partitions }).collect();
-        let turn = rotate(&mut leaders, self.next_turn());
-        for leader in &mut leaders {
-            let turn = rotate(&mut leader.partitions, turn);
-            for topic in &mut leader.partitions {
-                rotate(&mut topic.partitions, turn);
-            }
-        }
+        let first = self.next_turn() % leaders.len().max(1);
+        leaders.rotate_left(first);
         leaders
     }
 
@@ -322,13 +317,6 @@ impl Queue {
             }
         }
     }
-}
-
-/// Begins a list with the item whose turn it is. Returns the turn for the lists inside its items.
-fn rotate<T>(items: &mut [T], turn: usize) -> usize {
-    let count = items.len().max(1);
-    items.rotate_left(turn % count);
-    turn / count
 }
 
 /// Returns a number for a request, whose limits the broker checks.
