@@ -201,11 +201,8 @@ pub(crate) const HTTP_DELIVERY_TIME: Duration = Duration::from_secs(20);
 pub(crate) const HTTP_RECEIVE_TOPICS: usize = 100;
 pub(crate) const HTTP_RECEIVE_RECORDS: u64 = 1000;
 pub(crate) const HTTP_RECEIVE_BYTES: usize = 1 << 20;
-/// What a worker over HTTP may write: the name of its group, the time of a lock, the delay of a retry, and a reason.
+/// Longest name of its group.
 pub(crate) const HTTP_GROUP_BYTES: usize = 1024;
-pub(crate) const HTTP_LOCK_MS: std::ops::RangeInclusive<u64> = 1000..=3_600_000;
-pub(crate) const HTTP_DELAY_MS: u64 = 7 * 24 * 60 * 60 * 1000;
-pub(crate) const HTTP_REASON_BYTES: usize = 200;
 /// Clients that the node keeps for such workers, one for each user, host and group, and for how long.
 pub(crate) const HTTP_QUEUES: usize = 256;
 pub(crate) const HTTP_QUEUE_TIME: Duration = Duration::from_secs(30);

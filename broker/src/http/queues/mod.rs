@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::caller::Caller;
 use super::error::HttpError;
 use super::kept::Kept;
-use crate::base::limits::{HTTP_GROUP_BYTES, HTTP_LOCK_MS, HTTP_QUEUE_TIME, HTTP_QUEUES};
+use crate::base::limits::{HTTP_GROUP_BYTES, HTTP_QUEUE_TIME, HTTP_QUEUES, QUEUE_LOCK_MS};
 use crate::security::access::Resource;
 
 /// The queues of recent callers, with their connections to the leaders.
@@ -74,5 +74,5 @@ fn number(name: &str, value: Option<Value>, limits: RangeInclusive<u64>) -> Resu
 }
 
 fn lock_time(value: Option<Value>) -> Result<Option<Duration>, HttpError> {
-    Ok(number("lock_ms", value, HTTP_LOCK_MS)?.map(Duration::from_millis))
+    Ok(number("lock_ms", value, QUEUE_LOCK_MS)?.map(Duration::from_millis))
 }

@@ -7,12 +7,13 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use highwater_client::queue::{Receipt, Settlement};
+use highwater_core::queue::MAX_REASON_BYTES;
 use highwater_protocol::api::ApiKey;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::{check_group, lock_time, number};
-use crate::base::limits::{HTTP_DELAY_MS, HTTP_REASON_BYTES, HTTP_RECORDS};
+use crate::base::limits::{SETTLE_DELAY_MS, SETTLE_RECORDS};
 use crate::http::Port;
 use crate::http::caller::Caller;
 use crate::http::error::HttpError;
@@ -80,8 +81,8 @@ impl SettleBody {
         let lists =
             [(Outcome::Done, done), (Outcome::Retry, retry), (Outcome::Reject, reject), (Outcome::Renew, renew)];
         let count: usize = lists.iter().flat_map(|(_, list)| list).map(Vec::len).sum();
-        if count > HTTP_RECORDS {
-            return Err(HttpError::invalid(format!("{count} receipts: send at most {HTTP_RECORDS} in one request")));
+        if count > SETTLE_RECORDS {
+            return Err(HttpError::invalid(format!("{count} receipts: send at most {SETTLE_RECORDS} in one request")));
         }
 
         let (mut items, mut seen) = (Vec::with_capacity(count), HashSet::new());
@@ -138,7 +139,7 @@ impl Outcome {
         let settlement = match self {
             Self::Done => Settlement::accept(receipt.clone()),
             Self::Retry => {
-                let delay = number("delay_ms", take("delay_ms"), 0..=HTTP_DELAY_MS)?;
+                let delay = number("delay_ms", take("delay_ms"), 0..=SETTLE_DELAY_MS)?;
                 Settlement::release(receipt.clone(), delay.map(Duration::from_millis))
             }
             Self::Reject => Settlement::reject(receipt.clone()),
@@ -151,9 +152,9 @@ impl Outcome {
 fn reason(value: Option<Value>) -> Result<String, HttpError> {
     match value {
         None => Ok(String::new()),
-        Some(Value::String(reason)) if reason.len() <= HTTP_REASON_BYTES => Ok(reason),
+        Some(Value::String(reason)) if reason.len() <= MAX_REASON_BYTES => Ok(reason),
         Some(Value::String(reason)) => {
-            Err(HttpError::invalid(format!("reason has {} bytes: write at most {HTTP_REASON_BYTES}", reason.len())))
+            Err(HttpError::invalid(format!("reason has {} bytes: write at most {MAX_REASON_BYTES}", reason.len())))
         }
         Some(_) => Err(HttpError::invalid("reason is not a text")),
     }
