@@ -12,6 +12,9 @@ use super::records::{produce, read, search, tail};
 use super::{Port, queues, session, ticket};
 
 const OPENAPI: &str = include_str!("openapi.json");
+/// How the manual writes the parts of a path.
+const PLACEHOLDERS: [(&str, &str); 4] =
+    [("{topic}", "TOPIC"), ("{partition}", "N"), ("{offset}", "OFFSET"), ("{group}", "GROUP")];
 
 struct Route {
     method: Method,
@@ -47,7 +50,8 @@ pub(super) fn router() -> Router<Port> {
 
 /// Lists the routes for a person.
 pub(super) fn list() -> String {
-    all().iter().map(|route| format!("{} {}", route.method, route.path)).collect::<Vec<_>>().join(", ")
+    let list = all().iter().map(|route| format!("{} {}", route.method, route.path)).collect::<Vec<_>>().join(", ");
+    PLACEHOLDERS.iter().fold(list, |list, (name, word)| list.replace(name, word))
 }
 
 /// It needs no login, because it says nothing about this cluster.

@@ -170,7 +170,10 @@ fn the_node_has_exactly_the_described_routes_and_parameters() {
     let node = LoginNode::start(&[("cluster.topics", "t:1:1")]);
     let api = Api::of(&node);
     // The router is built from the list that this message shows.
-    assert_eq!(listed(&api.http.get("/v1/none").json(404), "the routes are "), api.operations());
+    let routes = listed(&api.http.get("/v1/none").json(404), "the routes are ");
+    let words = [("/TOPIC", "/{topic}"), ("/N/", "/{partition}/"), ("/OFFSET", "/{offset}"), ("/GROUP", "/{group}")];
+    let template = |route: String| words.iter().fold(route, |route, (word, name)| route.replace(word, name));
+    assert_eq!(routes.into_iter().map(template).collect::<BTreeSet<_>>(), api.operations());
 
     for (path, item) in api.description["paths"].as_object().expect("paths") {
         for method in ["get", "post", "put", "patch", "delete"].into_iter().filter(|method| item.get(method).is_none())
