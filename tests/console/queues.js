@@ -63,7 +63,7 @@ export function testQueues(node) {
       await see(page.getByRole("dialog"), "cat.png");
       await inspect(page, "letter");
       await button(page, "Close").click();
-      await sendAgain(page, "Send letter 0:0 again", "1 record sent again");
+      await sendAgain(page, "Send again: letter 0:0", "1 record sent again");
       const again = await receive(node);
       assert.deepEqual(
         again.map(({ key, attempt }) => [key, attempt]),

@@ -96,7 +96,7 @@ export async function startCluster(count) {
   const nodes = ports.map((port, index) => `${index + 1}=127.0.0.1:${port}`).join(",");
   const settings = [
     "http.open=read",
-    "push.allow=127.0.0.0/8:*",
+    "push.allow=127.0.0.1:*",
     "group.initial.rebalance.delay.ms=0",
     "offsets.topic.num.partitions=4",
     FEW_COORDINATORS,

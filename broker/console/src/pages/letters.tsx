@@ -90,7 +90,7 @@ function LetterTable({ group, letters, maySend }: { group: string; letters: Lett
         </Action>
       )}
       {maySend && (
-        <Action label="Send again" title={`Send letter ${id} again`} look="small">
+        <Action label="Send again" title={`Send again: letter ${id}`} look="small">
           {(close) => (
             <Resend group={group} letter={id} close={close} onSent={() => setSent([...sent, id])}>
               <p>Only {group} gets the record, with all its attempts. The letter stays in this list.</p>
