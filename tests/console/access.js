@@ -113,6 +113,7 @@ export function testAccess(node) {
       await check("topics/stock", "High watermark", ["Partitions", "Groups"]);
       await inspect(page, "watcher-topic");
       await check("groups/counting", "Committed offset", []);
+      await check("subscriptions", "There are no subscriptions", []);
       await check("transactions/restock", "partition 0", []);
       await inspect(page, "watcher-transaction");
       await check("nodes", "Partitions led", []);

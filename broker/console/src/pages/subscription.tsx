@@ -158,26 +158,21 @@ function Settings({ subscription }: Props) {
 function Buttons({ subscription }: Props) {
   const { name, state, allowed } = subscription;
   const remove = () => send("DELETE", "api/subscription", { name }).then(() => go(["subscriptions"]));
+  if (!allowed.includes("ALTER_CONFIGS")) return null;
   return (
     <>
-      {allowed.includes("DELETE") && (
-        <FormAction label="Delete" title="Delete subscription" isDangerous confirm={name} submit={remove}>
-          <p>This deletes the subscription with its offsets and its secret. It cannot be undone. Dead letters stay.</p>
+      <FormAction label="Delete" title="Delete subscription" isDangerous confirm={name} submit={remove}>
+        <p>This deletes the subscription with its offsets and its secret. It cannot be undone. Dead letters stay.</p>
+      </FormAction>
+      {allowed.includes("READ") && <Action label="Replay">{(close) => <Reset group={name} close={close} />}</Action>}
+      {state === "paused" ? (
+        <FormAction key="resume" label="Resume" submit={() => send("DELETE", "api/pause", { name })}>
+          <p>Delivery continues at the first unfinished record.</p>
         </FormAction>
-      )}
-      {mayChange(subscription) && (
-        <>
-          <Action label="Replay">{(close) => <Reset group={name} close={close} />}</Action>
-          {state === "paused" ? (
-            <FormAction key="resume" label="Resume" submit={() => send("DELETE", "api/pause", { name })}>
-              <p>Delivery continues at the first unfinished record.</p>
-            </FormAction>
-          ) : (
-            <FormAction key="pause" label="Pause" submit={() => send("POST", "api/pause", { name })}>
-              <p>Nothing is sent until you resume. Retention may delete records that wait for too long.</p>
-            </FormAction>
-          )}
-        </>
+      ) : (
+        <FormAction key="pause" label="Pause" submit={() => send("POST", "api/pause", { name })}>
+          <p>Nothing is sent until you resume. Retention may delete records that wait for too long.</p>
+        </FormAction>
       )}
     </>
   );
