@@ -6,6 +6,7 @@ import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import { button, change, eventually, fill, inspect, row, see, submit, visit, withPage } from "./support/browser.js";
+import { IS_LONG } from "./support/nodes.js";
 import { produce } from "./support/shop.js";
 
 const figure = (page, name) => page.locator(".figures div").filter({ hasText: name }).locator("dd");
@@ -21,7 +22,7 @@ async function work(node, verb, body) {
 }
 
 async function receive(node) {
-  return (await work(node, "receive", { topics: ["photos"], max: 10, wait_ms: 20_000 })).records;
+  return (await work(node, "receive", { topics: ["photos"], max: 10, wait_ms: 20_000, lock_ms: 600_000 })).records;
 }
 
 /** Submits a dialog that ends with a report, and closes it once that has this text. */
@@ -45,7 +46,7 @@ export function testQueues(node) {
       await see(row(page, "thumbnails"), "share group");
       await tab(page, "thumbnails");
       await seeFigure(page, "Lag in records", "2");
-      await inspect(page, "share-group");
+      if (IS_LONG) await inspect(page, "share-group");
 
       await tab(page, "Dead letters");
       await change(page, "Turn on dead letters", { Topic: "dlq.photos" });
@@ -61,7 +62,7 @@ export function testQueues(node) {
       await inspect(page, "letters");
       await button(page, "Show letter 0:0").click();
       await see(page.getByRole("dialog"), "cat.png");
-      await inspect(page, "letter");
+      if (IS_LONG) await inspect(page, "letter");
       await button(page, "Close").click();
       await sendAgain(page, "Send again: letter 0:0", "1 record sent again");
       const again = await receive(node);
@@ -101,7 +102,7 @@ export function testQueues(node) {
         Name: "mailer",
         Topics: "invoices",
         URL: `http://127.0.0.1:${server.address().port}/mail`,
-        "Start at": "The oldest record",
+        "Start at": "Oldest record",
         "Topic for dead letters": "invoices.failed",
         "Further settings": "retry.min_ms=50\nretry.max_ms=200\nlanes=0",
       });
@@ -110,7 +111,7 @@ export function testQueues(node) {
       await fill(dialog, { "Further settings": "retry.min_ms=50\nretry.max_ms=200ms\nheaders.X-Key=hidden" });
       await button(dialog, "Create").click();
       const secret = await dialog.getByText(/^whsec_/).innerText();
-      await inspect(page, "secret");
+      if (IS_LONG) await inspect(page, "secret");
       await button(dialog, "Done").click();
 
       await seeFigure(page, "State", "backing off");
@@ -136,13 +137,13 @@ export function testQueues(node) {
       await submit(page, "Replace secret");
       assert.notEqual(await dialog.getByText(/^whsec_/).innerText(), secret);
       await button(dialog, "Done").click();
-      await inspect(page, "subscription-settings");
+      if (IS_LONG) await inspect(page, "subscription-settings");
       const answer = await fetch(`${node.origin}/console/api/subscription?name=mailer`);
       assert.doesNotMatch(await answer.text(), /whsec_|hidden/);
 
       await visit(page, "subscriptions");
       await see(row(page, "mailer"), "delivering");
-      await inspect(page, "subscriptions");
+      if (IS_LONG) await inspect(page, "subscriptions");
       await tab(page, "mailer");
       await change(page, "Delete", { "Type “mailer” to confirm": "mailer" });
       await see(page, "There are no subscriptions yet");

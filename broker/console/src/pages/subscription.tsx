@@ -45,7 +45,10 @@ const COLUMNS: Column<SubscriptionPartition>[] = [
   { title: "First unfinished", kind: "number", cell: (row) => <NextRecords {...row} /> },
   numbers("Lag in records", ({ records }) => records),
   numbers("Lag in time", ({ ms }) => ms, duration),
-  { title: "Leader", cell: ({ delivery }) => (delivery ? `node ${delivery.node}` : UNKNOWN) },
+  {
+    title: "Leader",
+    cell: ({ delivery }) => <span class="unbroken">{delivery ? `node ${delivery.node}` : UNKNOWN}</span>,
+  },
   {
     title: "State",
     sort: ({ delivery }) => delivery?.state ?? "",

@@ -20,16 +20,20 @@ const TONES: Record<DeliveryState, Tone> = {
 
 const STARTS = [
   ["latest", "New records"],
-  ["earliest", "The oldest record"],
+  ["earliest", "Oldest record"],
 ];
 const ORDERS = [
-  ["key", "Records with the same key"],
-  ["partition", "All records of a partition"],
+  ["key", "By key"],
+  ["partition", "By partition"],
   ["none", "None"],
 ];
 
 export function DeliveryBadge({ state }: { state: DeliveryState }) {
-  return <Badge tone={TONES[state]}>{words(state)}</Badge>;
+  return (
+    <span class="unbroken">
+      <Badge tone={TONES[state]}>{words(state)}</Badge>
+    </span>
+  );
 }
 
 /** Shows a secret that the cluster has just made. */
@@ -78,14 +82,14 @@ function Create({ close }: { close: () => void }) {
       />
       <div class="row">
         <Choice label="Start at" name="start" options={STARTS} />
-        <Choice label="Keep in order" name="order" options={ORDERS} />
+        <Choice label="Order" name="order" options={ORDERS} />
       </div>
       <Field
         label="Topic for dead letters"
         name="dead_letter"
         hint="It is created if it is missing. Without one, a record that keeps failing holds up those after it."
       />
-      <Lines label="Further settings" name="settings" rows={2} placeholder={"batch.max_records=500\nretry.max=5"} />
+      <Lines label="Further settings" name="settings" rows={3} placeholder={"batch.max_records=500\nretry.max=5"} />
     </Form>
   );
 }
