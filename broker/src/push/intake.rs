@@ -4,9 +4,11 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use highwater_core::config::topic::TopicConfig;
 use highwater_core::controller::subscriptions::Order;
 use highwater_core::queue::{Holder, Limits, LockId, LockTime, LockedRange, MAX_HEADERS, Mode, QueueError};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::queue::deliver_at;
 use highwater_protocol::records::batch::{Batch, RecordsError};
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::{Record, records};
@@ -118,7 +120,7 @@ impl Source<'_> {
         let decoder = Decoder {
             plan: Arc::clone(self.plan),
             partition: self.partition,
-            max_decompressed_bytes: self.queue.max_decompressed_bytes(),
+            config: self.queue.config(),
             offsets,
             keep_bytes,
             found: Vec::new(),
@@ -135,7 +137,7 @@ impl Source<'_> {
 struct Decoder {
     plan: Arc<Plan>,
     partition: i32,
-    max_decompressed_bytes: usize,
+    config: Arc<TopicConfig>,
     offsets: Vec<i64>,
     /// Further records keep only their size.
     keep_bytes: usize,
@@ -165,7 +167,7 @@ impl Decoder {
 
     fn add_batch(&mut self, batch: &Batch, missing: impl Fn() -> Found) -> Result<(), RecordsError> {
         let end = batch.header.next_offset().0;
-        for record in records(batch, self.max_decompressed_bytes)?.with_header_limit(MAX_HEADERS) {
+        for record in records(batch, self.config.max_decompressed_bytes)?.with_header_limit(MAX_HEADERS) {
             let record = record?;
             if record.offset < end {
                 self.fill_below(record.offset, &missing);
@@ -186,7 +188,9 @@ impl Decoder {
         let payload = Payload::of(&self.plan, self.partition, record);
         let (bytes, is_kept) = (payload.bytes(), self.keep_bytes > 0);
         self.keep_bytes = self.keep_bytes.saturating_sub(bytes);
-        let (lane, timestamp) = (self.lane_of(record), record.timestamp);
+        // The age of a delayed record counts from when it is due.
+        let due = self.config.delays_delivery.then(|| deliver_at(&record.headers).ok().flatten()).flatten();
+        let (lane, timestamp) = (self.lane_of(record), record.timestamp.max(due.unwrap_or(i64::MIN)));
         self.found.push(Found::Record { lane, timestamp, bytes, payload: is_kept.then_some(payload) });
     }
 

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
+use highwater_core::config::topic::TopicConfig;
 use highwater_core::data::{self, DataMachine};
 use highwater_core::queue::{
     Action, Claim, Generation, Holder, Letters, Origin, QueueError, QueueId, QueueReply, QueueSettings, Settlement,
@@ -96,9 +97,9 @@ impl Queue {
         Arc::clone(&self.replica) as Arc<dyn Partition>
     }
 
-    /// Returns the size to which a batch of the topic may be decompressed.
-    pub(crate) fn max_decompressed_bytes(&self) -> usize {
-        self.replica.config().max_decompressed_bytes
+    /// Returns the settings of the topic.
+    pub(crate) fn config(&self) -> Arc<TopicConfig> {
+        self.replica.config()
     }
 
     /// Returns the settings in force, for a group of this queue's origin.

@@ -157,7 +157,7 @@ impl Queue {
     ) -> Result<(Batches, Read), QueueError> {
         // Segments are deleted only after their log start is committed, so this one explains all that the read has missed.
         let log_start = self.serving()?.view.log_start;
-        let config = self.replica.config();
+        let config = self.config();
         let is_costly = batches.are_costly(&wanted, &config);
         let find = move || {
             let read = Read::of(&batches, &wanted, &config, term, log_start);
