@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, TypeVar
 
-from broker import Broker
+from broker import Broker, Cluster
 
 ROOT = Path(__file__).resolve().parents[2]
 INSTALLED = ROOT / "target/pipelines"
@@ -90,16 +90,21 @@ class Process:
 
 
 class Pipeline:
-    """One run: its folder, its broker and its other processes."""
+    """One run: its folder, its broker and its other processes. In a cluster, `broker` is the first node."""
 
-    def __init__(self, folder: Path, cleanup: contextlib.ExitStack, *settings: str) -> None:
+    def __init__(self, folder: Path, cleanup: contextlib.ExitStack, *settings: str, nodes: int = 1) -> None:
         self.folder, self.cleanup = folder, cleanup
         self.processes: list[Process] = []
         (folder / "broker").mkdir()
-        self.broker = Broker(os.environ["HIGHWATER"], folder / "broker", *settings)
-        cleanup.callback(lambda: self.broker.process and self.broker.kill())
-        self.broker.start()
-        self.address = str(self.broker.address)
+        self.cluster = Cluster(os.environ["HIGHWATER"], folder / "broker", nodes, *settings) if nodes > 1 else None
+        if self.cluster:
+            self.broker = self.cluster.brokers[1]
+            cleanup.callback(self.cluster.end)
+        else:
+            self.broker = Broker(os.environ["HIGHWATER"], folder / "broker", *settings)
+            cleanup.callback(lambda: self.broker.process and self.broker.kill())
+        (self.cluster or self.broker).start()
+        self.address = str((self.cluster or self.broker).address)
 
     def start(self, name: str, *command: object, **options: Any) -> Process:
         """Starts a process that is killed at the end of the run. The options are those of Popen."""
@@ -138,14 +143,14 @@ class Pipeline:
 
 
 @contextlib.contextmanager
-def pipeline(name: str, *settings: str) -> Iterator[Pipeline]:
+def pipeline(name: str, *settings: str, nodes: int = 1) -> Iterator[Pipeline]:
     """Starts a broker with these settings, and ends all processes afterwards. A failed run keeps its folder."""
     for ending in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
         signal.signal(ending, lambda number, _: sys.exit(128 + number))
     folder = Path(tempfile.mkdtemp(prefix=f"highwater-{name}-"))
     try:
         with contextlib.ExitStack() as cleanup:
-            run = Pipeline(folder, cleanup, *settings)
+            run = Pipeline(folder, cleanup, *settings, nodes=nodes)
             say(f"the broker listens on {run.address}; files and logs are in {folder}")
             yield run
     except Failure as failure:
