@@ -1,5 +1,6 @@
 """Starts and stops the two brokers and the bare server, each with one or three nodes on this host."""
 
+import json
 import os
 import pathlib
 import shutil
@@ -20,10 +21,12 @@ class Build:
     """The programs that are measured."""
 
     profile = "release"
+    # Those that are not in the folder of the profile, by name.
+    programs: dict[str, str] = {}
 
     @classmethod
     def program(cls, name):
-        return str(TARGET / cls.profile / name)
+        return cls.programs.get(name, str(TARGET / cls.profile / name))
 
 
 class Broker:
@@ -58,9 +61,10 @@ class Process(Broker):
     def launch(self, commands):
         log = open(DATA / f"{self.name}.log", "ab")
         self.processes = [subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log) for command in commands]
+        self.ready_lines = []
         for process in self.processes:
             assert process.stdout
-            process.stdout.readline()
+            self.ready_lines.append(process.stdout.readline())
         self.pids = [process.pid for process in self.processes]
 
     def stop(self):
@@ -97,7 +101,7 @@ class Highwater(Process):
         address = self.addresses[node - 1]
         command = [
             Build.program("highwater"), "serve", "--json", "--dir", str(directory / str(node)),
-            "--http", "127.0.0.1:0", "-D", "log.free.space.floor.bytes=0",
+            "--http", "127.0.0.1:0", "-D", "log.free.space.floor.bytes=0", "-D", "push.allow=127.0.0.1/32:*",
         ]  # fmt: skip
         if self.has_tls:
             settings = [f"listeners=SSL://{address}", f"ssl.keystore.location={TLS}/localhost", f"ssl.cipher.suites={CIPHER}"]
@@ -113,6 +117,9 @@ class Highwater(Process):
 
     def run(self, flush):
         self.launch([*self.command(self.directory, node + 1), "-D", f"log.flush.mode={flush}"] for node in range(self.nodes))
+
+    def http_addresses(self) -> list[str]:
+        return [json.loads(line)["http"] for line in self.ready_lines]
 
     def kill(self):
         for process in self.processes:
