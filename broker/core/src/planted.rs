@@ -34,5 +34,10 @@ highwater_protocol::plantable! {
     QueueBeginsUnsaved: "a queue hands out records before the coordinator has stored where it begins",
     QueueIgnoresLostRecords: "a queue takes the records that replaced lost ones for finished",
     QueueDeliversEarly: "a queue hands out a delayed record before its time",
+    OvertakenSaveCounts: "a coordinator stores a save of a queue after a later one of the same leader",
+    OldLeaderSaves: "a coordinator stores a save of a queue after a later leader has loaded it",
+    OldGenerationSaves: "a coordinator stores a save of a queue that was reset since",
+    OldSubscriptionLoaded: "a subscription gets the queue of an earlier one with its name",
+    QueuesBeforeUpgrade: "queues are stored before every node supports them",
     OpenProducerExpires: "a partition forgets an idle producer with an open transaction",
 }

@@ -39,14 +39,15 @@ impl Queues {
         let QueueRequest { id, origin, cluster, action } = request;
         let mut step = Step { at, view, sequence: &mut self.sequence, out };
         let group = id.group.as_str();
+        let subscription = cluster.image.subscription(group).map(|subscription| subscription.id);
 
         let loads = matches!(action, Action::Peek(..) | Action::Wait { .. } | Action::SettleEach(_));
         if loads || matches!(action, Action::Lock(..) | Action::Settle(..)) {
             if let Err(error) = check_caller(&cluster.image, group, origin) {
                 return step.reply(token, QueueReply::Failed(error));
             }
-            // The name has passed from a subscription to a group of workers, or the other way.
-            let is_other = |queue: &&mut RunningQueue| queue.is_of_subscription() != (origin == Origin::Subscription);
+            // The name has passed from a subscription to a group of workers or another subscription, or the other way.
+            let is_other = |queue: &&mut RunningQueue| queue.subscription != subscription;
             if let Some(queue) = self.by_group.get_mut(group).filter(is_other) {
                 queue.end(
                     &QueueError::new(ErrorCode::InvalidRecordState, "the group was deleted"),
@@ -57,7 +58,7 @@ impl Queues {
             }
         }
         if loads && !self.by_group.contains_key(group) && self.by_group.len() < MAX_QUEUES {
-            self.by_group.insert(group.to_owned(), RunningQueue::new(id.clone(), origin, at.now));
+            self.by_group.insert(group.to_owned(), RunningQueue::new(id.clone(), origin, subscription, at.now));
         }
 
         let Some(queue) = self.by_group.get_mut(group) else {

@@ -5,12 +5,13 @@ use std::sync::{Arc, Weak};
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{Monotonic, Timestamp};
+use uuid::Uuid;
 
 use super::messages::Messages;
 use super::request::{Action, LockId, Locked, LogState, QueueError, QueueReply};
 use super::settings::{QueueSettings, Start};
 use super::state::QueueState;
-use super::stored::{Fence, Origin, QueueId, StoreAnswer, StoreOperation, StoreRequest, StoreResult};
+use super::stored::{Fence, Loaded, Origin, QueueId, StoreAnswer, StoreOperation, StoreRequest, StoreResult};
 use crate::cluster::Cluster;
 use crate::controller::image::Image;
 use crate::data::Reply;
@@ -51,6 +52,8 @@ pub(super) struct RunningQueue {
     id: Arc<QueueId>,
     /// The kind of caller that loads it.
     pub(super) loader: Origin,
+    /// The id of the subscription that it is for.
+    pub(super) subscription: Option<Uuid>,
     /// `None` until it is loaded.
     state: Option<QueueState>,
     /// The image that the state's settings are from.
@@ -82,10 +85,11 @@ struct UnsavedReply {
 }
 
 impl RunningQueue {
-    pub(super) fn new(id: Arc<QueueId>, loader: Origin, now: Monotonic) -> Self {
+    pub(super) fn new(id: Arc<QueueId>, loader: Origin, subscription: Option<Uuid>, now: Monotonic) -> Self {
         Self {
             id,
             loader,
+            subscription,
             state: None,
             image: Weak::new(),
             messages: Messages::default(),
@@ -236,7 +240,7 @@ impl RunningQueue {
             return;
         }
         match answer.result {
-            Some(StoreResult::Loaded(loaded)) if self.state.is_none() => {
+            Some(StoreResult::Loaded(loaded)) if self.state.is_none() && self.is_own(&loaded) => {
                 // Answers to other loads must not count as answers to saves.
                 self.messages.note_confirmed(sequence);
                 self.messages.forget_sent();
@@ -383,8 +387,11 @@ impl RunningQueue {
         self.wake_at
     }
 
-    /// Whether it was loaded for a subscription, or is being loaded for one.
-    pub(super) fn is_of_subscription(&self) -> bool {
-        self.state.as_ref().map_or(self.loader, |state| state.origin) == Origin::Subscription
+    /// Whether the coordinator means the same subscription. If not, its image or that of this node lags, and will catch up.
+    fn is_own(&self, loaded: &Loaded) -> bool {
+        if planted!(OldSubscriptionLoaded) {
+            return true;
+        }
+        Uuid::from_slice(&loaded.subscription_id).ok() == self.subscription
     }
 }

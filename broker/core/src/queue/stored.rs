@@ -153,6 +153,9 @@ pub struct Loaded {
     /// All its delayed records.
     #[prost(message, repeated, tag = "4")]
     pub delayed: Vec<DelayedRecord>,
+    /// The id of the subscription that the group belongs to. Empty for other groups.
+    #[prost(bytes = "vec", tag = "5")]
+    pub subscription_id: Vec<u8>,
 }
 
 /// The coordinator's answer to a [`StoreRequest`].

@@ -86,7 +86,11 @@ impl<'a> Draft<'a> {
     fn find_or_create_group(&mut self, queue: &QueueId, caller: Origin) -> Result<Option<i32>, Rejection> {
         let id = &queue.group;
         let no_group = |message: String| Rejection::new(ErrorCode::GroupIdNotFound, message);
-        if self.image.share_version() == 0 || self.image.partition(queue.topic_id, queue.partition).is_none() {
+        let mut has_queues = self.image.share_version() > 0;
+        if planted!(QueuesBeforeUpgrade) {
+            has_queues = true;
+        }
+        if !has_queues || self.image.partition(queue.topic_id, queue.partition).is_none() {
             return Ok(None);
         }
         let group = self.machine.share_group(id)?.or_else(|| self.groups.get(id));
@@ -125,7 +129,10 @@ impl<'a> Draft<'a> {
 
         let delayed = self.delayed(&id);
         self.items += delayed.len();
-        let loaded = Loaded { generation: queue.generation, origin, queue: queue.state.clone(), delayed };
+        let subscription = self.image.subscription(&id.group).filter(|_| origin == i32::from(Origin::Subscription));
+        let subscription_id = subscription.map(|subscription| subscription.id.as_bytes().to_vec()).unwrap_or_default();
+        let loaded =
+            Loaded { generation: queue.generation, origin, queue: queue.state.clone(), delayed, subscription_id };
         queue.fence = fence;
         self.set(id, queue);
         StoreResult::Loaded(loaded)
@@ -154,10 +161,20 @@ impl<'a> Draft<'a> {
     /// Checks that a save is allowed. Returns the stored fence.
     fn check(&self, id: &QueueId, generation: Generation, fence: Fence) -> Result<Fence, StoreResult> {
         let queue = self.queue(id).ok_or(StoreResult::Replaced(()))?;
-        if queue.generation != generation {
+        let (mut is_replaced, mut is_late) = (queue.generation != generation, fence < queue.fence);
+        if planted!(OldGenerationSaves) {
+            is_replaced = false;
+        }
+        if planted!(OvertakenSaveCounts) {
+            is_late = fence.term < queue.fence.term;
+        }
+        if planted!(OldLeaderSaves) {
+            is_late &= fence.term == queue.fence.term;
+        }
+        if is_replaced {
             return Err(StoreResult::Replaced(()));
         }
-        if fence < queue.fence {
+        if is_late {
             return Err(StoreResult::Fenced(()));
         }
         Ok(queue.fence)
