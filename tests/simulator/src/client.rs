@@ -5,13 +5,17 @@ use highwater_core::data::{Acks, Reply as Answer, Request};
 use highwater_core::view::View;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Offset;
+use highwater_protocol::queue::DELIVER_AT;
 use highwater_protocol::records::batch::{Batch, validate};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
-use highwater_protocol::records::record::{Record, records};
+use highwater_protocol::records::record::{Header, Record, records};
 
 use crate::ledger::{Ledger, PartitionId, Violation};
 use crate::pending_request::{Outcome, PendingRequest};
+
+/// One in this many records is due some seconds later, for a queue.
+const DELAYED_EVERY: i32 = 7;
 
 /// An idempotent producer with one record in flight.
 pub struct Producer {
@@ -37,7 +41,12 @@ impl Producer {
     pub fn request(&self, now_ms: i64) -> Request {
         let value = self.value();
         let mut builder = BatchBuilder::new(Compression::None).producer(self.id, 0, self.sequence);
-        builder.push(&Record::new(Some(value.as_str()), Some(value.as_str()), now_ms));
+        let mut record = Record::new(Some(value.as_str()), Some(value.as_str()), now_ms);
+        if self.sequence % DELAYED_EVERY == 1 {
+            let due = now_ms + i64::from(self.sequence % 8) * 1000;
+            record.headers.push(Header { key: DELIVER_AT.into(), value: Some(due.to_string().into()) });
+        }
+        builder.push(&record);
         let batch = builder.build().expect("a small batch can be built");
         let header = validate(&batch).expect("a new batch is valid");
         Request::Produce { batch, header, acks: Acks::All, bad_timestamps: Vec::new(), transaction: None }

@@ -9,13 +9,13 @@ use crate::run::Run;
 /// Distance between the first seeds of two hunts for the same mistake.
 const APART: u64 = 1_000_000;
 
-/// Number of mistakes that have to be noticed, of those about transactions and of the rest. Scripts notice the others.
+/// Number of mistakes that have to be noticed, of those that have a schedule and of the rest. Scripts notice the others.
 const ENOUGH: usize = 20;
 
 /// Which mistakes to hunt, and for how long.
 #[derive(Clone, Debug)]
 pub struct Hunt {
-    /// The names of mistakes with commas between them, `transactions`, or `all`.
+    /// The names of mistakes with commas between them, `transactions`, `queues`, or `all`.
     pub name: String,
     /// The first seed.
     pub seed: u64,
@@ -34,17 +34,15 @@ impl Hunt {
     /// Prints how each mistake was noticed and the median number of seeds. Returns whether enough mistakes were
     /// noticed.
     pub fn succeeds(&self) -> bool {
-        let is_named = |name: &str, bug: Bug| {
-            name == "all" || name == "transactions" && bug.schedule().is_some() || name == bug.name()
-        };
+        let is_named = |name: &str, bug: Bug| name == "all" || bug.is_about(name) || name == bug.name();
         if let Some(unknown) = self.name.split(',').find(|name| !Bug::all().any(|bug| is_named(name, bug))) {
             let names: Vec<String> = Bug::all().map(Bug::name).collect();
-            println!("there is no mistake {unknown:?}: use all, transactions, or some of {}", names.join(","));
+            println!("there is no mistake {unknown:?}: use all, transactions, queues, or some of {}", names.join(","));
             return false;
         }
         let bugs = Bug::all().filter(|bug| self.name.split(',').any(|name| is_named(name, *bug)));
-        let (transactions, others): (Vec<Bug>, Vec<Bug>) = bugs.partition(|bug| bug.schedule().is_some());
-        [others, transactions].map(|bugs| bugs.is_empty() || self.notices_enough(&bugs)) == [true; 2]
+        let (scheduled, others): (Vec<Bug>, Vec<Bug>) = bugs.partition(|bug| bug.schedule().is_some());
+        [others, scheduled].map(|bugs| bugs.is_empty() || self.notices_enough(&bugs)) == [true; 2]
     }
 
     fn notices_enough(&self, bugs: &[Bug]) -> bool {

@@ -19,6 +19,7 @@ pub mod parallel;
 pub mod pending_request;
 #[cfg(feature = "planted")]
 pub mod planted;
+pub mod queue_history;
 pub mod run;
 pub mod session;
 pub mod totals;

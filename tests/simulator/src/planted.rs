@@ -92,17 +92,37 @@ const OF_TRANSACTIONS: &[(Bug, &str)] = &[
     (Bug::Core(core::Bug::HangingNotCheckedAgain), "a_transaction_that_began"),
 ];
 
+/// The same for queues.
+const OF_QUEUES: &[(Bug, &str)] = &[
+    (Bug::Core(core::Bug::QueueBeginsUnsaved), "queues::s03_where"),
+    (Bug::Core(core::Bug::SettledBeforeSave), "queues::s06_a_late"),
+    (Bug::Core(core::Bug::LateSaveConfirmsAll), "queues::s06_a_late"),
+    (Bug::Core(core::Bug::OvertakenSaveCounts), "queues::s06_an_overtaken"),
+    (Bug::Core(core::Bug::OldLeaderSaves), "queues::s07"),
+    (Bug::Core(core::Bug::QueueIgnoresLostRecords), "queues::s15"),
+    (Bug::Core(core::Bug::OldGenerationSaves), "queues::s16_a_reset"),
+    (Bug::Core(core::Bug::OldSubscriptionLoaded), "queues::s16_a_subscription"),
+    (Bug::Core(core::Bug::QueuesBeforeUpgrade), "queues::s21"),
+    (Bug::Core(core::Bug::QueueDeliversEarly), "queues::s28"),
+];
+
 impl Bug {
     /// All mistakes that a run can make.
     pub fn all() -> impl Iterator<Item = Self> {
         let nodes = node::Bug::ALL.iter().copied().map(Self::Node);
         let others = nodes.chain(OF_STORAGE.into_iter().map(Self::Storage)).filter(|bug| bug.schedule().is_none());
-        others.chain(OF_TRANSACTIONS.iter().map(|(bug, _)| *bug))
+        others.chain(OF_TRANSACTIONS.iter().chain(OF_QUEUES).map(|(bug, _)| *bug))
     }
 
-    /// The test that notices it, if it is a mistake about transactions.
+    /// The test that notices it, if it is a mistake about transactions or queues.
     pub fn schedule(self) -> Option<&'static str> {
-        OF_TRANSACTIONS.iter().find(|(bug, _)| *bug == self).map(|(_, schedule)| *schedule)
+        OF_TRANSACTIONS.iter().chain(OF_QUEUES).find(|(bug, _)| *bug == self).map(|(_, schedule)| *schedule)
+    }
+
+    /// Whether it is a mistake about `transactions`, or about `queues`.
+    pub fn is_about(self, subject: &str) -> bool {
+        let lists = [("transactions", OF_TRANSACTIONS), ("queues", OF_QUEUES)];
+        lists.iter().any(|(name, list)| *name == subject && list.iter().any(|(bug, _)| *bug == self))
     }
 
     /// Describes the mistake.

@@ -5,6 +5,7 @@ use std::fmt;
 
 use crate::history::Counts;
 use crate::nemesis::{Fault, MENU};
+use crate::queue_history::QueueCounts;
 use crate::world::Report;
 
 /// After this many hours, every fault must have occurred.
@@ -13,6 +14,8 @@ const ALL_HAPPENS_IN_HOURS: u64 = 10;
 const ACKNOWLEDGED_AN_HOUR: u64 = 10_000;
 /// Smallest number of committed transactions per hour.
 const COMMITTED_AN_HOUR: u64 = 200;
+/// Smallest number of confirmed verdicts of workers per hour.
+const SETTLED_AN_HOUR: u64 = 5_000;
 
 /// The sums.
 #[derive(Default)]
@@ -23,6 +26,7 @@ pub struct Totals {
     seen: u64,
     transfers: u64,
     transactions: Counts,
+    queues: QueueCounts,
     faults: BTreeMap<Fault, u64>,
     /// Violations of single runs, and what is missing in all runs together.
     complaints: Vec<String>,
@@ -40,6 +44,7 @@ impl Totals {
         self.transactions.aborted += report.transactions.aborted;
         self.transactions.unknown += report.transactions.unknown;
         self.transactions.interleaved += report.transactions.interleaved;
+        self.queues += report.queues;
         report.faults.iter().for_each(|(fault, count)| *self.faults.entry(*fault).or_default() += count);
         if let Some(violation) = &report.violation {
             self.complain(format!("seed {seed}: {}", violation.0));
@@ -60,10 +65,16 @@ impl Totals {
         if self.transactions.committed < hours * COMMITTED_AN_HOUR {
             self.complain(format!("only {} transactions were committed in {hours} hours", self.transactions.committed));
         }
+        if self.queues.settled < hours * SETTLED_AN_HOUR {
+            self.complain(format!("only {} records of queues were settled in {hours} hours", self.queues.settled));
+        }
         if hours >= ALL_HAPPENS_IN_HOURS {
             let missing: Vec<_> = MENU.iter().filter(|fault| !self.faults.contains_key(fault)).collect();
             if !missing.is_empty() {
                 self.complain(format!("these faults never occurred: {missing:?}"));
+            }
+            if self.queues.letters == 0 || self.queues.resets == 0 {
+                self.complain("there was no dead letter, or no reset of a queue".to_owned());
             }
             if self.transfers == 0 {
                 self.complain("there was no segment transfer".to_owned());
@@ -77,11 +88,12 @@ impl fmt::Display for Totals {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { seeds, acknowledged, seen, transfers, faults, .. } = self;
         let Counts { committed, aborted, unknown, interleaved } = self.transactions;
+        let QueueCounts { delivered, settled, letters, resets } = self.queues;
         let hours = self.seconds as f64 / 3600.0;
         let count: u64 = faults.values().sum();
         write!(
             formatter,
-            "{seeds} seeds, {hours:.1} hours, {acknowledged} records acknowledged, {seen} read, {committed} transactions committed ({interleaved} interleaved), {aborted} aborted, {unknown} without a response, {transfers} segment transfers, {count} faults: {faults:?}"
+            "{seeds} seeds, {hours:.1} hours, {acknowledged} records acknowledged, {seen} read, {committed} transactions committed ({interleaved} interleaved), {aborted} aborted, {unknown} without a response, {delivered} deliveries of queues, {settled} settled, {letters} dead letters, {resets} resets, {transfers} segment transfers, {count} faults: {faults:?}"
         )
     }
 }

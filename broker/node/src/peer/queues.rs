@@ -45,7 +45,8 @@ impl QueueMessage {
         Some(QueueId { group: self.group.clone(), topic_id, partition: self.partition })
     }
 
-    pub(crate) fn into_request(self) -> Option<StoreRequest> {
+    /// Returns the request, if the message is one.
+    pub fn into_request(self) -> Option<StoreRequest> {
         Some(StoreRequest { id: self.id()?, fence: self.fence, operation: self.operation? })
     }
 }

@@ -1,4 +1,4 @@
-//! The clients: they create topics, write, read, commit offsets, and ask for the end of partitions.
+//! The clients: they create topics, write, read, commit offsets, work on queues, and ask for the end of partitions.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -12,6 +12,7 @@ use highwater_node::{Clock, Node};
 use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
+use super::workers::missing_settings;
 use super::{Event, ProcessEvent, SECOND, World};
 use crate::client::{Producer, batches, values};
 use crate::committer::Committer;
@@ -61,6 +62,7 @@ impl World {
         self.commit(&lives)?;
         self.list(&lives)?;
         self.administer(&lives)?;
+        self.work()?;
         for place in self.places().into_iter().filter(|place| !self.is_forgotten(*place)).collect::<Vec<_>>() {
             self.consume(place)?;
             self.consume_committed(place)?;
@@ -197,7 +199,8 @@ impl World {
         let users = image.topics().filter(|topic| !is_internal(&topic.name));
         let known: Vec<_> = users.map(|topic| topic.id).collect();
         let wants_groups = image.topic(OFFSETS_TOPIC).is_none();
-        if !known.is_empty() && !wants_groups && image.topic(TRANSACTIONS_TOPIC).is_some() {
+        let settings = missing_settings(&image).filter(|_| !self.is_scheduled);
+        if !known.is_empty() && !wants_groups && settings.is_none() && image.topic(TRANSACTIONS_TOPIC).is_some() {
             self.topics = known;
             self.note_page_cache();
             self.first_image = image;
@@ -218,6 +221,8 @@ impl World {
                 }
             } else if wants_groups {
                 Request::CreateOffsetsTopic { id: node.random_id(), fixed }
+            } else if let Some(request) = settings {
+                request
             } else {
                 Request::CreateTransactionsTopic { id: node.random_id(), fixed }
             };
@@ -277,6 +282,7 @@ fn topics(copies: i16, in_sync: usize, has_page_cache: bool) -> CreateTopicsRequ
             setting("min.cleanable.dirty.ratio", "0"),
             setting("min.insync.replicas", &in_sync(number)),
             setting("flush.mode", flush_mode(number)),
+            setting("delivery.delay.enable", if number == 0 { "true" } else { "false" }),
         ],
         ..CreatableTopic::default()
     };

@@ -1,6 +1,7 @@
 //! Messages between nodes that a script holds back, to deliver them later or never.
 
-use highwater_node::calls::{PeerRequest, PeerResponse, RequestEnvelope, ResponseEnvelope};
+use highwater_core::queue::StoreOperation;
+use highwater_node::calls::{PeerRequest, PeerResponse, QueueMessage, RequestEnvelope, ResponseEnvelope};
 use highwater_node::peer_frame::PeerMessage;
 use prost::Message;
 
@@ -25,6 +26,8 @@ pub enum Traffic {
     Searches,
     /// They answer.
     SearchResults,
+    /// A leader saves queues. Its loads and checks pass.
+    Saves,
     /// Raft messages of a partition.
     Raft(PartitionId),
     /// Raft messages of the controller to a host.
@@ -51,6 +54,12 @@ impl Held {
 impl Traffic {
     fn includes(self, event: &Event) -> bool {
         match event {
+            Event::Request { request, .. } if self == Self::Saves => {
+                let request = RequestEnvelope::decode(request.clone()).unwrap_or_default().request;
+                let Some(PeerRequest::StoreQueues(messages)) = request else { return false };
+                let mut requests = messages.queues.into_iter().filter_map(QueueMessage::into_request);
+                requests.any(|request| matches!(request.operation, StoreOperation::Save(_)))
+            }
             Event::Request { request, .. } => matches!(
                 (self, RequestEnvelope::decode(request.clone()).unwrap_or_default().request),
                 (Self::VerifyRequests, Some(PeerRequest::Verify(_)))

@@ -9,6 +9,8 @@ mod old_directory;
 mod operator;
 mod page_cache;
 mod polls;
+mod queue_script;
+mod queues;
 mod recovery;
 mod rot;
 mod schedule;
@@ -17,6 +19,7 @@ mod security;
 mod settle;
 mod transactions;
 mod wires;
+mod workers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,6 +34,7 @@ use uuid::Uuid;
 
 pub use self::held::{Held, MOMENT_MS, Traffic};
 pub use self::polls::Meanwhile;
+pub use self::queues::{Settling, queue_of};
 use crate::administrator::Administrator;
 use crate::chance::Chance;
 use crate::client::Producer;
@@ -41,6 +45,7 @@ use crate::ledger::{Ledger, PartitionId, Violation};
 use crate::lister::Lister;
 use crate::nemesis::{Fault, Nemesis};
 use crate::network::Network;
+use crate::queue_history::{QueueCounts, QueueHistory};
 use crate::transactor::Transactor;
 use crate::virtual_time::pass_to;
 use crate::watch::{RaftPromise, Watch};
@@ -151,11 +156,15 @@ pub struct World {
     transactors: Vec<Transactor>,
     /// Number of requests about transactions, for unique producer ids.
     last_transactional_id: i64,
-    /// Number of the last connection to a coordinator.
+    /// Number of the last connection to a coordinator, or of the last holder of locks.
     connections: u64,
     /// Where consumers of committed records are.
     committed_readers: BTreeMap<PartitionId, Offset>,
     history: History,
+    workers: workers::Workers,
+    queue_history: QueueHistory,
+    /// The latest time that the wall clock of a node has shown.
+    latest_wall: i64,
     readers: BTreeMap<PartitionId, Offset>,
     ledger: Ledger,
     watch: Watch,
@@ -197,6 +206,8 @@ pub struct Report {
     pub transfers: u64,
     /// Numbers of transactions.
     pub transactions: Counts,
+    /// Numbers of records in queues.
+    pub queues: QueueCounts,
     /// Faults by kind.
     pub faults: BTreeMap<Fault, u64>,
     /// A hash of all events. The same seed gives the same hash.
@@ -246,6 +257,9 @@ impl World {
             connections: 0,
             committed_readers: BTreeMap::new(),
             history: History::default(),
+            workers: workers::Workers::default(),
+            queue_history: QueueHistory::default(),
+            latest_wall: 0,
             readers: BTreeMap::new(),
             ledger: Ledger::default(),
             watch: Watch::default(),
@@ -282,6 +296,7 @@ impl World {
             seen: self.ledger.seen,
             transfers: self.transfers,
             transactions: self.history.counts(),
+            queues: self.queue_history.counts,
             faults: self.nemesis.counts,
             trace: self.trace,
             violation,
@@ -444,6 +459,7 @@ impl World {
     fn with<T>(&mut self, host: usize, act: impl FnOnce(&Arc<Node>, Clock, &mut Effects) -> T) -> Option<T> {
         let clock = self.hosts[host].clock(self.now_us);
         let node = Arc::clone(self.hosts[host].node()?);
+        self.latest_wall = self.latest_wall.max(clock.wall.0);
         let _node = tracing::error_span!("node", id = self.nodes[host]).entered();
         let done = act(&node, clock, &mut self.hosts[host].effects);
         self.finish_turn(host);

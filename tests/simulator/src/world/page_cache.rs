@@ -59,6 +59,7 @@ impl World {
             self.forgotten.remove(&place);
             self.ledger.forget(place);
             self.watch.forget(place);
+            self.queue_history.forget(place);
             self.readers.remove(&place);
             for number in 0..self.producers.len() {
                 if self.producers[number].place == place {

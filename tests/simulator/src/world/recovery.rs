@@ -65,6 +65,7 @@ impl World {
     }
 
     fn recover(&mut self, place: PartitionId, host: usize) -> Result<(), Violation> {
+        self.queue_history.allow_duplicates();
         let image = self.newest_image().unwrap_or_default();
         let raft_id = image.partition(place.0, place.1).and_then(|found| found.raft_id_on(self.nodes[host]));
         let (topic_id, partition) = place;

@@ -92,7 +92,7 @@ impl World {
     }
 
     /// Waits for a response. Returns `None` if the client gets none from a leader.
-    pub fn response(&mut self, mut pending: PendingRequest<Answer>) -> Result<Option<Answer>, Violation> {
+    pub fn response<T>(&mut self, mut pending: PendingRequest<T>) -> Result<Option<T>, Violation> {
         loop {
             match pending.look(&self.lives(), self.now_us) {
                 Outcome::Waits => self.live(1)?,

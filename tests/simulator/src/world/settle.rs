@@ -138,6 +138,7 @@ impl World {
             self.pass(self.now_us + SECOND)?;
         }
         self.is_quiet = true;
+        self.set_clocks();
         self.close_transactors();
         self.pass(self.now_us + REST_US)?;
         let until = self.now_us + TIMEOUT_US;
@@ -147,6 +148,7 @@ impl World {
             }
             self.pass(self.now_us + SECOND)?;
         }
+        self.settle_queues()?;
         let mut log_starts = BTreeMap::new();
         for place in self.all_places() {
             log_starts.extend(self.settle_one(place)?.map(|start| (place, start)));

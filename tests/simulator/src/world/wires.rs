@@ -101,11 +101,15 @@ impl World {
         }
         let own = self.nodes[from];
         let is_open = self.network.is_open(own, node_id) && self.network.is_open(node_id, own);
-        // Requests about transactions are repeated while earlier copies may still be under way.
+        // Requests about transactions and queues are repeated while earlier copies may still be under way.
         let arrivals = match decoded {
-            Some(PeerRequest::Verify(_) | PeerRequest::WriteMarkers(_) | PeerRequest::Known(_)) => {
-                self.network.arrivals(own, node_id, &mut self.chance)
-            }
+            Some(
+                PeerRequest::Verify(_)
+                | PeerRequest::WriteMarkers(_)
+                | PeerRequest::Known(_)
+                | PeerRequest::StoreQueues(_)
+                | PeerRequest::QueuesReplaced(_),
+            ) => self.network.arrivals(own, node_id, &mut self.chance),
             _ => vec![CALL_US],
         };
         match self.place_of(node_id).filter(|to| is_open && !arrivals.is_empty() && self.hosts[*to].is_up()) {

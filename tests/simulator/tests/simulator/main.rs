@@ -9,6 +9,8 @@ mod log_lines;
 mod members;
 mod nodes;
 mod old_copies;
+mod queues;
 mod recovery;
+mod schedule;
 mod story;
 mod transactions;

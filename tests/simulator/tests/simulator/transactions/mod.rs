@@ -12,12 +12,12 @@ use highwater_core::planted::Bug as Core;
 use highwater_node::planted::Bug as Node;
 use highwater_protocol::records::marker::Marker;
 use highwater_simulator::ledger::{PartitionId, Violation};
-use highwater_simulator::planted::{Bug, plant};
+use highwater_simulator::planted::Bug;
 use highwater_simulator::session::Protocol::{self, Newer, Older};
 use highwater_simulator::session::{Answer, Call, Session};
 use highwater_simulator::world::{MOMENT_MS, Meanwhile, Traffic, World};
 
-type Verdict = Result<(), Violation>;
+use crate::schedule::{ELECTION_MS, Verdict, check_run, ensure, replace_leader, restart};
 
 const COMMIT: Call = Call::End(Marker::Commit);
 const ABORT: Call = Call::End(Marker::Abort);
@@ -28,8 +28,6 @@ const COORDINATOR: usize = 0;
 const LEADER: usize = 1;
 /// The third host.
 const THIRD: usize = 2;
-/// Time for an election.
-const ELECTION_MS: u64 = 10_000;
 /// A transaction's timeout, where it does not matter.
 const LONG_MS: i32 = 600_000;
 
@@ -48,24 +46,6 @@ fn check(nodes: i32, protocol: Protocol, mistakes: &[(Bug, &str)], schedule: Sch
         world.succeed(&mut producer, Call::Init)?;
         schedule(&mut world, &mut producer, x)
     });
-}
-
-fn check_run(mistakes: &[(Bug, &str)], run: impl Fn() -> Verdict) {
-    assert_eq!(run(), Ok(()));
-    for (mistake, expected) in mistakes {
-        assert!(mistake.schedule().is_some(), "add {mistake:?} to the mistakes of transactions");
-        plant(Some(*mistake));
-        let verdict = run();
-        plant(None);
-        assert!(
-            verdict.as_ref().is_err_and(|violation| violation.0.contains(expected)),
-            "with {mistake:?}, the result is {verdict:?}, and not {expected:?}"
-        );
-    }
-}
-
-fn ensure(holds: bool, otherwise: &str) -> Verdict {
-    if holds { Ok(()) } else { Err(Violation(otherwise.to_owned())) }
 }
 
 /// A record whose key is the part of its value before `=`.
@@ -98,21 +78,6 @@ fn start(world: &mut World, id: &str) -> Result<Session, Violation> {
 fn set_timeout(world: &mut World, producer: &mut Session, timeout_ms: i32) -> Verdict {
     producer.timeout_ms = timeout_ms;
     world.succeed(producer, Call::Init).map(drop)
-}
-
-/// Kills processes, and starts them again.
-fn restart(world: &mut World, hosts: &[usize]) -> Verdict {
-    world.fail(hosts, false, 100);
-    world.live(200)
-}
-
-/// Cuts off a partition's leader until it is replaced, so that the entries which only it has are lost.
-fn replace_leader(world: &mut World, place: PartitionId) -> Verdict {
-    let leader = world.led(place)?;
-    world.cut_off(&[leader]);
-    world.wait_for_another(leader, place, ELECTION_MS)?;
-    world.mend();
-    Ok(())
 }
 
 /// Producers can get stuck in a healthy cluster too.

@@ -1,0 +1,209 @@
+//! What queues handed out, and what they confirmed to workers. The two are compared without asking a coordinator.
+//!
+//! A confirmation binds its own leader from the request on, and all later leaders at any time. An earlier leader that is cut
+//! off may still hand out the record.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use highwater_core::queue::{Generation, Letters, LockId, QueueId, Verdict};
+use highwater_protocol::ids::LeaderEpoch;
+
+use crate::ledger::{PartitionId, Violation};
+
+/// The default of `share.delivery.count.limit`.
+const ATTEMPTS: usize = 5;
+
+/// A record that a worker has got.
+#[derive(Clone, Debug)]
+pub struct Job {
+    /// Its queue.
+    pub queue: Arc<QueueId>,
+    /// Its lock.
+    pub lock: LockId,
+    /// Its offset.
+    pub offset: i64,
+    /// Its value. After a loss of records, the offset alone does not identify it.
+    pub value: String,
+}
+
+/// When a leader did something. All steps of a term come before those of the next one, whatever the time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Moment {
+    term: LeaderEpoch,
+    step: u64,
+}
+
+/// Numbers of records.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
+pub struct QueueCounts {
+    /// Deliveries.
+    pub delivered: u64,
+    /// Confirmed verdicts.
+    pub settled: u64,
+    /// Dead letters.
+    pub letters: u64,
+    /// Confirmed resets and deletions.
+    pub resets: u64,
+}
+
+/// What happened to a record in one generation of a queue.
+#[derive(Default, Debug)]
+struct Fate {
+    /// Each delivery, with the latest time that any clock had shown.
+    deliveries: Vec<(Moment, i64)>,
+    /// From these moments on, the record must not come before these times. `None` is never.
+    promises: Vec<(Moment, Option<i64>)>,
+    is_accepted: bool,
+    is_rejected: bool,
+    has_letter: bool,
+}
+
+/// The records of one generation of a queue, by offset and value.
+type Fates = BTreeMap<(i64, String), Fate>;
+
+/// The records of all queues.
+#[derive(Default)]
+pub struct QueueHistory {
+    fates: BTreeMap<(Arc<QueueId>, Generation), Fates>,
+    /// The generations that a confirmed reset or deletion has ended.
+    replaced: BTreeSet<(Arc<QueueId>, Generation)>,
+    /// Up to these steps, a partition may have lost what it promised.
+    forgotten: BTreeMap<PartitionId, u64>,
+    /// Whether an operator has chosen a replica that may lack entries.
+    is_recovered: bool,
+    steps: u64,
+    /// The sums.
+    pub counts: QueueCounts,
+}
+
+impl QueueHistory {
+    /// Returns the next moment of the leader of a term.
+    pub fn moment(&mut self, term: LeaderEpoch) -> Moment {
+        self.steps += 1;
+        Moment { term, step: self.steps }
+    }
+
+    /// Notes a delivery.
+    pub fn deliver(&mut self, job: &Job, latest_wall: i64) -> Result<(), Violation> {
+        self.counts.delivered += 1;
+        let moment = self.moment(job.lock.term);
+        self.fate(job).deliveries.push((moment, latest_wall));
+        self.check(job)
+    }
+
+    /// Notes that a worker has sent a verdict, which may take effect without a confirmation.
+    pub fn send(&mut self, job: &Job, verdict: &Verdict) {
+        let fate = self.fate(job);
+        fate.is_accepted |= *verdict == Verdict::Done;
+        fate.is_rejected |= matches!(verdict, Verdict::Reject(_));
+    }
+
+    /// Notes the confirmation of a verdict that arrived at this moment, when the leader's clock showed `wall`.
+    pub fn confirm(&mut self, job: &Job, verdict: &Verdict, moment: Moment, wall: i64) -> Result<(), Violation> {
+        self.counts.settled += 1;
+        let due = match verdict {
+            Verdict::Done | Verdict::Reject(_) => None,
+            Verdict::Release { delay_ms: Some(delay_ms), .. } => Some(wall.saturating_add_unsigned(*delay_ms)),
+            _ => return Ok(()),
+        };
+        self.fate(job).promises.push((moment, due));
+        self.check(job)
+    }
+
+    /// Notes dead letters. Each needs a reason.
+    pub fn write_letters(&mut self, queue: &Arc<QueueId>, letters: &Letters) -> Result<(), Violation> {
+        let fates = self.fates.entry((Arc::clone(queue), letters.generation)).or_default();
+        for offset in letters.records.iter().map(|record| record.offset) {
+            self.counts.letters += 1;
+            let of_offset = fates.range_mut((offset, String::new())..(offset + 1, String::new()));
+            let dead: Vec<&mut Fate> = of_offset.map(|(_, fate)| fate).filter(|fate| fate.may_be_dead()).collect();
+            if dead.is_empty() {
+                return Err(Violation(format!("{queue:?}: offset {offset} is a dead letter, but has attempts left")));
+            }
+            dead.into_iter().for_each(|fate| fate.has_letter = true);
+        }
+        Ok(())
+    }
+
+    /// Returns the generations of some queues that are known now.
+    pub fn generations(&self, is_meant: impl Fn(&QueueId) -> bool) -> Vec<(Arc<QueueId>, Generation)> {
+        self.fates.keys().filter(|(queue, _)| is_meant(queue)).cloned().collect()
+    }
+
+    /// Notes that a reset or deletion of these generations was confirmed.
+    pub fn replace(&mut self, generations: Vec<(Arc<QueueId>, Generation)>) {
+        self.counts.resets += 1;
+        self.replaced.extend(generations);
+    }
+
+    /// Ignores what the leaders of a partition have confirmed so far.
+    pub fn forget(&mut self, place: PartitionId) {
+        self.forgotten.insert(place, self.steps);
+    }
+
+    /// Allows duplicates from now on: after a forced recovery, a coordinator may lack saves and resets.
+    pub fn allow_duplicates(&mut self) {
+        self.is_recovered = true;
+    }
+
+    /// Checks that a queue which has nothing more to hand out has finished these records.
+    pub fn judge(
+        &self,
+        (queue, generation): (&Arc<QueueId>, Generation),
+        has_letters: bool,
+        records: BTreeMap<i64, String>,
+    ) -> Result<(), Violation> {
+        let key = (Arc::clone(queue), generation);
+        if self.replaced.contains(&key) && !self.is_recovered {
+            return Err(Violation(format!("{queue:?}: {generation:?} is back after a reset")));
+        }
+        let is_finished = |fate: &Fate| fate.is_accepted || fate.has_letter || fate.may_be_dead() && !has_letters;
+        for record in records {
+            let fate = self.fates.get(&key).and_then(|fates| fates.get(&record));
+            if !fate.is_some_and(is_finished) {
+                return Err(Violation(format!("lost: {queue:?} no longer hands out {record:?}, which has {fate:?}")));
+            }
+        }
+        Ok(())
+    }
+
+    fn fate(&mut self, job: &Job) -> &mut Fate {
+        let fates = self.fates.entry((Arc::clone(&job.queue), job.lock.generation)).or_default();
+        fates.entry((job.offset, job.value.clone())).or_default()
+    }
+
+    /// Checks the deliveries of a record against the promises about it.
+    fn check(&mut self, job: &Job) -> Result<(), Violation> {
+        if self.is_recovered {
+            return Ok(());
+        }
+        let forgotten = self.forgotten.get(&(job.queue.topic_id, job.queue.partition)).copied().unwrap_or(0);
+        let fate = self.fate(job);
+        for (since, due) in fate.promises.iter().filter(|(since, _)| since.step > forgotten) {
+            for (_, wall) in fate.deliveries.iter().filter(|(moment, _)| moment > since) {
+                match due {
+                    None => return Err(Violation(format!("finished, and delivered again: {job:?} has {fate:?}"))),
+                    Some(due) if wall < due => return Err(Violation(format!("early: {job:?} has {fate:?}"))),
+                    Some(_) => {}
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Fate {
+    fn may_be_dead(&self) -> bool {
+        self.is_rejected || self.deliveries.len() >= ATTEMPTS
+    }
+}
+
+impl std::ops::AddAssign for QueueCounts {
+    fn add_assign(&mut self, other: Self) {
+        self.delivered += other.delivered;
+        self.settled += other.settled;
+        self.letters += other.letters;
+        self.resets += other.resets;
+    }
+}
