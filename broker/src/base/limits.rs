@@ -259,6 +259,8 @@ pub(crate) const PUSH_PROBE_PAUSE_MS: i64 = 30_000;
 pub(crate) const PUSH_RETRY_AFTER_MS: i64 = 3_600_000;
 /// How long requests may still take after their subscription has changed.
 pub(crate) const PUSH_DRAIN_TIME: Duration = Duration::from_secs(5);
+/// How often a subscription that is over its quota looks whether that was raised.
+pub(crate) const PUSH_QUOTA_CHECK: Duration = Duration::from_secs(1);
 /// Records that a subscription locks at a time, unless its batches need more.
 pub(crate) const PUSH_TAKEN_RECORDS: usize = 500;
 /// The first and the longest pause before a partition's delivery begins again after an error of its queue.

@@ -15,7 +15,7 @@ use highwater_protocol::records::record::{Record, records};
 
 use super::payload::Payload;
 use super::plan::Plan;
-use crate::base::limits::{PUSH_KEPT_BYTES, PUSH_READ_BYTES, READ_BYTES};
+use crate::base::limits::{PUSH_KEPT_BYTES, PUSH_QUOTA_CHECK, PUSH_READ_BYTES, READ_BYTES};
 use crate::queue::{self, Queue};
 use crate::shell::Shell;
 
@@ -89,7 +89,7 @@ impl Source<'_> {
                 // The conversion keeps to the limits of the type.
                 Some((wait, rate)) if wait.is_zero() => return (rate as usize).clamp(1, PUSH_READ_BYTES),
                 // The quota may be raised meanwhile.
-                Some((wait, _)) => tokio::time::sleep(wait.min(std::time::Duration::from_secs(1))).await,
+                Some((wait, _)) => tokio::time::sleep(wait.min(PUSH_QUOTA_CHECK)).await,
             }
         }
     }

@@ -65,6 +65,8 @@ async fn a_failed_record_keeps_its_place_when_the_leader_and_the_lanes_change() 
     cluster.kill(&[leader]);
     cluster.leaders("t");
     endpoint.wait_for_calls(endpoint.calls().len() + 2);
+    // The first client has not run meanwhile, and would use its connection to the dead node.
+    let client = Client::builder(cluster.bootstrap()).connect().await.expect("connects");
     client.admin().alter_subscription("s", &[("lanes", Some("3"))], false).await.expect("alters");
     produce(&client, &[("k", "third")]).await;
     endpoint.wait_for_calls(endpoint.calls().len() + 2);

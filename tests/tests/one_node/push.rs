@@ -624,9 +624,7 @@ fn https_needs_a_certificate_of_a_known_ca_for_the_name_in_the_url() {
     let mut stand = Stand::with_settings(&[("push.allow", &allowed)], ok);
     stand.create(&url);
     stand.produce("a");
-    assert!(
-        stand.wait_for_state(DeliveryState::BackingOff).last_error.expect("a reason").starts_with("its certificate")
-    );
+    assert!(stand.wait_for_state(DeliveryState::BackingOff).last_error.expect("a reason").contains("UnknownIssuer"));
 
     let mut stand = Stand::with_settings(&[("push.allow", &allowed), ("push.ca.file", &ca)], ok);
     stand.create(&url);
@@ -655,4 +653,30 @@ fn a_backlog_comes_out_whole_and_in_order_after_an_outage() {
     numbers.sort_by_key(|number| number % 7);
     assert_eq!(numbers, (0..7).flat_map(|key| (key..3000).step_by(7)).collect::<Vec<_>>());
     stand.finish(&[]);
+}
+
+/// The node reads a record again for each attempt. One that retention has removed meanwhile must not hold back the next.
+#[test]
+fn a_record_that_is_deleted_while_it_waits_holds_back_nothing() {
+    let mut stand = Stand::start(fails_at_bad);
+    stand.create(&format!("{QUICK} retry.max=-1 order=partition batch.max_records=1"));
+    stand.produce("bad");
+    stand.produce("next");
+    stand.endpoint.wait_for_calls(2);
+    calls::delete_records(&mut stand.wire, "t", 0, 1).expect("answers").expect("deletes");
+    assert_eq!(stand.endpoint.wait_for_accepted(1), ["next"]);
+    stand.wait_for_state(DeliveryState::Delivering);
+}
+
+#[test]
+fn dead_letters_that_cannot_be_written_show_as_blocked_and_are_not_lost() {
+    let mut stand = Stand::start(fails_at_bad);
+    calls::delete_topic(&mut stand.wire, "failed").expect("answers").expect("deletes");
+    stand.create("retry.max=0 dead_letter=failed");
+    stand.produce("bad");
+    let why = stand.wait_for_state(DeliveryState::Blocked).last_error.expect("a reason");
+    assert!(why.contains("topic failed does not exist"), "{why}");
+    calls::create_topic(&mut stand.wire, "failed", 1, &[]).expect("answers").expect("creates");
+    assert_eq!(stand.wait_for_letters(1).len(), 1);
+    stand.wait_for_state(DeliveryState::Delivering);
 }

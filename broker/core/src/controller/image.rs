@@ -344,11 +344,6 @@ impl Image {
         self.subscriptions.iter().map(|(_, subscription)| subscription)
     }
 
-    /// Returns the names of the subscriptions that were created, changed or deleted since an earlier image, sorted.
-    pub fn subscriptions_changed_since<'a>(&'a self, before: &'a Self) -> Vec<&'a str> {
-        self.subscriptions.changed_since(&before.subscriptions).into_iter().map(String::as_str).collect()
-    }
-
     /// Whether all brokers know users and ACLs.
     pub fn has_security(&self) -> bool {
         self.features.get(FORMATS).is_some_and(|level| *level >= SECURITY_LEVEL)
