@@ -15,7 +15,8 @@ pub enum AcknowledgeType {
     Reject = 3,
     /// Keep the lock for longer.
     Renew = 4,
-    /// Deliver a finished record once more, with all its attempts. Only SettleRecords has this, and it needs no lock.
+    /// Deliver a finished record once more, with all its attempts. Only SettleRecords has this. In place of a lock, it
+    /// may have the four bytes of a leader epoch in which the record had its offset.
     Resend = 100,
 }
 
@@ -43,6 +44,8 @@ pub mod letter {
     pub const TOPIC: &str = "__dlq.errors.topic";
     /// Id of that topic, as a UUID with hyphens. Kafka does not write it.
     pub const TOPIC_ID: &str = "__dlq.errors.topic.id";
+    /// An epoch of the partition's leader in which the record had that offset. Kafka does not write it.
+    pub const LEADER_EPOCH: &str = "__dlq.errors.leader.epoch";
     /// The record's partition.
     pub const PARTITION: &str = "__dlq.errors.partition";
     /// The record's offset.

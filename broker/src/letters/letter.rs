@@ -2,6 +2,7 @@
 
 use highwater_client::Record;
 use highwater_core::queue::{DeadRecord, MAX_HEADERS};
+use highwater_protocol::ids::LeaderEpoch;
 use highwater_protocol::queue::letter;
 use highwater_protocol::records::batch::Batch;
 use highwater_protocol::records::record::{Record as Original, records};
@@ -40,7 +41,7 @@ pub(super) async fn read_copies(
 }
 
 /// Builds the letter of a record.
-pub(super) fn build(queue: &Queue, destination: &Destination, dead: &DeadRecord, copy: Option<Original>) -> Record {
+pub(super) fn build(queue: &Queue, destination: &Destination, term: LeaderEpoch, dead: &DeadRecord, copy: Option<Original>) -> Record {
     let mut record = Record::new(&destination.topic).partition(queue.id.partition % destination.partitions);
     let has_copy = copy.is_some();
     if let Some(Original { key, value, headers, .. }) = copy {
@@ -61,6 +62,7 @@ pub(super) fn build(queue: &Queue, destination: &Destination, dead: &DeadRecord,
         .header(letter::DELIVERY_COUNT, dead.attempts.to_string())
         .header(letter::MESSAGE, dead.reason.to_string())
         .header(letter::TOPIC_ID, queue.id.topic_id.to_string())
+        .header(letter::LEADER_EPOCH, term.0.to_string())
         .header(letter::IS_COPY, has_copy.to_string())
 }
 

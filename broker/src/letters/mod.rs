@@ -119,14 +119,14 @@ impl Writer {
             deliveries.push((
                 dead,
                 has_copy,
-                destination.producer.enqueue(letter::build(queue, &destination, dead, copy)).await,
+                destination.producer.enqueue(letter::build(queue, &destination, letters.term, dead, copy)).await,
             ));
         }
         let (mut written, mut failure) = (Vec::new(), None);
         for (dead, has_copy, delivery) in deliveries {
             let mut result = async { delivery?.await }.await;
             if has_copy && result.as_ref().is_err_and(is_too_large) {
-                result = destination.producer.send(letter::build(queue, &destination, dead, None)).await;
+                result = destination.producer.send(letter::build(queue, &destination, letters.term, dead, None)).await;
             }
             match result {
                 Ok(_) => written.push(dead.offset),

@@ -172,23 +172,18 @@ impl Queue {
     /// Checks that the log has the record that a claim is about.
     async fn check_claim(&self, offset: Offset, claim: &Claim) -> Result<(), QueueError> {
         let view = self.serving()?.view;
-        match claim {
-            Claim::Locked(lock, Verdict::Done) => {
-                let end = self.replica.reader().epoch_end(lock.term, view.high_watermark);
-                if offset.0 < 0 || offset >= end.map_or(view.log_start, |(_, end)| end) {
-                    let message =
-                        format!("the log does not have the record that was handed out as offset {}", offset.0);
-                    return Err(QueueError::new(ErrorCode::InvalidRecordState, message));
-                }
-            }
-            Claim::Resend if !self.has_record(offset).await? => {
-                let (topic, partition) = (self.topic(), self.id.partition);
-                let message = format!("partition {partition} of {topic} has no record at offset {}", offset.0);
-                return Err(QueueError::new(ErrorCode::OffsetOutOfRange, message));
-            }
-            Claim::Locked(..) | Claim::Resend => {}
-        }
-        Ok(())
+        // After a recovery or a loss of page caches, other records have the offsets beyond the end of a term.
+        let is_same_record = |term| {
+            let end = self.replica.reader().epoch_end(term, view.high_watermark);
+            (Offset(0)..end.map_or(view.log_start, |(_, end)| end)).contains(&offset)
+        };
+        let code = match claim {
+            Claim::Locked(lock, Verdict::Done) if !is_same_record(lock.term) => ErrorCode::InvalidRecordState,
+            Claim::Resend(term) if !(term.is_none_or(is_same_record) && self.has_record(offset).await?) => ErrorCode::OffsetOutOfRange,
+            Claim::Locked(..) | Claim::Resend(_) => return Ok(()),
+        };
+        let (topic, partition) = (self.topic(), self.id.partition);
+        Err(QueueError::new(code, format!("partition {partition} of {topic} no longer has the record of offset {}", offset.0)))
     }
 
     /// Ends all locks of a holder.

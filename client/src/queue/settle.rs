@@ -119,21 +119,22 @@ impl Queue {
     }
 
     /// Delivers finished records once more to this group, with all their attempts. Each is named by topic id, partition and
-    /// offset, and has a result. That is [`ErrorCode::OffsetOutOfRange`] if the log no longer has the record.
+    /// offset, and if possible by a leader epoch in which it had that offset: after a recovery, another record may have it. Each has a result.
+    /// That is [`ErrorCode::OffsetOutOfRange`] if the log no longer has the record.
     ///
     /// ```no_run
     /// # use highwater_client::*;
     /// # async fn example(client: Client) -> Result<()> {
     /// let orders = client.admin().describe_topic("orders").await?;
-    /// client.queue("billing").resend(&[(orders.id, 4, 1042)]).await.remove(0)?;
+    /// client.queue("billing").resend(&[(orders.id, 4, 1042, None)]).await.remove(0)?;
     /// # Ok(()) }
     /// ```
-    pub async fn resend(&self, records: &[(Uuid, i32, i64)]) -> Vec<Result<()>> {
-        let request = |&(topic_id, partition, offset): &(Uuid, i32, i64)| RecordToSettle {
+    pub async fn resend(&self, records: &[(Uuid, i32, i64, Option<i32>)]) -> Vec<Result<()>> {
+        let request = |&(topic_id, partition, offset, epoch): &(Uuid, i32, i64, Option<i32>)| RecordToSettle {
             topic_id,
             partition,
             offset,
-            lock: Bytes::new(),
+            lock: epoch.map_or_else(Bytes::new, |epoch| epoch.to_be_bytes().to_vec().into()),
             outcome: AcknowledgeType::Resend.number(),
             duration_ms: GROUP_DEFAULT,
             reason: String::new(),

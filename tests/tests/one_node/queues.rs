@@ -94,10 +94,12 @@ impl Node {
         })
     }
 
-    fn resend(&mut self, offset: i64) -> ErrorCode {
+    /// Sends a record again that has had its offset since an epoch.
+    fn resend(&mut self, offset: i64, epoch: &str) -> ErrorCode {
         let outcome = AcknowledgeType::Resend.number();
+        let lock = epoch.parse::<i32>().expect("a number").to_be_bytes().to_vec().into();
         let record =
-            settle_records_request::RecordToSettle { topic_id: self.topic_id, offset, outcome, ..Default::default() };
+            settle_records_request::RecordToSettle { topic_id: self.topic_id, offset, lock, outcome, ..Default::default() };
         let request = SettleRecordsRequest { group_id: GROUP.to_owned(), records: vec![record] };
         ErrorCode::from_number(self.wire.call(&request, 0).expect("answers").results[0].error_code)
     }
@@ -297,7 +299,10 @@ fn a_record_waits_until_its_letter_is_written() {
     assert_eq!((header(&letters[1], letter::IS_COPY).as_str(), &letters[1].value), ("false", &None), "it is too large");
     node.await_metric(r#"highwater_queue_dead_letters_total{group="workers",topic="jobs"} 2"#);
 
-    assert_eq!([node.resend(1), node.resend(2)], [ErrorCode::None, ErrorCode::OffsetOutOfRange]);
+    // After a recovery, another record had the offset of a letter, and was sent in its place.
+    let epoch = header(&letters[1], letter::LEADER_EPOCH);
+    assert_eq!([node.resend(1, "0"), node.resend(2, &epoch)], [ErrorCode::OffsetOutOfRange; 2]);
+    assert_eq!(node.resend(1, &epoch), ErrorCode::None);
     assert_eq!(member.fetch(20_000), [(1, 1, 1)]);
 }
 
@@ -326,7 +331,7 @@ fn an_old_record_becomes_a_dead_letter_and_can_be_sent_again() {
     let letters = node.letters(1);
     assert_eq!([letter::MESSAGE, letter::DELIVERY_COUNT].map(|name| header(&letters[0], name)), ["too old", "0"]);
 
-    assert_eq!(node.resend(0), ErrorCode::None);
+    assert_eq!(node.resend(0, &header(&letters[0], letter::LEADER_EPOCH)), ErrorCode::None);
     assert_eq!(member.fetch(20_000), [(0, 0, 1)]);
 }
 

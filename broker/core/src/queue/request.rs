@@ -157,8 +157,8 @@ pub enum Claim {
     /// A verdict under a lock. [`Verdict::Done`] counts after the lock has ended, too: the caller has checked that the log
     /// has the same record as in the lock's term.
     Locked(LockId, Verdict),
-    /// Deliver the finished record once more. The caller has checked that the log has it.
-    Resend,
+    /// Deliver the finished record once more. The caller has checked that the log has it, and has had it since this epoch.
+    Resend(Option<LeaderEpoch>),
 }
 
 /// Names the locks of one holder in one queue, on any leader.
@@ -201,6 +201,8 @@ pub struct Locked {
 pub struct Letters {
     /// The queue's generation.
     pub generation: Generation,
+    /// The leader's term.
+    pub term: LeaderEpoch,
     /// The records, in ascending order.
     pub records: Vec<DeadRecord>,
 }

@@ -197,7 +197,7 @@ impl RunningQueue {
                 state.release(holder, at);
                 QueueReply::Done
             }
-            Action::Letters => QueueReply::Letters(state.letters()),
+            Action::Letters => QueueReply::Letters(state.letters(at.epoch)),
             Action::LettersDone { generation, offsets, are_dropped } => {
                 if generation == state.generation {
                     state.finish_letters(&offsets, are_dropped);

@@ -225,7 +225,7 @@ impl QueueState {
         }
     }
 
-    pub(super) fn letters(&self) -> Letters {
+    pub(super) fn letters(&self, term: LeaderEpoch) -> Letters {
         let mut records = Vec::new();
         for span in self.window.all() {
             if let State::Dead(reason) = &span.state {
@@ -233,7 +233,7 @@ impl QueueState {
                 records.extend((span.first..=span.last).map(record));
             }
         }
-        Letters { generation: self.generation, records }
+        Letters { generation: self.generation, term, records }
     }
 
     pub(super) fn finish_letters(&mut self, offsets: &[i64], are_dropped: bool) {

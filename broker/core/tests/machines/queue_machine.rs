@@ -223,7 +223,7 @@ impl Script for TestQueue {
                 self.ask(Some(who), Action::SettleEach(claims));
             }
             "resend" => {
-                drop(self.ask(Some("resend"), Action::SettleEach(vec![(Offset(number("offset")), Claim::Resend)])))
+                drop(self.ask(Some("resend"), Action::SettleEach(vec![(Offset(number("offset")), Claim::Resend(None))])))
             }
             "leave" => drop(self.ask(None, Action::Release(holder(who)))),
             "await" => drop(self.ask(Some(who), Action::Wait { waiter: holder(who).0, for_records: true })),

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use highwater_core::queue::{Claim, LockId, LockTime, MAX_REASON_BYTES, Origin, QueueError, Verdict};
 use highwater_protocol::acl::Operation;
-use highwater_protocol::ids::Offset;
+use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_protocol::message::settle_records_request::RecordToSettle;
 use highwater_protocol::message::settle_records_response::SettleResult;
 use highwater_protocol::message::{SettleRecordsRequest, SettleRecordsResponse};
@@ -111,7 +111,10 @@ fn claim(record: &RecordToSettle) -> Result<Claim, QueueError> {
     }
     let explained = |what: &str| if reason.is_empty() { what.to_owned() } else { format!("{what}: {reason}") };
     let verdict = match AcknowledgeType::from_number(record.outcome) {
-        Some(AcknowledgeType::Resend) => return Ok(Claim::Resend),
+        Some(AcknowledgeType::Resend) => {
+            let epoch = record.lock.as_ref().try_into().ok().map(i32::from_be_bytes);
+            return Ok(Claim::Resend(epoch.map(LeaderEpoch)));
+        }
         Some(AcknowledgeType::Accept) => Verdict::Done,
         Some(AcknowledgeType::Release) => {
             let delay_ms = u64::try_from(*duration_ms).ok();

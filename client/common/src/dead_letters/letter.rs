@@ -20,6 +20,8 @@ pub struct Letter {
     pub partition: i32,
     /// The record's offset.
     pub offset: i64,
+    /// An epoch of the partition's leader in which it had that offset. Apache Kafka does not write it.
+    pub leader_epoch: Option<i32>,
     /// How often it was delivered.
     pub delivery_count: Option<u32>,
     /// Why it failed.
@@ -43,6 +45,7 @@ impl Letter {
         let partition = text(letter::PARTITION)?.trim().parse().ok().filter(|partition| *partition >= 0)?;
         let offset = text(letter::OFFSET)?.trim().parse().ok().filter(|offset| *offset >= 0)?;
         let delivery_count = text(letter::DELIVERY_COUNT).and_then(|count| count.trim().parse().ok());
+        let leader_epoch = text(letter::LEADER_EPOCH).and_then(|epoch| epoch.trim().parse().ok());
         let reason = text(letter::MESSAGE).unwrap_or_default();
         let is_copy = match text(letter::IS_COPY) {
             Some(flag) => flag == "true",
@@ -51,7 +54,7 @@ impl Letter {
         };
 
         record.headers.retain(|header| !header.key.starts_with(letter::PREFIX.as_bytes()));
-        Some(Self { group, topic, topic_id, partition, offset, delivery_count, reason, is_copy, record })
+        Some(Self { group, topic, topic_id, partition, offset, leader_epoch, delivery_count, reason, is_copy, record })
     }
 
     /// Returns where the letter is in its own topic.

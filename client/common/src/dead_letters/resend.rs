@@ -153,8 +153,8 @@ impl Resender {
         letters.iter().zip(targets).map(outcome).collect()
     }
 
-    /// Returns topic id, partition and offset of a letter's record, or why it cannot be sent.
-    fn target(&self, letter: &Letter) -> Result<(Uuid, i32, i64), Outcome> {
+    /// Returns topic id, partition, offset and leader epoch of a letter's record, or why it cannot be sent.
+    fn target(&self, letter: &Letter) -> Result<(Uuid, i32, i64, Option<i32>), Outcome> {
         let Some(topic) = self.sources.get(&letter.topic) else {
             return Err(Outcome::Impossible(format!(
                 "{} does not read the topic that the letter names, or has not read it since it was created again",
@@ -167,7 +167,7 @@ impl Resender {
         if topic.partitions.iter().all(|partition| partition.index != letter.partition) {
             return Err(without_record(letter, "the topic does not have the partition of the record"));
         }
-        Ok((topic.id, letter.partition, letter.offset))
+        Ok((topic.id, letter.partition, letter.offset, letter.leader_epoch))
     }
 
     async fn copy(&self, letters: &[Letter], outcomes: &mut [Outcome]) {
