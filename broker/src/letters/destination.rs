@@ -82,6 +82,10 @@ impl Destinations {
             ));
         }
 
+        if config.compacts() {
+            return Err(format!("compaction would remove letters from topic {name}: run `highwater topic alter {name} --set cleanup.policy=delete`"));
+        }
+
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);
         let key = (writer, topic.id, partitions);
         Ok(Destination { topic: name.to_owned(), partitions, producer: self.producer(&key).await?, key })

@@ -289,7 +289,14 @@ fn a_record_waits_until_its_letter_is_written() {
     let warning = node.process.wait_for_log("failed to write dead letters", DEADLINE).expect("a warning");
     assert!(warning.contains("does not take dead letters"), "{warning}");
 
-    calls::set_config(&mut node.wire, LETTERS, CONSENT.0, CONSENT.1).expect("answers").expect("sets");
+    // Compaction removed letters with the same key.
+    for (name, value) in [("cleanup.policy", "compact"), CONSENT] {
+        calls::set_config(&mut node.wire, LETTERS, name, value).expect("answers").expect("sets");
+    }
+    wait::until("the node names the compaction", DEADLINE, || {
+        format!("{:?}", node.wire.call(&DescribeNodesRequest::default(), 0).expect("answers")).contains("compaction would remove")
+    });
+    calls::set_config(&mut node.wire, LETTERS, "cleanup.policy", "delete").expect("answers").expect("sets");
     let mut letters = node.letters(2);
     letters.sort_by_key(|letter| header(letter, letter::OFFSET));
     let names =
