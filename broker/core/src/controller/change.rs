@@ -16,6 +16,12 @@ pub(super) struct Command {
     pub(super) changes: Vec<Change>,
 }
 
+/// Whether the payload of a command stores a subscription, and so its secret and the values of its headers.
+pub fn has_secrets(payload: &[u8]) -> bool {
+    let is_secret = |change: &Change| matches!(change.kind, Some(Kind::Subscription(_)));
+    Command::decode(payload).is_ok_and(|command| command.changes.iter().any(is_secret))
+}
+
 /// A snapshot: the changes that lead to an image, and its position.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Snapshot {

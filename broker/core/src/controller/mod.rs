@@ -45,6 +45,7 @@ use highwater_protocol::message::{
 use prost::Message;
 use uuid::Uuid;
 
+pub use self::change::has_secrets;
 use self::change::{Change, Command, Snapshot};
 use self::image::{Image, ImagePosition, LogEnd, Partition};
 use self::operations::Operation;
