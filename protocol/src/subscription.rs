@@ -37,6 +37,8 @@ pub enum DeliveryState {
     Delivering,
     /// The subscription is paused, and the leader's requests have ended.
     Paused,
+    /// No leader has reported: the topics do not exist, or their partitions have no leader.
+    Unknown,
     /// A request has failed, or the endpoint is unavailable. The leader waits, and tries again.
     BackingOff,
     /// A record has no attempts left, and the subscription may neither drop it nor make it a dead letter.
@@ -51,6 +53,7 @@ impl DeliveryState {
         match self {
             Self::Delivering => "delivering",
             Self::Paused => "paused",
+            Self::Unknown => "unknown",
             Self::BackingOff => "backing_off",
             Self::Blocked => "blocked",
             Self::Stopped => "stopped",
@@ -59,7 +62,7 @@ impl DeliveryState {
 
     /// Finds a state by its name.
     pub fn from_name(name: &str) -> Option<Self> {
-        let all = [Self::Delivering, Self::Paused, Self::BackingOff, Self::Blocked, Self::Stopped];
+        let all = [Self::Delivering, Self::Paused, Self::Unknown, Self::BackingOff, Self::Blocked, Self::Stopped];
         all.into_iter().find(|state| state.name() == name)
     }
 }

@@ -95,7 +95,7 @@ export type GroupDetails = {
 };
 export type NewOffset = { topic: string; partition: number; old: string | null; offset: string };
 
-export type DeliveryState = "delivering" | "paused" | "backing_off" | "blocked" | "stopped";
+export type DeliveryState = "delivering" | "paused" | "unknown" | "backing_off" | "blocked" | "stopped";
 type SubscriptionSummary = { name: string; state: DeliveryState; topics: string[]; url: string; owner: string };
 export type Subscription = SubscriptionSummary & Lag;
 export type SubscriptionPartition = GroupPartition & {

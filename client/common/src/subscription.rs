@@ -37,6 +37,9 @@ pub fn state(subscription: &Subscription) -> DeliveryState {
     if subscription.is_paused {
         return DeliveryState::Paused;
     }
+    if subscription.partitions.is_empty() {
+        return DeliveryState::Unknown;
+    }
     // A leader may not know yet that the subscription was resumed.
     let states = subscription.partitions.iter().map(|delivery| delivery.state);
     states.filter(|state| *state != DeliveryState::Paused).max().unwrap_or_default()

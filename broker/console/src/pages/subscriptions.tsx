@@ -13,6 +13,7 @@ import { type Column, numbers, Table } from "../ui/table";
 const TONES: Record<DeliveryState, Tone> = {
   delivering: "good",
   paused: "plain",
+  unknown: "warning",
   backing_off: "warning",
   blocked: "bad",
   stopped: "bad",
