@@ -101,7 +101,7 @@ pub(super) fn obstacle(shell: &Shell, image: &Image, subscription: &Subscription
         requester.require(&shell.authorizer, &shell.audit, image, *operation, *resource).is_err()
     })?;
     Some(format!(
-        "its owner lacks a right: {}",
+        "its owner lacks a right, so give it back, or take the subscription over with `highwater subscription alter`: {}",
         explain_denial(owner.user(), operation, resource.kind(), resource.name())
     ))
 }

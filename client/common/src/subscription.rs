@@ -6,6 +6,7 @@ use highwater_client::admin::{Admin, CommittedOffset, DeliveryState, Subscriptio
 use highwater_client::{Error, ErrorCode, Isolation, Kind};
 use tokio::time::{Instant, sleep};
 
+use crate::dead_letters::SUBSCRIPTION_TOPIC_SETTING;
 use crate::position::{Position, instant, reset_offsets};
 use crate::{units, wording};
 
@@ -48,8 +49,12 @@ pub fn state(subscription: &Subscription) -> DeliveryState {
 /// Says what is wrong and what to do, if a subscription is stopped or blocked.
 pub fn advice(subscription: &Subscription) -> Option<String> {
     let (name, state) = (&subscription.name, state(subscription));
+    let blocks = subscription.setting("exhausted") == Some("block");
     let advice = match state {
         DeliveryState::Stopped => "It continues by itself once that is put right",
+        DeliveryState::Blocked if subscription.setting(SUBSCRIPTION_TOPIC_SETTING).is_some_and(|topic| !topic.is_empty()) && !blocks => {
+            "It continues by itself once its dead letters can be written"
+        }
         DeliveryState::Blocked => {
             "A record has no attempts left: repair the endpoint, or let the record pass with `highwater subscription alter --dead-letter`"
         }
