@@ -77,7 +77,7 @@ impl Writer {
     async fn write_all(&self, queue: &Queue) {
         let mut failures = 0;
         while let Ok(Some(letters)) = queue.letters().await {
-            // Without a topic for them, the queue drops its letters.
+            // Without a topic for them, the queue takes their records back.
             let Some(settings) = queue.settings().letters else { continue };
             let Err(reason) = self.write_some(queue, &letters, &settings).await else {
                 self.shell.queues.unwritten_letters.lock().remove(&queue.id);

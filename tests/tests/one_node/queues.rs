@@ -313,6 +313,18 @@ fn a_record_waits_until_its_letter_is_written() {
     assert_eq!(member.fetch(20_000), [(1, 1, 1)]);
 }
 
+/// Dead letters were switched off while some could not be written, and their records were dropped.
+#[test]
+fn records_come_again_if_their_letters_lose_their_topic() {
+    let mut node = Node::start(&[], &[], &[("errors.deadletterqueue.topic.name", LETTERS)]);
+    node.produce(&[job("a")]);
+    let mut member = node.member("m");
+    assert_eq!(member.fetch(0), [(0, 0, 1)]);
+    assert_eq!(member.settle(0, 0, AcknowledgeType::Reject), ErrorCode::None);
+    calls::set_group_config(&mut node.wire, GROUP, "errors.deadletterqueue.topic.name", "").expect("answers").expect("sets");
+    assert_eq!(member.fetch(20_000), [(0, 0, 2)]);
+}
+
 #[test]
 fn a_group_may_drop_the_letters_that_cannot_be_written() {
     let mut node = Node::start(

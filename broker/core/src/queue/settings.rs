@@ -5,7 +5,7 @@ use crate::cluster::Cluster;
 use crate::config::share::parse_duration_ms;
 use crate::controller::image::ResourceType;
 use crate::controller::security::NODE_PRINCIPAL;
-use crate::controller::subscriptions::{DeliverySettings, Subscription};
+use crate::controller::subscriptions::{DeliverySettings, Exhausted, Subscription};
 
 /// How the queues of a group behave.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,6 +28,8 @@ pub struct QueueSettings {
     pub max_age_ms: Option<u64>,
     /// Where records go that are given up. Without it, they are dropped and counted.
     pub letters: Option<LetterSettings>,
+    /// Whether a rejected record may be dropped if there are no letters. Otherwise it is delivered again.
+    pub may_drop: bool,
 }
 
 /// Where a queue begins.
@@ -88,6 +90,7 @@ impl QueueSettings {
             backoff_ms: 0,
             max_age_ms: settings.and_then(|settings| settings.max_age_ms).map(i64::unsigned_abs),
             letters,
+            may_drop: settings.is_some_and(|settings| settings.exhausted == Exhausted::Drop),
         }
     }
 
@@ -127,6 +130,7 @@ impl QueueSettings {
             backoff_ms: number("share.retry.backoff.ms").unwrap_or(0),
             max_age_ms: number("share.record.max.age.ms").filter(|age| *age > 0),
             letters,
+            may_drop: true,
         }
     }
 }

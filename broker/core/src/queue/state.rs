@@ -141,7 +141,7 @@ impl QueueState {
         self.count_dropped(DropReason::Retention, lost);
     }
 
-    /// Does what is due: ends locks, moves delayed records into the window, and drops letters that have no topic any more.
+    /// Does what is due: ends locks, moves delayed records into the window, and takes back records whose letters have no topic any more.
     pub(super) fn advance(&mut self, at: &LeaderContext<'_>) {
         if self.next_timeout.is_some_and(|timeout| timeout <= at.now) {
             let until = |span: &Span| if let State::Locked(_, until) = span.state { until } else { None };
@@ -163,7 +163,7 @@ impl QueueState {
         if self.window.has_dead() && self.settings.letters.is_none() {
             for span in self.window.remove_all(Span::is_dead) {
                 self.change();
-                self.count_dropped(DropReason::Letter, span.records() as u64);
+                self.window.insert(Span { state: State::Available, ..span });
             }
         }
     }
@@ -212,6 +212,10 @@ impl QueueState {
     pub(super) fn give_up(&mut self, span: Span, why: DropReason, reason: &str) {
         self.change();
         if self.settings.letters.is_none() {
+            // A subscription's request may fail after its settings have changed.
+            if why == DropReason::Rejected && !self.settings.may_drop {
+                return self.window.insert(Span { state: State::Available, ..span });
+            }
             return self.count_dropped(why, span.records() as u64);
         }
         let reason = &reason[..reason.floor_char_boundary(MAX_REASON_BYTES + REASON_PREFIX_BYTES)];
