@@ -359,7 +359,7 @@ fn an_old_record_becomes_a_dead_letter_and_can_be_sent_again() {
 fn a_delayed_record_comes_at_its_time() {
     let mut node = Node::start(&[], &[("delivery.delay.enable", "true")], &[]);
     let due_at = |time: i64| with_header(DELIVER_AT, &format!(" {time}"), job("later"));
-    for wrong in [due_at(now_ms() / 1000), due_at(now_ms() + 8 * 86_400_000), with_header(DELIVER_AT, "soon", job("a"))]
+    for wrong in [due_at(now_ms() / 1000), due_at(now_ms() + 167 * 3_600_000), with_header(DELIVER_AT, "soon", job("a"))]
     {
         assert_eq!(node.produce(&[job("a"), wrong]), ErrorCode::InvalidRecord);
     }

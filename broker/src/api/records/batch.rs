@@ -23,8 +23,8 @@ const NAMED_RECORDS: usize = 100;
 /// Bytes that may be decompressed on a thread that serves sockets. This takes about a millisecond.
 const INFLATED_HERE: usize = 1 << 20;
 
-/// Times of delivery below this one, in 1973, are meant as seconds or as a duration.
-const SECONDS_NOT_MS: i64 = 100_000_000_000;
+/// Times of delivery below this one, in 2001, are meant as seconds, as a duration, or as the digits of a date.
+const SECONDS_NOT_MS: i64 = 1_000_000_000_000;
 
 /// How much work [`prepare`] may do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -145,10 +145,10 @@ fn check_delays(
     let batch = Batch { header: *header, bytes: Bytes::copy_from_slice(batch) };
     for (position, record) in (0..).zip(records(&batch, limit)?.with_header_limit(MAX_HEADERS)) {
         let record = record?;
-        // Retention counts from the record's timestamp.
+        // Retention counts from the record's timestamp. Its last tenth is left for the work and its retries.
         let written = if config.log_append_time || record.timestamp < 0 { wall.0 } else { record.timestamp };
         let is_too_late =
-            |due: i64| config.retention_ms >= 0 && due > wall.0 && due.saturating_sub(written) >= config.retention_ms;
+            |due: i64| config.retention_ms >= 0 && due > wall.0 && due.saturating_sub(written) > config.retention_ms / 10 * 9;
         let reason = match deliver_at(&record.headers) {
             Err(text) => format!("is {text:?}, not a time in ms since 1970 such as {}", wall.0),
             Ok(Some(due)) if due > 0 && due < SECONDS_NOT_MS => {
@@ -156,7 +156,7 @@ fn check_delays(
             }
             Ok(Some(due)) if is_too_late(due) => {
                 format!(
-                    "is {due}, when retention.ms={} has deleted the record: choose an earlier time, or raise that",
+                    "is {due}, which is beyond nine tenths of retention.ms={}: choose an earlier time, or raise that",
                     config.retention_ms
                 )
             }
