@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use highwater_client::ErrorCode;
-use highwater_core::queue::{LetterSettings, Letters, Origin, QueueId};
+use highwater_core::queue::{DeadRecord, LetterSettings, Letters, Origin, QueueId};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -126,7 +126,8 @@ impl Writer {
         for (dead, has_copy, delivery) in deliveries {
             let mut result = async { delivery?.await }.await;
             if has_copy && result.as_ref().is_err_and(is_too_large) {
-                result = destination.producer.send(letter::build(queue, &destination, letters.term, dead, None)).await;
+                let dead = DeadRecord { reason: format!("{} (too large to copy)", dead.reason).into(), ..dead.clone() };
+                result = destination.producer.send(letter::build(queue, &destination, letters.term, &dead, None)).await;
             }
             match result {
                 Ok(_) => written.push(dead.offset),

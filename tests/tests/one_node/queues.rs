@@ -304,6 +304,7 @@ fn a_record_waits_until_its_letter_is_written() {
     assert_eq!(names.map(|name| header(&letters[0], name)), [TOPIC, "0", GROUP, "1", "rejected", "true"]);
     assert_eq!((&letters[0].key, &letters[0].value), (&calls::text("key"), &calls::text("a")));
     assert_eq!((header(&letters[1], letter::IS_COPY).as_str(), &letters[1].value), ("false", &None), "it is too large");
+    assert_eq!(header(&letters[1], letter::MESSAGE), "rejected (too large to copy)");
     node.await_metric(r#"highwater_queue_dead_letters_total{group="workers",topic="jobs"} 2"#);
 
     // After a recovery, another record had the offset of a letter, and was sent in its place.
