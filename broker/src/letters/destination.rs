@@ -83,7 +83,9 @@ impl Destinations {
         }
 
         if config.compacts() {
-            return Err(format!("compaction would remove letters from topic {name}: run `highwater topic alter {name} --set cleanup.policy=delete`"));
+            return Err(format!(
+                "compaction would remove letters from topic {name}: run `highwater topic alter {name} --set cleanup.policy=delete`"
+            ));
         }
 
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX).max(1);

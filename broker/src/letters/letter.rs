@@ -41,7 +41,13 @@ pub(super) async fn read_copies(
 }
 
 /// Builds the letter of a record.
-pub(super) fn build(queue: &Queue, destination: &Destination, term: LeaderEpoch, dead: &DeadRecord, copy: Option<Original>) -> Record {
+pub(super) fn build(
+    queue: &Queue,
+    destination: &Destination,
+    term: LeaderEpoch,
+    dead: &DeadRecord,
+    copy: Option<Original>,
+) -> Record {
     let mut record = Record::new(&destination.topic).partition(queue.id.partition % destination.partitions);
     let has_copy = copy.is_some();
     if let Some(Original { key, value, headers, .. }) = copy {

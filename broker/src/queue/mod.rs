@@ -179,11 +179,16 @@ impl Queue {
         };
         let code = match claim {
             Claim::Locked(lock, Verdict::Done) if !is_same_record(lock.term) => ErrorCode::InvalidRecordState,
-            Claim::Resend(term) if !(term.is_none_or(is_same_record) && self.has_record(offset).await?) => ErrorCode::OffsetOutOfRange,
+            Claim::Resend(term) if !(term.is_none_or(is_same_record) && self.has_record(offset).await?) => {
+                ErrorCode::OffsetOutOfRange
+            }
             Claim::Locked(..) | Claim::Resend(_) => return Ok(()),
         };
         let (topic, partition) = (self.topic(), self.id.partition);
-        Err(QueueError::new(code, format!("partition {partition} of {topic} no longer has the record of offset {}", offset.0)))
+        Err(QueueError::new(
+            code,
+            format!("partition {partition} of {topic} no longer has the record of offset {}", offset.0),
+        ))
     }
 
     /// Ends all locks of a holder.

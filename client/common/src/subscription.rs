@@ -52,7 +52,9 @@ pub fn advice(subscription: &Subscription) -> Option<String> {
     let blocks = subscription.setting("exhausted") == Some("block");
     let advice = match state {
         DeliveryState::Stopped => "It continues by itself once that is put right",
-        DeliveryState::Blocked if subscription.setting(SUBSCRIPTION_TOPIC_SETTING).is_some_and(|topic| !topic.is_empty()) && !blocks => {
+        DeliveryState::Blocked
+            if subscription.setting(SUBSCRIPTION_TOPIC_SETTING).is_some_and(|topic| !topic.is_empty()) && !blocks =>
+        {
             "It continues by itself once its dead letters can be written"
         }
         DeliveryState::Blocked => {

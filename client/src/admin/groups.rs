@@ -365,7 +365,8 @@ impl Admin {
             .call_coordinator(group, &request, |response| response.results.first().map(|one| one.error_code))
             .await?;
         let code = response.results.first().map_or(0, |one| one.error_code);
-        let detail = (code == ErrorCode::NonEmptyGroup.number()).then_some("the group has members: stop them first; if it is a subscription, delete that");
+        let detail = (code == ErrorCode::NonEmptyGroup.number())
+            .then_some("the group has members: stop them first; if it is a subscription, delete that");
         check_code(code, || format!("deleting group {group}"), detail).needs(&self.client, Operation::Delete, group)
     }
 

@@ -98,8 +98,13 @@ impl Node {
     fn resend(&mut self, offset: i64, epoch: &str) -> ErrorCode {
         let outcome = AcknowledgeType::Resend.number();
         let lock = epoch.parse::<i32>().expect("a number").to_be_bytes().to_vec().into();
-        let record =
-            settle_records_request::RecordToSettle { topic_id: self.topic_id, offset, lock, outcome, ..Default::default() };
+        let record = settle_records_request::RecordToSettle {
+            topic_id: self.topic_id,
+            offset,
+            lock,
+            outcome,
+            ..Default::default()
+        };
         let request = SettleRecordsRequest { group_id: GROUP.to_owned(), records: vec![record] };
         ErrorCode::from_number(self.wire.call(&request, 0).expect("answers").results[0].error_code)
     }
@@ -294,7 +299,8 @@ fn a_record_waits_until_its_letter_is_written() {
         calls::set_config(&mut node.wire, LETTERS, name, value).expect("answers").expect("sets");
     }
     wait::until("the node names the compaction", DEADLINE, || {
-        format!("{:?}", node.wire.call(&DescribeNodesRequest::default(), 0).expect("answers")).contains("compaction would remove")
+        format!("{:?}", node.wire.call(&DescribeNodesRequest::default(), 0).expect("answers"))
+            .contains("compaction would remove")
     });
     calls::set_config(&mut node.wire, LETTERS, "cleanup.policy", "delete").expect("answers").expect("sets");
     let mut letters = node.letters(2);
@@ -322,7 +328,9 @@ fn records_come_again_if_their_letters_lose_their_topic() {
     let mut member = node.member("m");
     assert_eq!(member.fetch(0), [(0, 0, 1)]);
     assert_eq!(member.settle(0, 0, AcknowledgeType::Reject), ErrorCode::None);
-    calls::set_group_config(&mut node.wire, GROUP, "errors.deadletterqueue.topic.name", "").expect("answers").expect("sets");
+    calls::set_group_config(&mut node.wire, GROUP, "errors.deadletterqueue.topic.name", "")
+        .expect("answers")
+        .expect("sets");
     assert_eq!(member.fetch(20_000), [(0, 0, 2)]);
 }
 
@@ -360,7 +368,8 @@ fn an_old_record_becomes_a_dead_letter_and_can_be_sent_again() {
 fn a_delayed_record_comes_at_its_time() {
     let mut node = Node::start(&[], &[("delivery.delay.enable", "true")], &[]);
     let due_at = |time: i64| with_header(DELIVER_AT, &format!(" {time}"), job("later"));
-    for wrong in [due_at(now_ms() / 1000), due_at(now_ms() + 167 * 3_600_000), with_header(DELIVER_AT, "soon", job("a"))]
+    for wrong in
+        [due_at(now_ms() / 1000), due_at(now_ms() + 167 * 3_600_000), with_header(DELIVER_AT, "soon", job("a"))]
     {
         assert_eq!(node.produce(&[job("a"), wrong]), ErrorCode::InvalidRecord);
     }

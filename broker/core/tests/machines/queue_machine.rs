@@ -222,9 +222,9 @@ impl Script for TestQueue {
                 let claims = command.words[1..].iter().map(settlement).map(claim).collect();
                 self.ask(Some(who), Action::SettleEach(claims));
             }
-            "resend" => {
-                drop(self.ask(Some("resend"), Action::SettleEach(vec![(Offset(number("offset")), Claim::Resend(None))])))
-            }
+            "resend" => drop(
+                self.ask(Some("resend"), Action::SettleEach(vec![(Offset(number("offset")), Claim::Resend(None))])),
+            ),
             "leave" => drop(self.ask(None, Action::Release(holder(who)))),
             "await" => drop(self.ask(Some(who), Action::Wait { waiter: holder(who).0, for_records: true })),
             "wait" => {

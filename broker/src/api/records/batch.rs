@@ -147,8 +147,9 @@ fn check_delays(
         let record = record?;
         // Retention counts from the record's timestamp. Its last tenth is left for the work and its retries.
         let written = if config.log_append_time || record.timestamp < 0 { wall.0 } else { record.timestamp };
-        let is_too_late =
-            |due: i64| config.retention_ms >= 0 && due > wall.0 && due.saturating_sub(written) > config.retention_ms / 10 * 9;
+        let is_too_late = |due: i64| {
+            config.retention_ms >= 0 && due > wall.0 && due.saturating_sub(written) > config.retention_ms / 10 * 9
+        };
         let reason = match deliver_at(&record.headers) {
             Err(text) => format!("is {text:?}, not a time in ms since 1970 such as {}", wall.0),
             Ok(Some(due)) if due > 0 && due < SECONDS_NOT_MS => {

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use highwater_core::controller::has_secrets;
 use bytes::Bytes;
+use highwater_core::controller::has_secrets;
 use highwater_node::Membership;
 use highwater_protocol::ids::EntryId;
 use highwater_protocol::records::batch::{Batch, BatchHeader};
@@ -128,7 +128,11 @@ fn text(bytes: Option<&Bytes>) -> Text {
 }
 
 fn payload_text(is_wanted: bool, payload: &[u8]) -> Value {
-    if is_wanted && !payload.is_empty() && !has_secrets(payload) { STANDARD.encode(payload).into() } else { Value::Null }
+    if is_wanted && !payload.is_empty() && !has_secrets(payload) {
+        STANDARD.encode(payload).into()
+    } else {
+        Value::Null
+    }
 }
 
 fn voters(kind: FrameKind, payload: &[u8]) -> Value {

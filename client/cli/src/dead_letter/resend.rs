@@ -105,7 +105,9 @@ impl Summary {
                 if ranges.len() > SHOWN { " and more, which `highwater dead-letter list --all` shows" } else { "" };
             eprintln!("not sent: {ids}{more}: {reason}");
             match *outcome {
-                "needs_copy" => eprintln!("  these wait no longer; to produce their copies, which every group gets: {command} {ids} --copy"),
+                "needs_copy" => eprintln!(
+                    "  these wait no longer; to produce their copies, which every group gets: {command} {ids} --copy"
+                ),
                 "failed" => {
                     eprintln!("  some may not be among the waiting letters any more; to try again: {command} {ids}")
                 }
