@@ -207,8 +207,8 @@ impl Machine for GroupMachine {
             Request::DescribeQueues(group) => {
                 decision.reply(token, Reply::DescribeQueues(self.report_queues(&group, &at.cluster.image, at.wall)));
             }
-            Request::ResetQueues(request) => {
-                let response = self.reset_queues(&request, at, &mut decision);
+            Request::ResetQueues(request, epochs) => {
+                let response = self.reset_queues(&request, &epochs, at, &mut decision);
                 decision.reply(token, Reply::ResetQueues(response));
             }
             Request::DeleteQueues(request) => {

@@ -1,5 +1,7 @@
 //! Requests to a coordinator, and its replies.
 
+use std::collections::BTreeMap;
+
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::DecisionNumber;
 use highwater_protocol::message::consumer_group_describe_response::DescribedGroup as DescribedConsumerGroup;
@@ -15,6 +17,7 @@ use highwater_protocol::message::{
     OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse, ShareGroupHeartbeatResponse, SyncGroupRequest,
     SyncGroupResponse,
 };
+use uuid::Uuid;
 
 use super::classic::Join;
 use super::consumer::ConsumerHeartbeat;
@@ -45,8 +48,8 @@ pub enum Request {
     StoreQueues(Vec<StoreRequest>),
     /// DescribeShareGroupOffsets, for all topics of the group of this id.
     DescribeQueues(String),
-    /// AlterShareGroupOffsets.
-    ResetQueues(AlterShareGroupOffsetsRequest),
+    /// AlterShareGroupOffsets, with the known leader epochs of its partitions, by topic id and number (queue rule 5).
+    ResetQueues(AlterShareGroupOffsetsRequest, BTreeMap<(Uuid, i32), i32>),
     /// DeleteShareGroupOffsets.
     DeleteQueues(DeleteShareGroupOffsetsRequest),
     /// OffsetCommit.

@@ -64,7 +64,8 @@ impl QueueState {
             };
             state.begin(start.clamp(log.view.log_start, log.view.high_watermark));
         } else if epoch < 0 {
-            state.begin(Offset(end).clamp(log.view.log_start, log.view.high_watermark));
+            state.begin(Offset(end).max(log.view.log_start));
+            state.forget_from(log.view.high_watermark);
         } else {
             state.end = Some(end);
             state.forget_from(log.epoch_end);

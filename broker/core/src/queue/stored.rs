@@ -54,7 +54,7 @@ pub struct StoredQueue {
     /// The offset from which no record was handed out, or -1 if the queue has not begun.
     #[prost(int64, tag = "1")]
     pub end: i64,
-    /// Term of the leader whose log these offsets belong to, or -1 after a reset (queue rule 5).
+    /// Term of the leader whose log these offsets belong to, or -1 if a reset did not know it (queue rule 5).
     #[prost(int32, tag = "2")]
     pub epoch: i32,
     /// The unfinished records below `end`, in ascending order.

@@ -165,7 +165,8 @@ pub(crate) fn alter(
     let denied = request.topics.extract_if(.., |topic| !may_read(context, &topic.topic_name));
     let denied: Vec<_> = denied.map(rejection).collect();
     let group = request.group_id.clone();
-    let waiting = submit_share(context, Operation::Read, &group, Request::ResetQueues(request), actions);
+    let epochs = leader_epochs(&context.shell, &request);
+    let waiting = submit_share(context, Operation::Read, &group, Request::ResetQueues(request, epochs), actions);
     context.respond_later(async move {
         let mut response = match coordinator_reply(waiting).await {
             Ok(Reply::ResetQueues(response)) => response,
@@ -181,6 +182,17 @@ pub(crate) fn alter(
         }
         response
     })
+}
+
+fn leader_epochs(shell: &Shell, request: &AlterShareGroupOffsetsRequest) -> BTreeMap<(Uuid, i32), i32> {
+    let (image, mut epochs) = (shell.image(), BTreeMap::new());
+    for topic in &request.topics {
+        let Some(id) = image.topic(&topic.topic_name).map(|topic| topic.id) else { continue };
+        for index in topic.partitions.iter().map(|partition| partition.partition_index) {
+            epochs.extend(shell.node.leader(id, index).map(|leader| ((id, index), leader.epoch.0)));
+        }
+    }
+    epochs
 }
 
 pub(crate) fn delete(

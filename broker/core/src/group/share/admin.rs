@@ -88,6 +88,7 @@ impl GroupMachine {
     pub(in crate::group) fn reset_queues(
         &mut self,
         request: &AlterShareGroupOffsetsRequest,
+        epochs: &BTreeMap<PartitionId, i32>,
         at: &LeaderContext<'_>,
         out: &mut Decision,
     ) -> AlterShareGroupOffsetsResponse {
@@ -100,7 +101,8 @@ impl GroupMachine {
                 let (partition_index, start) = (partition.partition_index, partition.start_offset);
                 let verdict = check_reset(image, &topic.topic_name, partition_index, start);
                 if verdict.is_ok() {
-                    starts.insert((topic_id, partition_index), start);
+                    let epoch = epochs.get(&(topic_id, partition_index)).copied().unwrap_or(-1);
+                    starts.insert((topic_id, partition_index), StoredQueue { epoch, ..StoredQueue::at(start) });
                 }
                 let (error_code, error_message) = error_fields(verdict);
                 partitions.push(AlterShareGroupOffsetsResponsePartition { partition_index, error_code, error_message });
@@ -120,7 +122,7 @@ impl GroupMachine {
     fn write_resets(
         &mut self,
         id: &str,
-        starts: &BTreeMap<PartitionId, i64>,
+        starts: &BTreeMap<PartitionId, StoredQueue>,
         at: &LeaderContext<'_>,
         out: &mut Decision,
     ) -> Result<(), Rejection> {
@@ -137,11 +139,16 @@ impl GroupMachine {
             topic_ids.into_iter().filter(|id| queues.topic(*id).is_none()).filter_map(|id| image.topic_by_id(id));
         changes.extend(topics.map(|topic| topic_record(id, topic, generation, image)));
         let resets = starts.iter().map(|(partition, start)| {
-            Change::queue(id, *partition, Some(&Queue::new(generation, StoredQueue::at(*start)).value()))
+            Change::queue(id, *partition, Some(&Queue::new(generation, start.clone()).value()))
+        });
+        // A replay would otherwise cancel every record that was written before it and is due later.
+        let kept = starts.iter().flat_map(|(partition, start)| {
+            let delayed = queues.delayed(*partition).into_iter().flat_map(|delayed| delayed.range(..start.end));
+            delayed.map(|(offset, value)| Change::delayed(id, (*partition, generation), *offset, Some(value)))
         });
         out.changes =
-            within_limit(changes.into_iter().chain(resets), at.config.max_message_bytes).ok_or_else(|| {
-                let message = format!("{} partitions do not fit into one entry: send several requests.", starts.len());
+            within_limit(changes.into_iter().chain(resets).chain(kept), at.config.max_message_bytes).ok_or_else(|| {
+                let message = format!("{} partitions and their delayed records do not fit into one entry: send several requests, or reset to offsets before the delayed records.", starts.len());
                 Rejection::new(ErrorCode::MessageTooLarge, message)
             })?;
 
