@@ -6,7 +6,7 @@ use highwater_client::admin::{Admin, Operation};
 use highwater_client::{Client, ErrorCode, Isolation, ShareConsumer, ShareRecord};
 use highwater_common::position::{OffsetRange, Position, reset_offsets};
 use highwater_common::subscription;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::membership::StopSignals;
 use super::{ConsumeArguments, Limits, Printer};
@@ -17,6 +17,8 @@ use crate::{acl, output};
 const START_SETTING: &str = "share.auto.offset.reset";
 /// How long `--exit` waits for records while the lag is not known.
 const UNKNOWN_LAG_WAIT: Duration = Duration::from_secs(5);
+/// The shortest time between two renewals of locks.
+const SHORTEST_RENEWAL: Duration = Duration::from_millis(200);
 
 /// Prints records as a member of the share group.
 pub(super) async fn run(
@@ -180,7 +182,7 @@ impl Worker {
             let (most, wait) = self.limits.next_poll();
             let records = self.consumer.poll(most, wait).await?;
             if !records.is_empty() {
-                self.print(&records)?;
+                self.print(&records).await?;
                 for error in self.consumer.commit().await.into_values().filter_map(Result::err) {
                     eprintln!("highwater: the group may get printed records again: {error}");
                 }
@@ -203,7 +205,7 @@ impl Worker {
     }
 
     /// Prints and accepts records, up to the first one that does not fit the format.
-    fn print(&mut self, records: &[ShareRecord]) -> Result<(), Failure> {
+    async fn print(&mut self, records: &[ShareRecord]) -> Result<(), Failure> {
         let (mut out, mut printed, mut result) = (Vec::new(), 0, Ok(()));
         for delivery in records {
             let length = out.len();
@@ -215,7 +217,18 @@ impl Worker {
             printed += 1;
         }
 
-        output::write(&out)?;
+        // A slow reader may take longer than the locks last.
+        let mut writing = tokio::task::spawn_blocking(move || output::write(&out));
+        let written = loop {
+            let left = records.first().and_then(|first| self.consumer.lock_time_left(first));
+            if let Ok(written) = timeout(left.map_or(Duration::MAX, |left| left / 3).max(SHORTEST_RENEWAL), &mut writing).await {
+                break written;
+            }
+            records.iter().for_each(|delivery| self.consumer.renew(delivery));
+            // If this fails, so does the acceptance, which is reported.
+            self.consumer.commit().await;
+        };
+        written.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
         for delivery in &records[..printed] {
             self.consumer.accept(delivery);
             self.limits.records -= 1;
