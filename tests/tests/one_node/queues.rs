@@ -396,13 +396,23 @@ fn a_reset_keeps_delayed_records_and_names_the_epoch_of_its_offsets() {
     assert!(matches!(member.fetch(20_000)[..], [(_, 2, 1)]));
     assert_eq!(member.settle(1, 2, AcknowledgeType::Accept), ErrorCode::None);
 
-    let partitions = vec![alter_share_group_offsets_request::AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset: 3 }];
-    let topics = vec![alter_share_group_offsets_request::AlterShareGroupOffsetsRequestTopic { topic_name: TOPIC.to_owned(), partitions }];
-    let reset = node.wire.call(&AlterShareGroupOffsetsRequest { group_id: GROUP.to_owned(), topics }, 0).expect("answers");
+    let partitions = vec![alter_share_group_offsets_request::AlterShareGroupOffsetsRequestPartition {
+        partition_index: 0,
+        start_offset: 3,
+    }];
+    let topics = vec![alter_share_group_offsets_request::AlterShareGroupOffsetsRequestTopic {
+        topic_name: TOPIC.to_owned(),
+        partitions,
+    }];
+    let reset =
+        node.wire.call(&AlterShareGroupOffsetsRequest { group_id: GROUP.to_owned(), topics }, 0).expect("answers");
     assert_eq!(reset.error_code, 0);
 
     // Without the epoch, the records that follow a recovery of the partition would be skipped.
-    let groups = vec![describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.to_owned(), topics: None }];
+    let groups = vec![describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup {
+        group_id: GROUP.to_owned(),
+        topics: None,
+    }];
     let described = node.wire.call(&DescribeShareGroupOffsetsRequest { groups }, 1).expect("answers");
     assert!(described.groups[0].topics[0].partitions[0].leader_epoch > 0, "{described:?}");
     assert_eq!(member.fetch(20_000), [(0, 0, 1)]);

@@ -386,7 +386,9 @@ fn check_group_value(name: &str, value: &str, broker: &BrokerSettings<'_>) -> Re
     match name {
         "share.auto.offset.reset" => return check_offset_reset(value),
         "share.record.max.age.ms" if value.trim().parse().is_ok_and(|ms: u64| (1..1000).contains(&ms)) => {
-            return Err(format!("Invalid value {value} for configuration {name}: Value must be 0, or at least 1000 ms"));
+            return Err(format!(
+                "Invalid value {value} for configuration {name}: Value must be 0, or at least 1000 ms"
+            ));
         }
         "errors.deadletterqueue.topic.name" => return check_letter_topic(value.trim(), broker),
         _ => {}

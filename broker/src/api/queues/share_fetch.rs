@@ -26,8 +26,12 @@ use crate::queue::{ShareSession, Taken};
 /// The acquire mode in which MaxRecords is exact.
 const RECORD_LIMIT: i8 = 1;
 /// The errors of a partition that the next request would get, too, and how long a response with nothing else is held back.
-const LASTING_ERRORS: [ErrorCode; 4] =
-    [ErrorCode::UnknownTopicId, ErrorCode::TopicAuthorizationFailed, ErrorCode::GroupIdNotFound, ErrorCode::PolicyViolation];
+const LASTING_ERRORS: [ErrorCode; 4] = [
+    ErrorCode::UnknownTopicId,
+    ErrorCode::TopicAuthorizationFailed,
+    ErrorCode::GroupIdNotFound,
+    ErrorCode::PolicyViolation,
+];
 const LASTING_ERROR_WAIT: Duration = Duration::from_millis(100);
 
 /// A request whose acknowledgements have taken effect.
@@ -135,7 +139,8 @@ async fn answer(context: &RequestContext, request: &ShareFetchRequest, fetch: Fe
     };
 
     // librdkafka asks again at once, also after errors that will stay.
-    let stays = |result: &Result<Taken, QueueError>| result.as_ref().is_err_and(|error| LASTING_ERRORS.contains(&error.code));
+    let stays =
+        |result: &Result<Taken, QueueError>| result.as_ref().is_err_and(|error| LASTING_ERRORS.contains(&error.code));
     if !taken.is_empty() && taken.iter().all(|(_, result)| stays(result)) {
         tokio::time::sleep(max_wait(request).min(LASTING_ERROR_WAIT)).await;
     }

@@ -221,7 +221,9 @@ impl Worker {
         let mut writing = tokio::task::spawn_blocking(move || output::write(&out));
         let written = loop {
             let left = records.first().and_then(|first| self.consumer.lock_time_left(first));
-            if let Ok(written) = timeout(left.map_or(Duration::MAX, |left| left / 3).max(SHORTEST_RENEWAL), &mut writing).await {
+            if let Ok(written) =
+                timeout(left.map_or(Duration::MAX, |left| left / 3).max(SHORTEST_RENEWAL), &mut writing).await
+            {
                 break written;
             }
             records.iter().for_each(|delivery| self.consumer.renew(delivery));

@@ -46,7 +46,10 @@ impl TestGroup {
                     AlterShareGroupOffsetsRequestTopic { topic_name: topic.to_owned(), partitions: vec![start] }
                 };
                 let topics = command.words.iter().filter_map(|word| word.split_once('=')).map(topic).collect();
-                self.decide(Request::ResetQueues(AlterShareGroupOffsetsRequest { group_id, topics }, Default::default()))
+                self.decide(Request::ResetQueues(
+                    AlterShareGroupOffsetsRequest { group_id, topics },
+                    Default::default(),
+                ))
             }
             "delete-queues" => {
                 let topic = |name: &&str| DeleteShareGroupOffsetsRequestTopic { topic_name: (*name).to_owned() };
