@@ -34,6 +34,7 @@ mod queues;
 mod released;
 mod restart;
 mod settings;
+mod share_groups;
 mod tidy;
 mod timestamps;
 mod tls;

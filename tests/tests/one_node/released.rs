@@ -3,12 +3,24 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::{Duration, SystemTime};
 
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::receive_records_request::ReceiveTopic;
+use highwater_protocol::message::receive_records_response::{LockedRange, ReceivedPartition};
+use highwater_protocol::message::settle_records_request::RecordToSettle;
+use highwater_protocol::message::{ReceiveRecordsRequest, SettleRecordsRequest};
+use highwater_protocol::queue::{AcknowledgeType, DELIVER_AT};
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::record::{Header, Record};
 use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::sasl::{self, Scram};
 use highwater_tests::wire::Wire;
+use highwater_tests::{calls, wait};
 use tempfile::TempDir;
+
+use crate::share_groups;
 
 /// Topic, partition, number of records, and the CRC-32 of their lines as `LINE` formats them.
 const RECORDS: &[(&str, &str, usize, u32)] = &[
@@ -197,6 +209,80 @@ fn a_refusal_of_level_5_still_holds() {
     assert!(is_refused());
     assert_eq!(offline(&["recover-cluster", "--rejoin", "--yes"]).0, Some(0));
     assert!(!is_refused());
+}
+
+/// The archive has a queue with finished, released and delayed records, a member of its group, and a paused subscription.
+#[test]
+fn the_queues_of_level_6_are_complete() {
+    if !archive("level-6").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_of_level_6();
+    }
+    let dir = unpacked("level-6");
+    let (process, mut wire) = share_groups::start(&dir.path().join("data"));
+    wait::until("a delayed record is due", Duration::from_secs(10), || {
+        share_groups::offsets(&mut wire, share_groups::GROUP, None) == [(1, 3)]
+    });
+    assert_eq!(share_groups::heartbeat(&mut wire, 2).error_code, 0);
+    let attempts = |range: &LockedRange| (range.first_offset, range.last_offset, range.attempt);
+    let mut received = Vec::new();
+    while received.len() < 3 {
+        received.extend(receive(&mut wire).locked.iter().map(attempts));
+    }
+    assert_eq!(received, [(1, 1, 2), (3, 3, 1), (5, 5, 1)]);
+
+    let subscription = run(&process, &["subscription", "list", "--json"]);
+    assert!(subscription.contains("billing") && subscription.contains("127.0.0.1:1/jobs"), "{subscription}");
+    assert_eq!(share_groups::offsets(&mut wire, "billing", None), [(2, 4)]);
+    assert_eq!(share_groups::reset(&mut wire, "billing", 0), ErrorCode::None, "it is paused");
+}
+
+fn receive(wire: &mut Wire) -> ReceivedPartition {
+    let topic_id = calls::metadata(wire, Some(&[share_groups::TOPIC])).expect("answers")[0].topic_id;
+    let request = ReceiveRecordsRequest {
+        group_id: share_groups::GROUP.to_owned(),
+        max_wait_ms: 10_000,
+        max_records: 10,
+        max_bytes: 1 << 20,
+        lock_ms: 0,
+        topics: vec![ReceiveTopic { topic_id, partitions: vec![0] }],
+    };
+    wire.call(&request, 0).expect("answers").partitions.pop().expect("records are available")
+}
+
+fn write_archive_of_level_6() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (mut process, mut wire) = share_groups::start(&dir.path().join("data"));
+    let settings = [("retention.ms", "-1"), ("delivery.delay.enable", "true")];
+    calls::create_topic(&mut wire, share_groups::TOPIC, 1, &settings).expect("answers").expect("creates");
+    run(&process, &["subscription", "create", "billing", "--topic", "jobs", "--url", "http://127.0.0.1:1/jobs"]);
+    run(&process, &["subscription", "pause", "billing"]);
+
+    let now = SystemTime::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis() as i64;
+    let produce = |wire: &mut Wire, due: i64| {
+        let header = Header { key: DELIVER_AT.into(), value: Some(due.to_string().into()) };
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(&Record { headers: vec![header], ..Record::new(None, Some("job"), now) });
+        let produced = calls::produce(wire, share_groups::TOPIC, 0, -1, builder.build().expect("a batch"));
+        assert_eq!(produced.expect("answers").error_code, 0);
+    };
+    // The last two are due after the kill, and in the year 2286.
+    [0, 0, 0, now + 5000, 9_999_999_999_999].into_iter().for_each(|due| produce(&mut wire, due));
+    let ReceivedPartition { topic_id, lock, .. } = receive(&mut wire);
+    let settled = |(offset, outcome): (i64, AcknowledgeType)| RecordToSettle {
+        topic_id,
+        offset,
+        lock: lock.clone(),
+        outcome: outcome.number(),
+        ..RecordToSettle::default()
+    };
+    let records = (0..).zip([AcknowledgeType::Accept, AcknowledgeType::Release, AcknowledgeType::Accept]).map(settled);
+    let request = SettleRecordsRequest { group_id: share_groups::GROUP.to_owned(), records: records.collect() };
+    assert!(wire.call(&request, 0).expect("answers").results.iter().all(|result| result.error_code == 0));
+    produce(&mut wire, 0);
+    assert_eq!(share_groups::heartbeat(&mut wire, 0).member_epoch, 2);
+    assert_eq!(share_groups::reset(&mut wire, "billing", 2), ErrorCode::None);
+    process.kill();
+    pack(dir.path(), "level-6");
 }
 
 fn pack(dir: &Path, name: &str) {
