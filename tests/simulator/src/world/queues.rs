@@ -303,7 +303,7 @@ impl World {
             let partitions =
                 vec![AlterShareGroupOffsetsRequestPartition { partition_index: queue.partition, start_offset: 0 }];
             let topics = vec![AlterShareGroupOffsetsRequestTopic { topic_name, partitions }];
-            group::Request::ResetQueues(AlterShareGroupOffsetsRequest { group_id, topics })
+            group::Request::ResetQueues(AlterShareGroupOffsetsRequest { group_id, topics }, Default::default())
         };
         Some(Replacing { pending: self.ask_coordinator(&queue.group, request)?, generations })
     }
