@@ -111,11 +111,26 @@ fn compact(mut json: &str) -> String {
         };
         // Half of a surrogate pair has no other form than its escape.
         match serde_json::from_str::<String>(text.get()) {
-            Ok(plain) => compact.push_str(&serde_json::Value::String(plain).to_string()),
+            Ok(plain) => push_string(&mut compact, &plain),
             Err(_) => compact.push_str(text.get()),
         }
         json = &rest[text.get().len()..];
     }
+}
+
+/// Writes a JSON string as Jackson does, which escapes what takes two units of UTF-16, and writes hex digits in upper case.
+fn push_string(json: &mut String, text: &str) {
+    json.push('"');
+    for letter in text.chars() {
+        if let Some(short) = "\"\\\u{8}\t\n\u{c}\r".find(letter) {
+            json.extend(['\\', char::from(b"\"\\btnfr"[short])]);
+        } else if letter < ' ' || letter.len_utf16() > 1 {
+            json.extend(letter.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04X}")));
+        } else {
+            json.push(letter);
+        }
+    }
+    json.push('"');
 }
 
 #[cfg(test)]
@@ -126,5 +141,6 @@ mod tests {
     fn json_loses_only_white_space_and_needless_escapes() {
         let given = "{ \"a b\" :\r\n[1.50, 12345678901234567890, \"Z\\u00fcrich \\\" \\\\\" , \"\\ud800\"] }";
         assert_eq!(compact(given), r#"{"a b":[1.50,12345678901234567890,"Zürich \" \\","\ud800"]}"#);
+        assert_eq!(compact(r#""a😀\u001f\n""#), r#""a\uD83D\uDE00\u001F\n""#);
     }
 }
