@@ -12,6 +12,7 @@ mod queues;
 mod quotas;
 mod records;
 mod security;
+mod subscriptions;
 mod test_broker;
 mod text_files;
 mod topics;

@@ -1,0 +1,180 @@
+//! `highwater subscription`, and subscriptions in `apply`, `export` and `cluster health`.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::{Arc, mpsc};
+
+use highwater_tests::process::any_port;
+use highwater_tests::wait;
+use serde_json::{Value, json};
+
+use crate::test_broker::{CommandOutput, DEADLINE, ERROR, NOT_FOUND, OK, TestBroker, USAGE, finish, spawn_with};
+
+const TOKEN: &str = "Bearer t0ken";
+
+/// A broker with the topic `orders`, and an endpoint that it may call.
+struct Stand {
+    broker: TestBroker,
+    url: String,
+    /// What the endpoint answers.
+    status: Arc<AtomicU16>,
+    /// The head and the body of each request that it has answered with 200.
+    requests: mpsc::Receiver<(String, Value)>,
+}
+
+impl Stand {
+    fn new() -> Self {
+        let listener = TcpListener::bind(any_port()).expect("a port");
+        let address = listener.local_addr().expect("an address").to_string();
+        let (status, (sender, requests)) = (Arc::new(AtomicU16::new(200)), mpsc::channel());
+        let answer = Arc::clone(&status);
+        std::thread::spawn(move || {
+            for stream in listener.incoming().flatten() {
+                let _abandoned = serve(&stream, &answer, &sender);
+            }
+        });
+        let broker = TestBroker::with_settings(&[("offsets.topic.num.partitions", "1"), ("push.allow", &address)]);
+        broker.ok(&["topic", "create", "orders"], "");
+        Self { broker, url: format!("http://{address}/orders"), status, requests }
+    }
+
+    /// Runs a command with the variable TOKEN, which no output may show.
+    fn run(&self, code: i32, arguments: &[&str]) -> CommandOutput {
+        let address = self.broker.process.kafka().to_string();
+        let done = finish(spawn_with(arguments, &[("HIGHWATER_BOOTSTRAP", &address), ("TOKEN", TOKEN)]), b"");
+        let all = format!("{}{}", done.text(), done.stderr);
+        assert!(done.code == code && !all.contains("t0ken"), "{arguments:?} ends with {}: {all}", done.code);
+        done
+    }
+
+    fn create(&self, code: i32, options: &[&str]) -> CommandOutput {
+        self.run(code, &[&["subscription", "create", "billing", "-t", "orders", "--url", &self.url], options].concat())
+    }
+
+    fn apply(&self, code: i32, text: &str, options: &[&str]) -> CommandOutput {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(&file, text).expect("writes");
+        self.run(code, &[&["apply", file.path().to_str().expect("text"), "--yes"], options].concat())
+    }
+
+    fn describe(&self) -> Value {
+        self.run(OK, &["subscription", "describe", "billing", "--json"]).objects().remove(0)
+    }
+
+    /// Waits for a request, and returns whether it has the token, and the value of its first record.
+    fn delivery(&self) -> (bool, Value) {
+        let (head, body) = self.requests.recv_timeout(DEADLINE).expect("a request");
+        wait::until("the answer is saved", DEADLINE, || self.describe()["lag"] == json!(0));
+        (head.contains(TOKEN), body["records"][0]["value_text"].clone())
+    }
+}
+
+/// Answers one request.
+fn serve(mut stream: &TcpStream, status: &AtomicU16, requests: &mpsc::Sender<(String, Value)>) -> Option<()> {
+    let (mut reader, mut head) = (BufReader::new(stream), String::new());
+    while reader.read_line(&mut head).ok()? > "\r\n".len() {}
+    let length =
+        head.lines().find_map(|line| line.to_lowercase().strip_prefix("content-length:")?.trim().parse().ok())?;
+    let mut body = vec![0; length];
+    reader.read_exact(&mut body).ok()?;
+    let status = status.load(Ordering::Relaxed);
+    if status == 200 {
+        requests.send((head, serde_json::from_slice(&body).ok()?)).ok()?;
+    }
+    write!(stream, "HTTP/1.1 {status} X\r\ncontent-length: 0\r\nconnection: close\r\n\r\n").ok()
+}
+
+#[test]
+fn a_subscription_is_created_changed_replayed_and_deleted() {
+    let stand = Stand::new();
+    stand.broker.ok(&["produce", "orders"], "a\n");
+    assert!(stand.create(ERROR, &["--dead-letter", "failed", "--set", "lanes=0"]).stderr.contains("lanes=0"));
+    stand.create(USAGE, &["--header", TOKEN]);
+    stand.create(OK, &["--dead-letter", "failed", "--dry-run"]);
+    assert_eq!(stand.run(OK, &["topics", "--json"]).objects().len(), 1);
+    let created = stand.create(OK, &["--start", "earliest", "--header-env", "Authorization:TOKEN", "--timeout", "5s"]);
+    assert!(created.text().starts_with("whsec_"), "{}", created.text());
+    assert_eq!(stand.delivery(), (true, json!("a")));
+
+    let altered = stand.run(OK, &["subscription", "alter", "billing", "--new-secret", "--set", "retry.max_ms=1m"]);
+    assert!(altered.text().starts_with("whsec_") && altered.text() != created.text());
+    let text = stand.run(OK, &["subscription", "describe", "billing"]).text().to_owned();
+    assert!(["60000", "5000", "(secret)"].iter().all(|part| text.contains(part)) && !text.contains("whsec_"), "{text}");
+    assert!(stand.run(NOT_FOUND, &["subscription", "pause", "biling"]).stderr.contains("did you mean billing?"));
+    stand.run(USAGE, &["consume", "orders", "--share", "billing"]);
+
+    stand.run(OK, &["subscription", "replay", "billing", "--from", "2h", "--yes"]);
+    assert_eq!(stand.delivery(), (true, json!("a")));
+    stand.run(OK, &["subscription", "pause", "billing"]);
+    stand.run(OK, &["subscription", "replay", "billing", "--from", "start", "--yes"]);
+    let listed = stand.run(OK, &["subscription", "list", "--json"]).objects().remove(0);
+    assert_eq!((&listed["state"], &listed["lag"]), (&json!("paused"), &json!(1)));
+    stand.run(OK, &["subscription", "resume", "billing"]);
+    assert_eq!(stand.delivery(), (true, json!("a")));
+
+    stand.run(USAGE, &["subscription", "delete", "billing"]);
+    stand.run(OK, &["subscription", "delete", "billing", "--yes"]);
+    assert_eq!(stand.run(OK, &["subscription", "list", "--json"]).text(), "");
+}
+
+#[test]
+fn a_blocked_subscription_is_explained_and_its_letter_is_sent_again() {
+    let stand = Stand::new();
+    stand.status.store(500, Ordering::Relaxed);
+    stand.create(OK, &["--retries", "0", "--set", "retry.min_ms=50", "--set", "retry.max_ms=200"]);
+    stand.broker.ok(&["produce", "orders"], "a\n");
+    let warns = || stand.run(OK, &["cluster", "health"]).stderr.contains("subscription billing is blocked");
+    wait::until("health names it", DEADLINE, warns);
+    let partition = stand.describe()["partitions"][0].take();
+    assert!(
+        partition["last_error"].to_string().contains("500") && partition["oldest_timestamp"].is_i64(),
+        "{partition}"
+    );
+
+    stand.run(OK, &["subscription", "alter", "billing", "--dead-letter", "failed"]);
+    let has_letter = || stand.run(OK, &["dead-letter", "list", "billing"]).text().contains("500");
+    wait::until("the letter is written", DEADLINE, has_letter);
+    stand.status.store(200, Ordering::Relaxed);
+    stand.run(OK, &["dead-letter", "resend", "billing"]);
+    assert_eq!(stand.delivery(), (false, json!("a")));
+}
+
+#[test]
+fn an_export_has_no_secret_and_applying_it_changes_nothing() {
+    let stand = Stand::new();
+    let file = format!(
+        r#"[topics.refunds]
+[topics.failed]
+[groups.workers.settings]
+share.record.lock.duration.ms = "20s"
+[subscriptions.billing]
+topics = ["refunds", "orders"]
+url = "{}"
+headers.Authorization = {{ value_env = "TOKEN" }}
+settings = {{ order = "None", timeout_ms = "5s", dead_letter = "failed", start = "earliest" }}
+"#,
+        stand.url
+    );
+    for (wrong, why) in [
+        (file.replace("5s", "5h"), "line 9: creating subscription billing"),
+        (file.replace("lock.duration", "lock.duraton"), "did you mean"),
+        (file.replace("value_env = \"TOKEN\"", ""), "needs value_env or value_file"),
+    ] {
+        let stderr = stand.apply(ERROR, &wrong, &[]).stderr;
+        assert!(stderr.contains("nothing was changed") && stderr.contains(why), "{stderr}");
+    }
+    stand.apply(USAGE, &file.replace("{ value_env = \"TOKEN\" }", &format!("\"{TOKEN}\"")), &[]);
+    stand.apply(OK, &file, &[]);
+    assert_eq!(stand.apply(OK, &file, &[]).text(), "");
+
+    stand.run(OK, &["subscription", "alter", "billing", "--set", "filter.text= a "]);
+    let exported = stand.run(OK, &["export"]).text().to_owned();
+    assert!(exported.contains("[groups.workers.settings]") && !exported.contains("whsec_"), "{exported}");
+    assert_eq!(stand.apply(OK, &exported, &["--prune", "topics,settings,subscriptions"]).text(), "");
+    stand.apply(ERROR, &exported.replace("/orders", "/other"), &[]);
+    stand.broker.ok(&["produce", "orders"], "just a test\n");
+    assert_eq!(stand.delivery(), (true, json!("just a test")));
+
+    assert_eq!(stand.apply(OK, "[subscriptions]", &["--prune", "subscriptions"]).text(), "- subscription billing\n");
+}
