@@ -25,3 +25,16 @@ tests:
       - expr: count by (alertname, peer) (ALERTS{alertstate="firing"})
         eval_time: 25m
         exp_samples: [{ labels: '{alertname="HighwaterPeerSilent",peer="2"}', value: 1 }]
+  # The first dead letter of a group is an alert, which ends if no further one follows.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x60 }
+      - { series: 'highwater_queue_dead_letters_total{job="highwater",instance="a",group="g",topic="t"}', values: _x20 1x40 }
+      - { series: 'highwater_consumergroup_lag_seconds{job="highwater",consumergroup="g.resent-letters",topic="d"}', values: 999x60 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{ labels: '{alertname="HighwaterDeadLetters"}', value: 1 }]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: []

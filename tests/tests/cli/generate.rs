@@ -73,8 +73,13 @@ fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
             .collect();
         assert!(metrics.len() >= 10, "the metrics were found: {metrics:?}");
         for metric in metrics {
-            // A single node has no peer.
-            let sample = if metric == "highwater_peer_silent" { format!("# TYPE {metric}") } else { metric.to_owned() };
+            // This node has no peer, no subscription, and no record that has failed in a queue.
+            let has_none = ["highwater_peer_silent", "highwater_queue_", "highwater_subscription_"];
+            let sample = if has_none.iter().any(|start| metric.starts_with(start)) {
+                format!("# TYPE {metric}")
+            } else {
+                metric.to_owned()
+            };
             let is_sample = |line: &str| line.strip_prefix(&sample).is_some_and(|rest| rest.starts_with(['{', ' ']));
             assert!(page.lines().any(is_sample), "no sample of {metric}");
         }

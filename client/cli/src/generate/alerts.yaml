@@ -68,13 +68,49 @@ groups:
         annotations:
           summary: "{{ $value }} replicas of node {{ $labels.instance }} lost records in a power loss"
           description: "They were acknowledged with flush.mode=os. The node's log has the offsets."
+      # `highwater dead-letter resend` keeps its progress in groups that no consumer reads.
       - alert: HighwaterGroupBehind
-        expr: max by (job, consumergroup, topic) (highwater_consumergroup_lag_seconds{job="<job>"}) > 600
+        expr: >-
+          max by (job, consumergroup, topic)
+          (highwater_consumergroup_lag_seconds{job="<job>",consumergroup!~".+[.]resent-letters"}) > 600
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           description: "Run `highwater group lag`, and `highwater doctor` with --topic and --group."
+      - alert: HighwaterSubscriptionStopped
+        expr: max by (job, subscription) (highwater_subscription_stopped{job="<job>"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Subscription {{ $labels.subscription }} has stopped delivering records"
+          description: "Run `highwater subscription describe` to see why."
+      # A counter appears with its first event, which `increase` does not see.
+      - alert: HighwaterDeadLetters
+        expr: >-
+          sum by (job, group, topic) (increase(highwater_queue_dead_letters_total{job="<job>"}[15m])) > 0
+          or sum by (job, group, topic)
+          (highwater_queue_dead_letters_total{job="<job>"} unless highwater_queue_dead_letters_total{job="<job>"} offset 15m) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Records of {{ $labels.topic }} have become dead letters of {{ $labels.group }}"
+          description: "Run `highwater dead-letter list`, remove the cause, and run `highwater dead-letter resend`."
+      - alert: HighwaterDeadLettersUnwritten
+        expr: sum by (job, group, topic) (highwater_queue_unwritten_letters{job="<job>"}) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} dead letters of {{ $labels.group }} cannot be written"
+          description: "The queue stops once its window is full. Run `highwater cluster health` to see why."
+      - alert: HighwaterQueueRecordsDropped
+        expr: >-
+          sum by (job, group, topic, reason) (increase(highwater_queue_dropped_total{job="<job>"}[15m])) > 0
+          or sum by (job, group, topic, reason)
+          (highwater_queue_dropped_total{job="<job>"} unless highwater_queue_dropped_total{job="<job>"} offset 15m) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.group }} has dropped records of {{ $labels.topic }}: {{ $labels.reason }}"
+          description: "They were neither done nor dead letters. Turn on dead letters, or raise the retention of the topic."
       - alert: HighwaterTransactionOpen
         expr: highwater_transaction_oldest_seconds{job="<job>"} > 90
         for: 1m

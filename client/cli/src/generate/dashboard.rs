@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 const COLUMNS: usize = 24;
 
 /// Numbers in the first row: title, query, and whether any value above 0 is bad.
-const NUMBERS: [(&str, &str, bool); 6] = [
+const NUMBERS: [(&str, &str, bool); 8] = [
     ("Brokers", "max(kafka_brokers{})", false),
     ("Silent nodes", "count(up{} == 0) or max(sum by (instance) (highwater_peer_silent{})) or vector(0)", true),
     ("Offline partitions", "count(min by (topic, partition) (highwater_partition_serving{}) == 0) or vector(0)", true),
@@ -15,12 +15,18 @@ const NUMBERS: [(&str, &str, bool); 6] = [
         "sum(max by (topic, partition) (kafka_topic_partition_under_replicated_partition{})) or vector(0)",
         true,
     ),
+    ("Stopped subscriptions", "count(max by (subscription) (highwater_subscription_stopped{}) > 0) or vector(0)", true),
+    (
+        "Queues with unwritten letters",
+        "count(sum by (group, topic) (highwater_queue_unwritten_letters{}) > 0) or vector(0)",
+        true,
+    ),
     ("Partitions", "sum(max by (topic) (kafka_topic_partitions{})) or vector(0)", false),
     ("Client connections", "sum(highwater_connections{})", false),
 ];
 
 /// Charts, three in a row: title, Grafana's unit, query, and legend.
-const CHARTS: [(&str, &str, &str, &str); 18] = [
+const CHARTS: [(&str, &str, &str, &str); 21] = [
     (
         "Records written",
         "cps",
@@ -68,6 +74,24 @@ const CHARTS: [(&str, &str, &str, &str); 18] = [
         "{{consumergroup}} {{topic}}",
     ),
     ("Oldest open transaction", "s", "highwater_transaction_oldest_seconds{}", "{{instance}}"),
+    (
+        "Dead letters",
+        "cps",
+        "sum by (group, topic) (rate(highwater_queue_dead_letters_total{}[$__rate_interval]))",
+        "{{group}} {{topic}}",
+    ),
+    (
+        "Records dropped from queues",
+        "cps",
+        "sum by (group, reason) (rate(highwater_queue_dropped_total{}[$__rate_interval]))",
+        "{{group}} {{reason}}",
+    ),
+    (
+        "Dead letters not written yet",
+        "short",
+        "sum by (group, topic) (highwater_queue_unwritten_letters{})",
+        "{{group}} {{topic}}",
+    ),
     ("Free disk space", "bytes", "highwater_disk_free_bytes{}", "{{instance}}"),
     ("Largest topics, with all replicas", "bytes", "topk(10, sum by (topic) (highwater_log_bytes{}))", "{{topic}}"),
     ("Partitions led", "short", "count by (instance) (kafka_topic_partition_leader{})", "{{instance}}"),
