@@ -241,9 +241,10 @@ pub(crate) const OUTGOING_BUFFER_BYTES: usize = 64 * 1024;
 pub(crate) const OUTGOING_RESENDS: u32 = 2;
 /// How long CAs are used before they are read again.
 pub(crate) const AUTHORITIES_TIME: Duration = Duration::from_secs(60);
-/// Requests of subscriptions that a node has in flight, and the bytes of records in them and in their reads.
+/// Requests of subscriptions that a node has in flight, and the bytes of records in them, and the bytes of their reads.
 pub(crate) const PUSH_REQUESTS: usize = 1000;
 pub(crate) const PUSH_BYTES: usize = 64 << 20;
+pub(crate) const PUSH_READING_BYTES: usize = 24 << 20;
 /// Memory for records that wait for their request. Further ones are read again when it is their turn.
 pub(crate) const PUSH_WAITING_BYTES: usize = 32 << 20;
 /// Bytes of a log that a subscription reads at a time, and what it keeps of their records for later requests.

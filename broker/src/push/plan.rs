@@ -49,8 +49,10 @@ pub(super) struct Plan {
 /// What one subscription may use of its node.
 pub(super) struct Resources {
     pub(super) requests: Share,
-    /// Bytes in requests and in reads.
+    /// Bytes in requests.
     pub(super) bytes: Share,
+    /// Bytes in reads. No request holds them, so endpoints that hang stop no read.
+    pub(super) reading: Share,
     /// Bytes of records that wait for their requests.
     pub(super) waiting_bytes: Share,
     /// Decodes records. Producers have their own threads for that, and never wait behind subscriptions.

@@ -43,9 +43,13 @@ impl<'a> Attempt<'a> {
     }
 
     async fn send(&mut self, following: &mut Vec<(i64, Payload)>) -> Result<Option<Answer>, QueueError> {
-        let Some(_permits) = self.take_permits().await else { return Ok(None) };
+        let Some((_request, mut memory)) = self.take_permits().await else { return Ok(None) };
         if let Some(unreadable) = self.read_missing(following).await? {
             return Ok(Some(Answer::Failed(unreadable)));
+        }
+
+        if !memory.resize(self.bytes() + following.iter().map(|(_, payload)| payload.bytes()).sum::<usize>()) {
+            following.clear();
         }
 
         let Source { shell, plan, partition, .. } = self.source;
@@ -90,9 +94,7 @@ impl<'a> Attempt<'a> {
 
     /// Returns the memory that the request needs.
     fn bytes(&self) -> usize {
-        let has_all = self.batch.records.iter().all(|record| record.payload.is_some());
-        let reading = if has_all { 0 } else { PUSH_READ_BYTES + PUSH_KEPT_BYTES };
-        reading + self.batch.records.iter().map(|record| record.bytes).sum::<usize>()
+        self.batch.records.iter().map(|record| record.bytes).sum()
     }
 
     /// Reads the payloads that are missing. Returns why the batch fails, if one of its records cannot be decoded.
@@ -103,6 +105,7 @@ impl<'a> Attempt<'a> {
         }
         let offsets: Vec<i64> =
             missing.iter().map(|record| record.offset).chain(self.following.iter().copied()).collect();
+        let _memory = self.source.plan.resources.reading.take(PUSH_READ_BYTES + PUSH_KEPT_BYTES).await;
         let mut found = self.source.read_again(&offsets).await?.into_iter();
 
         for (record, found) in missing.into_iter().zip(&mut found) {

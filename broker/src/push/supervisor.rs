@@ -15,7 +15,7 @@ use super::plan::{Instruction, Plan, Resources, obstacle, owner_of};
 use super::task;
 use crate::base::deliveries::TopicDelivery;
 use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::limits::{PUSH_BYTES, PUSH_RECONCILE_PAUSE, PUSH_REQUESTS, PUSH_WAITING_BYTES};
+use crate::base::limits::{PUSH_BYTES, PUSH_READING_BYTES, PUSH_RECONCILE_PAUSE, PUSH_REQUESTS, PUSH_WAITING_BYTES};
 use crate::shell::Shell;
 
 /// The partitions that this node leads, by topic id.
@@ -56,6 +56,7 @@ struct Supervisor {
     shell: Arc<Shell>,
     requests: Arc<Budget>,
     bytes: Arc<Budget>,
+    reading: Arc<Budget>,
     waiting_bytes: Arc<Budget>,
     decoding: Arc<HeavyTasks>,
     /// By the id of the subscription.
@@ -90,6 +91,7 @@ impl Supervisor {
             shell,
             requests: Budget::new(PUSH_REQUESTS),
             bytes: Budget::new(PUSH_BYTES),
+            reading: Budget::new(PUSH_READING_BYTES),
             waiting_bytes: Budget::new(PUSH_WAITING_BYTES),
             decoding: Arc::new(HeavyTasks::new()),
             resources: BTreeMap::new(),
@@ -130,6 +132,7 @@ impl Supervisor {
         let new = || Resources {
             requests: self.requests.share(),
             bytes: self.bytes.share(),
+            reading: self.reading.share(),
             waiting_bytes: self.waiting_bytes.share(),
             decoding: Arc::clone(&self.decoding),
         };
