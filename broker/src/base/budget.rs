@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 use super::descriptors::Descriptors;
-use super::limits::{HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, ROOM_CHECK};
+use super::limits::{HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, PUSH_REQUESTS, ROOM_CHECK};
 use super::memory::MemoryBudget;
 
 /// The budget of one node.
@@ -189,6 +189,11 @@ impl Budget {
     /// Whether HTTP callers use less than half of their claims.
     pub(crate) fn has_plenty_for_http(&self) -> bool {
         self.usage.lock().http_claims < self.http_limit() / 2
+    }
+
+    /// Returns how many requests subscriptions may have in flight. They count as HTTP requests, and get at most half of those.
+    pub(crate) fn push_limit(&self) -> usize {
+        (self.http_limit() / 2).clamp(2, PUSH_REQUESTS)
     }
 
     /// HTTP callers get at most half of the claims, so that they cannot keep Kafka clients out.

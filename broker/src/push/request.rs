@@ -53,6 +53,10 @@ impl<'a> Attempt<'a> {
         }
 
         let Source { shell, plan, partition, .. } = self.source;
+        let _descriptor = match shell.budget.tunnel().await {
+            Ok(descriptor) => descriptor,
+            Err(limit) => return Ok(Some(Answer::Unavailable { reason: format!("too many connections: {limit}"), retry_after_ms: 0 })),
+        };
         let records = &mut self.batch.records;
         let offsets: Vec<i64> = records.iter().map(|record| record.offset).collect();
         let payloads = records.iter_mut().map(|record| record.payload.take().expect("all were read")).collect();

@@ -15,7 +15,7 @@ use super::plan::{Instruction, Plan, Resources, obstacle, owner_of};
 use super::task;
 use crate::base::deliveries::TopicDelivery;
 use crate::base::heavy_tasks::HeavyTasks;
-use crate::base::limits::{PUSH_BYTES, PUSH_READING_BYTES, PUSH_RECONCILE_PAUSE, PUSH_REQUESTS, PUSH_WAITING_BYTES};
+use crate::base::limits::{PUSH_BYTES, PUSH_READING_BYTES, PUSH_RECONCILE_PAUSE, PUSH_WAITING_BYTES};
 use crate::shell::Shell;
 
 /// The partitions that this node leads, by topic id.
@@ -88,8 +88,8 @@ impl Drop for Task {
 impl Supervisor {
     fn new(shell: Arc<Shell>) -> Self {
         Self {
+            requests: Budget::new(shell.budget.push_limit()),
             shell,
-            requests: Budget::new(PUSH_REQUESTS),
             bytes: Budget::new(PUSH_BYTES),
             reading: Budget::new(PUSH_READING_BYTES),
             waiting_bytes: Budget::new(PUSH_WAITING_BYTES),
