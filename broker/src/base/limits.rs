@@ -202,7 +202,7 @@ pub(crate) const HTTP_RECEIVE_TOPICS: usize = 100;
 pub(crate) const HTTP_RECEIVE_RECORDS: u64 = 1000;
 pub(crate) const HTTP_RECEIVE_BYTES: usize = 1 << 20;
 /// Longest name of its group.
-pub(crate) const HTTP_GROUP_BYTES: usize = 1024;
+pub(crate) const HTTP_GROUP_BYTES: usize = highwater_core::queue::MAX_GROUP_ID_BYTES;
 /// Clients that the node keeps for such workers, one for each user, host and group, and for how long.
 pub(crate) const HTTP_QUEUES: usize = 256;
 pub(crate) const HTTP_QUEUE_TIME: Duration = Duration::from_secs(30);
