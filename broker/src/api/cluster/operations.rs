@@ -20,7 +20,7 @@ pub(crate) async fn usage(shell: &Shell, of_all_replicas: bool) -> BTreeMap<i32,
     let mut actions = Actions::default();
     let replies = shell.node.request_usage(of_all_replicas, &mut actions);
     actions.run(&shell.notifiers);
-    let answer = async |(node_id, reply)| {
+    let answer = |(node_id, reply)| async move {
         let answer: Result<NodeUsage, _> = tokio::time::timeout(USAGE_WAIT, reply).await.ok()?;
         Some((node_id, answer.ok()?))
     };
