@@ -55,7 +55,12 @@ impl<'a> Attempt<'a> {
         let Source { shell, plan, partition, .. } = self.source;
         let _descriptor = match shell.budget.tunnel().await {
             Ok(descriptor) => descriptor,
-            Err(limit) => return Ok(Some(Answer::Unavailable { reason: format!("too many connections: {limit}"), retry_after_ms: 0 })),
+            Err(limit) => {
+                return Ok(Some(Answer::Unavailable {
+                    reason: format!("too many connections: {limit}"),
+                    retry_after_ms: 0,
+                }));
+            }
         };
         let records = &mut self.batch.records;
         let offsets: Vec<i64> = records.iter().map(|record| record.offset).collect();
