@@ -250,8 +250,12 @@ impl Script for TestQueue {
             }
             "reset" => {
                 let generation = Generation { term: 1, offset: self.stored.generation.offset + 1 };
-                self.stored =
-                    Loaded { generation, queue: StoredQueue::at(number("to")), delayed: Vec::new(), ..self.stored };
+                self.stored = Loaded {
+                    generation,
+                    queue: StoredQueue::at(number("to")),
+                    delayed: Vec::new(),
+                    ..self.stored.clone()
+                };
                 if !command.has("untold") {
                     self.ask(None, Action::Replaced);
                 }
