@@ -94,7 +94,11 @@ pub(super) fn submit_share(
 
 /// Returns the message for an error that did not come from the coordinator, if its code does not say enough.
 pub(super) fn message_of(code: ErrorCode) -> Option<String> {
-    (code == ErrorCode::UnsupportedVersion).then(|| SHARE_GROUPS_OFF.to_owned())
+    match code {
+        ErrorCode::UnsupportedVersion => Some(SHARE_GROUPS_OFF.to_owned()),
+        ErrorCode::InvalidGroupId => Some("the group id must not be empty".to_owned()),
+        _ => None,
+    }
 }
 
 fn check_feature(context: &RequestContext) -> Result<(), ErrorCode> {
