@@ -1,5 +1,7 @@
 //! The differences that stay, each with its reason. One that no case shows any more is stale, and fails the run.
 
+mod share;
+
 use std::ops::RangeInclusive;
 
 use highwater_protocol::api::ApiKey;
@@ -124,8 +126,12 @@ const HEADER: &str =
 const ELR: &str = "Kafka's eligible leader replicas set min.insync.replicas for the cluster, and forbid changing it \
     for one broker.";
 
-/// All of them.
-pub const ACCEPTED: &[Accepted] = &[
+/// Returns all of them.
+pub fn all() -> impl Iterator<Item = &'static Accepted> {
+    ACCEPTED.iter().chain(share::ACCEPTED)
+}
+
+const ACCEPTED: &[Accepted] = &[
     dropped(ApiKey::ListOffsets, 1),
     dropped(ApiKey::CreateTopics, 2),
     dropped(ApiKey::DeleteTopics, 1),
@@ -147,7 +153,7 @@ pub const ACCEPTED: &[Accepted] = &[
         "api_keys[*]",
         ("absent", "{*"),
         Reason::Design,
-        "Highwater has requests of its own for nodes, events and lag, with keys from 32000 on.",
+        "Highwater has requests of its own for nodes, events, lag, queues and subscriptions, with keys from 32000 on.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -179,7 +185,7 @@ pub const ACCEPTED: &[Accepted] = &[
         "finalized_features[*]",
         ("{*", "absent"),
         Reason::NotYet,
-        "Of Kafka's features with levels, Highwater has only group.version and transaction.version.",
+        "Of Kafka's features with levels, Highwater has only group.version, share.version and transaction.version.",
     ),
     stays(
         Some(ApiKey::ApiVersions),
@@ -187,7 +193,7 @@ pub const ACCEPTED: &[Accepted] = &[
         "supported_features[*]",
         ("{*", "absent"),
         Reason::NotYet,
-        "Of Kafka's features with levels, Highwater has only group.version and transaction.version.",
+        "Of Kafka's features with levels, Highwater has only group.version, share.version and transaction.version.",
     ),
     stays(
         Some(ApiKey::ApiVersions),

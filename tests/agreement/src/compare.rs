@@ -31,11 +31,10 @@ pub fn differences(kafka: &Answer, ours: &Answer) -> Vec<Difference> {
 fn compare(path: String, kafka: &Value, ours: &Value, found: &mut Vec<Difference>) {
     match (kafka, ours) {
         (Value::Fields(kafka), Value::Fields(ours)) => {
-            let is_refused = kafka.iter().any(|(name, code)| name == "error_code" && *code != Value::word(0));
+            let has_error = |field: &str| kafka.iter().any(|(name, code)| name == field && *code != Value::word(0));
             for (name, value) in kafka {
                 // A word more to an error is welcome.
-                if is_refused
-                    && name == "error_message"
+                if name.strip_suffix("error_message").is_some_and(|kind| has_error(&format!("{kind}error_code")))
                     && (*value == Value::Null || *value == Value::Text(String::new()))
                 {
                     continue;

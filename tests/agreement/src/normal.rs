@@ -13,7 +13,7 @@ use crate::value::Value;
 /// How far from the clock a time may be and is still called `now`.
 const NOW_MS: i64 = 120_000;
 /// Fields that say which element of a list one is, in the order in which they are looked at.
-const IDENTITY: [&str; 17] = [
+const IDENTITY: [&str; 18] = [
     "name",
     "group_id",
     "member_id",
@@ -31,6 +31,7 @@ const IDENTITY: [&str; 17] = [
     "producer_id",
     "log_dir",
     "config_source",
+    "first_offset",
 ];
 /// Settings that say where a broker runs, or that the test's own start of Kafka sets.
 const OF_THE_HOST: [&str; 18] = [
@@ -62,12 +63,14 @@ pub struct Normal {
     /// The bytes of the request that is answered.
     asked: Vec<u8>,
     labels: BTreeMap<String, String>,
+    /// Whether epochs of groups and members are numbered as they appear. Kafka spends one of a share group on each new topic.
+    pub numbers_group_epochs: bool,
 }
 
 impl Normal {
     /// For a scenario whose topics have that prefix.
     pub fn new(prefix: &str) -> Self {
-        Self { prefix: prefix.to_owned(), asked: Vec::new(), labels: BTreeMap::new() }
+        Self { prefix: prefix.to_owned(), asked: Vec::new(), labels: BTreeMap::new(), numbers_group_epochs: false }
     }
 
     /// Which request will be answered.
@@ -143,10 +146,13 @@ impl Normal {
             _ => None,
         };
         let normal = match (name.as_str(), word) {
-            ("error_code" | "top_level_error_code" | "topic_config_error_code", Some(code)) => {
-                Value::Word(error_name(code))
-            }
-            ("error_message" | "batch_index_error_message" | "documentation", _) if !is_empty(&value) => {
+            (
+                "error_code" | "acknowledge_error_code" | "top_level_error_code" | "topic_config_error_code",
+                Some(code),
+            ) => Value::Word(error_name(code)),
+            ("error_message" | "acknowledge_error_message" | "batch_index_error_message" | "documentation", _)
+                if !is_empty(&value) =>
+            {
                 Value::word("*")
             }
             ("host" | "log_dir" | "cluster_id", _) if !is_empty(&value) => Value::word("*"),
@@ -160,12 +166,19 @@ impl Normal {
             ("leader_epoch" | "epoch", Some(epoch)) if !epoch.starts_with('-') => {
                 Value::Word(self.label("epoch", epoch, "epoch"))
             }
+            ("member_epoch" | "group_epoch" | "assignment_epoch", Some(epoch))
+                if self.numbers_group_epochs && epoch.parse().is_ok_and(|epoch: i32| epoch > 0) =>
+            {
+                Value::Word(self.label("group_epoch", epoch, "group-epoch"))
+            }
             (name, Some(time)) if name.contains("time") && is_now(time) => Value::word("now"),
             ("topic_id", Some(id)) => Value::Word(self.id(id)),
             ("member_id" | "leader", _) => match value {
                 Value::Text(id) if !id.is_empty() => Value::Text(self.member(&id)),
                 other => other,
             },
+            // Without a leader to name, its epoch is a constant.
+            ("current_leader", _) if value.field("leader_id") == Some(&Value::word(0)) => value,
             ("records", _) => match value {
                 Value::Bytes(bytes) => self.records(Bytes::from(bytes)),
                 other => other,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use highwater_protocol::api::ApiKey;
 
-use crate::accepted::ACCEPTED;
+use crate::accepted;
 use crate::compare::{Difference, differences};
 use crate::side::{Answer, CaseName};
 use crate::transcript::Answers;
@@ -44,7 +44,7 @@ impl Report {
         for case in kafka.keys().filter(|case| !asked.contains(case)) {
             report.open.push(format!("{}: only Kafka was asked", shown(case)));
         }
-        for (number, accepted) in ACCEPTED.iter().enumerate() {
+        for (number, accepted) in accepted::all().enumerate() {
             if !report.covered.contains_key(&number) {
                 report.open.push(format!(
                     "stale: no case shows the accepted difference {:?} {} {}: {} -> {}",
@@ -58,7 +58,7 @@ impl Report {
     fn add(&mut self, case: &CaseName, differences: &[Difference]) {
         let mut is_open = false;
         for difference in differences {
-            match ACCEPTED.iter().position(|accepted| accepted.covers(case, difference)) {
+            match accepted::all().position(|accepted| accepted.covers(case, difference)) {
                 Some(number) => {
                     self.covered.entry(number).or_default().insert(case.clone());
                 }
@@ -103,7 +103,7 @@ impl Report {
         }
         write!(page, "\n## Accepted differences\n\n{REASONS}\n| key | versions | where | Kafka | Highwater | cases | reason |\n|---|---|---|---|---|---|---|\n")
             .expect("writes");
-        for (number, accepted) in ACCEPTED.iter().enumerate() {
+        for (number, accepted) in accepted::all().enumerate() {
             let key = accepted.key.map_or("all", ApiKey::name);
             let versions = match (*accepted.versions.start(), *accepted.versions.end()) {
                 (i16::MIN, i16::MAX) => "all".to_owned(),
@@ -156,7 +156,7 @@ Kafka's clients and tools work with Highwater unchanged. This page lists what di
 2. **A partition needs a majority of its replicas**, not one that is in sync. Three replicas survive the loss of one, and two survive
    none. `min.insync.replicas` can only ask for more, and an unclean election is a [step of recovery](../operate/recovery.md).
 3. **Topics get three replicas by default**, or one on each node of a smaller cluster. In Kafka they get one.
-4. **Share groups, streams groups, tiered storage and two-phase commit are missing.** Kafka Streams works with classic groups.
+4. **Streams groups, tiered storage and two-phase commit are missing.** Kafka Streams works with classic groups.
 5. **There is no ZooKeeper, no KRaft and no separate controller.** A node cannot join a cluster of Kafka or read its data directory.
    Copy topics with MirrorMaker 2.
 6. **Java plug-ins and Kerberos do not work.** A node [does not start](../operate/security.md#settings-written-for-kafka) with a class
@@ -178,7 +178,7 @@ request in one version. Any difference that is not listed below fails the test.
 Some things differ from run to run or from server to server, so the test does not compare them exactly:
 
 - **Ids**: topic ids, producer ids, session ids and leader epochs are numbered in the order in which they appear. The test checks that
-  the same id comes back.
+  the same id comes back. The same goes for the epochs of share groups.
 - **Times and hosts**: a time within two minutes of the clock counts as `now`. Hosts, ports, the cluster id, the log directory, disk
   sizes and throttle times must be present or missing in both responses.
 - **Texts**: error messages and documentation must be present where Kafka has some. Their words may differ, and Highwater may have a

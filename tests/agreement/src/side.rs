@@ -1,5 +1,6 @@
 //! One of the two brokers, as a scenario sees it: requests that count, and requests that only prepare them.
 
+use std::fmt::Debug;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
@@ -103,6 +104,7 @@ impl Side {
         (self.key, self.scenario, self.version) = (key, scenario, version);
         self.prefix = format!("{OWN}{}-{scenario}-v{version}-", key.number());
         self.normal = Normal::new(&self.prefix);
+        self.normal.numbers_group_epochs = [ApiKey::ShareGroupHeartbeat, ApiKey::ShareGroupDescribe].contains(&key);
         self.wire = None;
     }
 
@@ -140,6 +142,17 @@ impl Side {
         let (answer, response) = self.exchange::<R>(&frame);
         self.note(name, answer);
         response
+    }
+
+    /// A case that shows what earlier requests have done, such as the answer to a request of another key.
+    pub fn observe(&mut self, name: &str, seen: &impl Debug) {
+        self.observe_value(name, Value::of(seen));
+    }
+
+    /// The same for a tree.
+    pub fn observe_value(&mut self, name: &str, seen: Value) {
+        let seen = self.normal.normal(seen);
+        self.note(name, Answer::Body(seen));
     }
 
     /// A request of which the broker says nothing: a second one tells whether the connection goes on.
@@ -188,7 +201,9 @@ impl Side {
 
     /// Sends what comes from another of this host's addresses, or as always.
     pub fn become_client(&mut self, host: Option<IpAddr>) {
-        (self.host, self.wire) = (host, None);
+        if host != self.host {
+            (self.host, self.wire) = (host, None);
+        }
     }
 
     /// A request that must not fail for lack of rights, and whose answer does not matter otherwise.
@@ -212,7 +227,12 @@ impl Side {
 
     /// Makes a topic and waits until it serves.
     pub fn make(&mut self, name: &str, partitions: i32, configs: &[(&str, &str)]) -> Made {
-        let name = self.will_make(name);
+        self.make_named(self.name(name), partitions, configs)
+    }
+
+    /// The same for a topic whose name does not begin like the scenario's others.
+    pub fn make_named(&mut self, name: String, partitions: i32, configs: &[(&str, &str)]) -> Made {
+        self.made.push(name.clone());
         let config = |(name, value): &(&str, &str)| CreatableTopicConfig {
             name: (*name).to_owned(),
             value: Some((*value).to_owned()),

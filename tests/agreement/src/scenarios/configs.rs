@@ -21,13 +21,13 @@ pub(super) const SCENARIOS: [Scenario; 6] = [
     Scenario { key: ApiKey::IncrementalAlterConfigs, name: "others", run: others },
 ];
 
-const SET: i8 = 0;
+pub(super) const SET: i8 = 0;
 const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
 type Replaced<'a> = (i8, &'a str, &'a [(&'a str, Option<&'a str>)]);
-type Changed<'a> = (i8, &'a str, &'a [(&'a str, i8, Option<&'a str>)]);
+pub(super) type Changed<'a> = (i8, &'a str, &'a [(&'a str, i8, Option<&'a str>)]);
 
 fn replace(resources: &[Replaced<'_>], validate_only: bool) -> AlterConfigsRequest {
     let config = |(name, value): &(&str, Option<&str>)| alter_configs_request::AlterableConfig {
@@ -42,7 +42,7 @@ fn replace(resources: &[Replaced<'_>], validate_only: bool) -> AlterConfigsReque
     AlterConfigsRequest { resources: resources.iter().map(resource).collect(), validate_only }
 }
 
-fn change(resources: &[Changed<'_>], validate_only: bool) -> IncrementalAlterConfigsRequest {
+pub(super) fn change(resources: &[Changed<'_>], validate_only: bool) -> IncrementalAlterConfigsRequest {
     let config =
         |(name, operation, value): &(&str, i8, Option<&str>)| incremental_alter_configs_request::AlterableConfig {
             name: (*name).to_owned(),

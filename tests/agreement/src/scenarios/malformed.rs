@@ -8,7 +8,7 @@ use highwater_protocol::wire::Writer;
 use super::Scenario;
 use crate::side::{Side, raw_frame};
 
-pub(super) const SCENARIOS: [Scenario; 33] = [
+pub(super) const SCENARIOS: [Scenario; 40] = [
     malformed::<ProduceRequest>(),
     malformed::<FetchRequest>(),
     malformed::<ListOffsetsRequest>(),
@@ -42,6 +42,13 @@ pub(super) const SCENARIOS: [Scenario; 33] = [
     malformed::<OffsetDeleteRequest>(),
     malformed::<ConsumerGroupHeartbeatRequest>(),
     malformed::<ConsumerGroupDescribeRequest>(),
+    malformed::<ShareGroupHeartbeatRequest>(),
+    malformed::<ShareGroupDescribeRequest>(),
+    malformed::<ShareFetchRequest>(),
+    malformed::<ShareAcknowledgeRequest>(),
+    malformed::<DescribeShareGroupOffsetsRequest>(),
+    malformed::<AlterShareGroupOffsetsRequest>(),
+    malformed::<DeleteShareGroupOffsetsRequest>(),
 ];
 
 const fn malformed<R: Request>() -> Scenario {

@@ -25,6 +25,7 @@ mod offset_for_leader_epoch;
 mod produce;
 mod records;
 mod rights;
+mod share;
 mod transactions;
 mod view;
 
@@ -62,7 +63,9 @@ fn long_name(length: usize) -> String {
 /// Runs all scenarios against one broker.
 pub fn run(side: &mut Side) {
     let only = std::env::var("AGREEMENT_ONLY").unwrap_or_default();
-    let is_wanted = |scenario: &Scenario| only.split(',').any(|begin| scenario.key.name().starts_with(begin));
+    let is_wanted = |scenario: &Scenario| {
+        only.split(',').any(|begin| scenario.key.name().starts_with(begin) || scenario.name == begin)
+    };
     side.producer();
     for scenario in all().into_iter().filter(is_wanted) {
         let (low, high) = scenario.key.versions();
@@ -103,6 +106,7 @@ fn all() -> Vec<Scenario> {
     all.extend(init_producer_id::SCENARIOS);
     all.extend(transactions::SCENARIOS);
     all.extend(transactions::matrix::SCENARIOS);
+    all.extend(share::all());
     all.extend(rights::all());
     all.extend(view::SCENARIOS);
     all

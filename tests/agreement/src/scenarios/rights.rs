@@ -25,6 +25,8 @@ impl Ask for Client<'_> {
     fn ask<R: Request>(&mut self, request: &R) {
         self.side.become_client(Some(self.host));
         match &self.denied {
+            // It prepares the question, whose request needs the same connection.
+            _ if R::KEY != self.side.key() => return drop(self.side.setup(request, self.side.version)),
             Some(name) => drop(self.side.case(name, request)),
             None => self.side.permitted(request),
         }

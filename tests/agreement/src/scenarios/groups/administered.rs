@@ -17,7 +17,7 @@ pub(super) const SCENARIOS: [Scenario; 3] = [
 ];
 
 /// A group that has offsets and never had a member.
-pub(super) fn simple(side: &mut Side, name: &str) -> String {
+pub(in crate::scenarios) fn simple(side: &mut Side, name: &str) -> String {
     let topic = side.make(&format!("t-{name}"), 1, &[]);
     let group = side.name(name);
     coordinated(side, &group);

@@ -30,7 +30,7 @@ const LEFT: i32 = -1;
 const AWAY: i32 = -2;
 
 /// What a member says when it joins. With range it is known who gets what.
-pub(super) fn first(group: &str, id: &str, topics: &[&str]) -> ConsumerGroupHeartbeatRequest {
+pub(in crate::scenarios) fn first(group: &str, id: &str, topics: &[&str]) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest {
         group_id: group.to_owned(),
         member_id: id.to_owned(),
@@ -86,7 +86,7 @@ pub(super) fn prepared(side: &mut Side, request: &ConsumerGroupHeartbeatRequest)
 }
 
 /// A topic that the coordinator knows: Kafka's learns of it later than whoever answers Metadata.
-pub(super) fn known(side: &mut Side, name: &str, partitions: i32) -> Made {
+pub(in crate::scenarios) fn known(side: &mut Side, name: &str, partitions: i32) -> Made {
     let topic = side.make(name, partitions, &[]);
     let group = side.name(&format!("knows-{name}"));
     coordinated(side, &group);
@@ -99,7 +99,7 @@ pub(super) fn known(side: &mut Side, name: &str, partitions: i32) -> Made {
 }
 
 /// A group of one, which has all partitions of a topic.
-pub(super) fn alone(side: &mut Side, name: &str, topic: &Made) -> String {
+pub(in crate::scenarios) fn alone(side: &mut Side, name: &str, topic: &Made) -> String {
     let group = side.name(name);
     coordinated(side, &group);
     prepared(side, &first(&group, "m-a", &[&topic.name]));

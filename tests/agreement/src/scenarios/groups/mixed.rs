@@ -36,10 +36,6 @@ pub(super) const SCENARIOS: [Scenario; 13] = [
 /// From here on a commit may name a member's epoch.
 const BY_EPOCH: i16 = 9;
 
-fn member(group: &str, id: &str, generation: i32) -> Member {
-    Member { group: group.to_owned(), id: id.to_owned(), instance: None, generation }
-}
-
 /// A consumer group that has had two epochs, and one member.
 fn second_epoch(side: &mut Side, name: &str, topic: &Made) -> String {
     let group = reconciling(side, name, topic);
@@ -62,23 +58,23 @@ fn commits(side: &mut Side) {
     let group = second_epoch(side, "g", &topic);
     let some = |at| vec![to(version, &topic, vec![offset(0, at)])];
     for epoch in [-1, 0, 1, 2, 3, 4, 5, i32::MAX] {
-        side.case(&format!("epoch-{epoch}"), &commit_of(&member(&group, "m-a", epoch), some(1)));
+        side.case(&format!("epoch-{epoch}"), &commit_of(&Member::new(&group, "m-a", epoch), some(1)));
     }
     side.case("nobody-in-particular", &commit(&group, some(2)));
-    side.case("without-id", &commit_of(&member(&group, "", 4), some(3)));
-    side.case("unknown-member", &commit_of(&member(&group, "m-z", 4), some(3)));
-    let named = Member { instance: Some("i".to_owned()), ..member(&group, "m-a", 4) };
+    side.case("without-id", &commit_of(&Member::new(&group, "", 4), some(3)));
+    side.case("unknown-member", &commit_of(&Member::new(&group, "m-z", 4), some(3)));
+    let named = Member { instance: Some("i".to_owned()), ..Member::new(&group, "m-a", 4) };
     side.case("unknown-instance", &commit_of(&named, some(4)));
     let none = emptied(side, "emptied", &topic);
     side.case("simple-into-an-emptied-group", &commit(&none, some(5)));
-    side.case("member-of-an-emptied-group", &commit_of(&member(&none, "m-a", 2), some(5)));
+    side.case("member-of-an-emptied-group", &commit_of(&Member::new(&none, "m-a", 2), some(5)));
 }
 
 fn fetches(side: &mut Side) {
     let version = side.version;
     let topic = known(side, "t", 2);
     let group = second_epoch(side, "g", &topic);
-    let commits = commit_of(&member(&group, "m-a", 4), vec![to(BY_EPOCH, &topic, vec![offset(0, 7)])]);
+    let commits = commit_of(&Member::new(&group, "m-a", 4), vec![to(BY_EPOCH, &topic, vec![offset(0, 7)])]);
     assert_eq!(side.setup(&commits, BY_EPOCH).topics[0].partitions[0].error_code, 0);
     let partitions = || Some(vec![wanted(version, &topic, &[0, 1])]);
     side.case("nobody-in-particular", &fetch(version, &group, partitions()));
@@ -108,7 +104,7 @@ fn deletes_offsets(side: &mut Side) {
     let (t, u) = (known(side, "t", 2), known(side, "u", 1));
     let group = alone(side, "g", &t);
     let topics = vec![to(BY_EPOCH, &t, vec![offset(0, 1)]), to(BY_EPOCH, &u, vec![offset(0, 1)])];
-    side.setup(&commit_of(&member(&group, "m-a", 2), topics), BY_EPOCH);
+    side.setup(&commit_of(&Member::new(&group, "m-a", 2), topics), BY_EPOCH);
     side.case("subscribed-and-not", &delete(&group, &[(&t.name, &[0]), (&u.name, &[0])]));
     side.case("subscribed", &delete(&group, &[(&t.name, &[0])]));
     side.case("unknown-topic", &delete(&group, &[(UNKNOWN, &[0])]));
@@ -172,25 +168,25 @@ fn heartbeats(side: &mut Side) {
     let topic = known(side, "t", 2);
     let group = alone(side, "g", &topic);
     for generation in [0, 1, 2, 3] {
-        side.case(&format!("generation-{generation}"), &heartbeat(&member(&group, "m-a", generation)));
+        side.case(&format!("generation-{generation}"), &heartbeat(&Member::new(&group, "m-a", generation)));
     }
-    side.case("unknown-member", &heartbeat(&member(&group, "m-z", 1)));
-    side.case("without-id", &heartbeat(&member(&group, "", 1)));
-    side.case("instance", &heartbeat(&Member { instance: Some("i".to_owned()), ..member(&group, "m-a", 1) }));
+    side.case("unknown-member", &heartbeat(&Member::new(&group, "m-z", 1)));
+    side.case("without-id", &heartbeat(&Member::new(&group, "", 1)));
+    side.case("instance", &heartbeat(&Member { instance: Some("i".to_owned()), ..Member::new(&group, "m-a", 1) }));
     let group = emptied(side, "emptied", &topic);
-    side.case("emptied", &heartbeat(&member(&group, "m-a", 1)));
+    side.case("emptied", &heartbeat(&Member::new(&group, "m-a", 1)));
 }
 
 fn syncs(side: &mut Side) {
     let topic = known(side, "t", 2);
     let group = alone(side, "g", &topic);
     for generation in [0, 1, 2, 3] {
-        side.case(&format!("generation-{generation}"), &sync(&member(&group, "m-a", generation), &[]));
+        side.case(&format!("generation-{generation}"), &sync(&Member::new(&group, "m-a", generation), &[]));
     }
-    side.case("unknown-member", &sync(&member(&group, "m-z", 1), &[]));
-    side.case("instance", &sync(&Member { instance: Some("i".to_owned()), ..member(&group, "m-a", 1) }, &[]));
+    side.case("unknown-member", &sync(&Member::new(&group, "m-z", 1), &[]));
+    side.case("instance", &sync(&Member { instance: Some("i".to_owned()), ..Member::new(&group, "m-a", 1) }, &[]));
     let group = emptied(side, "emptied", &topic);
-    side.case("emptied", &sync(&member(&group, "m-a", 1), &[]));
+    side.case("emptied", &sync(&Member::new(&group, "m-a", 1), &[]));
 }
 
 fn leaves(side: &mut Side) {

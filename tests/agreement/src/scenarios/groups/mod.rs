@@ -1,11 +1,11 @@
 //! Groups: members, their coordinator, their offsets.
 
 mod administered;
-mod consumer;
+pub(super) mod consumer;
 mod coordinator;
-mod membership;
+pub(super) mod membership;
 mod mixed;
-mod offsets;
+pub(super) mod offsets;
 
 use bytes::Bytes;
 use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
@@ -13,6 +13,7 @@ use highwater_protocol::message::sync_group_request::SyncGroupRequestAssignment;
 use highwater_protocol::message::{HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, SyncGroupRequest};
 use highwater_tests::wire::Wire;
 
+pub(super) use self::administered::simple;
 use super::Scenario;
 use crate::side::Side;
 
@@ -36,7 +37,7 @@ pub(super) fn all() -> Vec<Scenario> {
 
 /// A member that a scenario knows.
 #[derive(Clone, Debug)]
-struct Member {
+pub(super) struct Member {
     group: String,
     id: String,
     instance: Option<String>,
@@ -56,7 +57,7 @@ fn protocol(name: &str, topic: &str) -> JoinGroupRequestProtocol {
     JoinGroupRequestProtocol { name: name.to_owned(), metadata: subscription(topic) }
 }
 
-fn join(group: &str, member_id: &str) -> JoinGroupRequest {
+pub(super) fn join(group: &str, member_id: &str) -> JoinGroupRequest {
     JoinGroupRequest {
         group_id: group.to_owned(),
         session_timeout_ms: 30_000,
@@ -68,7 +69,7 @@ fn join(group: &str, member_id: &str) -> JoinGroupRequest {
     }
 }
 
-fn sync(member: &Member, assignments: &[(&str, &'static [u8])]) -> SyncGroupRequest {
+pub(super) fn sync(member: &Member, assignments: &[(&str, &'static [u8])]) -> SyncGroupRequest {
     let assignment = |(id, bytes): &(&str, &'static [u8])| SyncGroupRequestAssignment {
         member_id: (*id).to_owned(),
         assignment: Bytes::from_static(bytes),
@@ -84,7 +85,7 @@ fn sync(member: &Member, assignments: &[(&str, &'static [u8])]) -> SyncGroupRequ
     }
 }
 
-fn heartbeat(member: &Member) -> HeartbeatRequest {
+pub(super) fn heartbeat(member: &Member) -> HeartbeatRequest {
     HeartbeatRequest {
         group_id: member.group.clone(),
         generation_id: member.generation,
@@ -94,6 +95,14 @@ fn heartbeat(member: &Member) -> HeartbeatRequest {
 }
 
 impl Member {
+    pub(super) fn new(group: &str, id: &str, generation: i32) -> Self {
+        Self { group: group.to_owned(), id: id.to_owned(), instance: None, generation }
+    }
+
+    pub(super) fn group(&self) -> &str {
+        &self.group
+    }
+
     fn of(side: &mut Side, group: &str, instance: Option<&str>, joined: JoinGroupResponse) -> Self {
         side.know_member(&joined.member_id);
         Self {
@@ -120,7 +129,7 @@ pub(super) fn coordinated(side: &mut Side, group: &str) {
 }
 
 /// A group of one, whose member has its assignment.
-fn stable(side: &mut Side, name: &str, instance: Option<&str>) -> Member {
+pub(super) fn stable(side: &mut Side, name: &str, instance: Option<&str>) -> Member {
     let group = side.name(name);
     coordinated(side, &group);
     let request = JoinGroupRequest { group_instance_id: instance.map(str::to_owned), ..join(&group, "") };

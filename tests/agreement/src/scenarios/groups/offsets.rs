@@ -27,7 +27,7 @@ const BY_ID: i16 = 10;
 /// Many groups at a time from here on.
 const MANY_GROUPS: i16 = 8;
 
-pub(super) fn offset(partition_index: i32, committed_offset: i64) -> OffsetCommitRequestPartition {
+pub(in crate::scenarios) fn offset(partition_index: i32, committed_offset: i64) -> OffsetCommitRequestPartition {
     OffsetCommitRequestPartition {
         partition_index,
         committed_offset,
@@ -36,7 +36,7 @@ pub(super) fn offset(partition_index: i32, committed_offset: i64) -> OffsetCommi
     }
 }
 
-pub(super) fn to(
+pub(in crate::scenarios) fn to(
     version: i16,
     topic: &Made,
     partitions: Vec<OffsetCommitRequestPartition>,
@@ -48,7 +48,7 @@ pub(super) fn to(
     }
 }
 
-pub(super) fn commit(group: &str, topics: Vec<OffsetCommitRequestTopic>) -> OffsetCommitRequest {
+pub(in crate::scenarios) fn commit(group: &str, topics: Vec<OffsetCommitRequestTopic>) -> OffsetCommitRequest {
     OffsetCommitRequest { group_id: group.to_owned(), topics, ..OffsetCommitRequest::default() }
 }
 
@@ -144,13 +144,17 @@ fn by_members(side: &mut Side) {
     side.case("after-it-synced", &commit_of(&member, some(10)));
 }
 
-pub(super) fn wanted(version: i16, topic: &Made, partition_indexes: &[i32]) -> OffsetFetchRequestTopics {
+pub(in crate::scenarios) fn wanted(version: i16, topic: &Made, partition_indexes: &[i32]) -> OffsetFetchRequestTopics {
     let (name, topic_id) = if version < BY_ID { (topic.name.clone(), Uuid::nil()) } else { (String::new(), topic.id) };
     OffsetFetchRequestTopics { name, topic_id, partition_indexes: partition_indexes.to_vec() }
 }
 
 /// In each version's own way.
-pub(super) fn fetch(version: i16, group: &str, topics: Option<Vec<OffsetFetchRequestTopics>>) -> OffsetFetchRequest {
+pub(in crate::scenarios) fn fetch(
+    version: i16,
+    group: &str,
+    topics: Option<Vec<OffsetFetchRequestTopics>>,
+) -> OffsetFetchRequest {
     if version >= MANY_GROUPS {
         let group =
             OffsetFetchRequestGroup { group_id: group.to_owned(), topics, ..OffsetFetchRequestGroup::default() };
@@ -218,7 +222,7 @@ fn by_groups(side: &mut Side) {
     side.case("member-of-an-absent-group", &request(vec![group(&side.name("absent"), Some("nobody"), 1)]));
 }
 
-pub(super) fn delete(group: &str, topics: &[(&str, &[i32])]) -> OffsetDeleteRequest {
+pub(in crate::scenarios) fn delete(group: &str, topics: &[(&str, &[i32])]) -> OffsetDeleteRequest {
     let partition = |index: &i32| OffsetDeleteRequestPartition { partition_index: *index };
     let topic = |(name, partitions): &(&str, &[i32])| OffsetDeleteRequestTopic {
         name: (*name).to_owned(),

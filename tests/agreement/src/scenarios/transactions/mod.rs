@@ -11,9 +11,14 @@ use highwater_protocol::message::txn_offset_commit_request::{
 };
 use highwater_protocol::message::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest,
-    FindCoordinatorRequest, InitProducerIdRequest, ListTransactionsRequest, TxnOffsetCommitRequest,
+    FindCoordinatorRequest, InitProducerIdRequest, ListTransactionsRequest, ProduceRequest, TxnOffsetCommitRequest,
 };
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::record::Record;
 
+use super::produce::{into, part, request};
+use super::records::THEN;
 use super::{Scenario, UNKNOWN};
 use crate::side::{Made, Side};
 
@@ -132,6 +137,34 @@ fn settle(side: &mut Side, producer: &Producer) {
     side.until("the transaction is complete", |wire| {
         !wire.call(&request, 0).expect("answers").transaction_states[0].transaction_state.starts_with("Prepare")
     });
+}
+
+/// Writes two records in a transaction, and commits it, aborts it, or leaves it open.
+pub(super) fn written(side: &mut Side, name: &str, topic: &Made, committed: Option<bool>) {
+    let producer = start(side, name);
+    begin(side, &producer, topic);
+
+    let mut builder = BatchBuilder::new(Compression::None).producer(producer.number, producer.epoch, 0).transactional();
+    builder.push(&Record::new(None, Some("v"), THEN));
+    builder.push(&Record::new(None, Some("w"), THEN));
+    let topics = vec![into(11, topic, vec![part(0, Some(builder.build().expect("a batch")))])];
+    let produced = side.setup(&ProduceRequest { transactional_id: Some(producer.id.clone()), ..request(topics) }, 11);
+    assert_eq!(produced.responses[0].partition_responses[0].error_code, 0, "{name} is written");
+
+    if let Some(committed) = committed {
+        assert_eq!(side.setup(&end(&producer, committed), 3).error_code, 0, "{name} ends");
+        settle(side, &producer);
+    }
+}
+
+/// A case that commits an offset of a group in a new transaction.
+pub(super) fn commit_case(side: &mut Side, name: &str, group: &str, topic: &Made) {
+    let producer = start(side, "producer");
+    side.until("the transaction has the group", |wire| {
+        wire.call(&add_offsets(&producer, group), 3).expect("answers").error_code == 0
+    });
+    side.case(name, &commit(&producer, group, topic, 1, side.version));
+    side.setup(&end(&producer, false), 3);
 }
 
 /// Other producers that claim to have the same transactional id.
