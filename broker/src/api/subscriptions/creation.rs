@@ -24,6 +24,8 @@ use crate::shell::Shell;
 const WITH_TYPES: i16 = 5;
 /// How far a client's clock may be ahead.
 const CLOCK_SKEW_MS: i64 = 60_000;
+/// Smaller numbers would be times before 2001, and are meant as offsets, years or dates.
+const EARLIEST_TIME_NUMBER: u64 = 1_000_000_000;
 
 /// Checks the name of a new subscription, and gives the topics that `old` did not have their starts.
 pub(super) async fn prepare(
@@ -65,6 +67,11 @@ fn parse_start(text: &str, now_ms: i64) -> Result<StartFrom, Rejection> {
     let time_ms = match text {
         "latest" => return Ok(StartFrom::Latest),
         "earliest" => return Ok(StartFrom::Earliest),
+        _ if time.parse::<u64>().is_ok_and(|number| number < EARLIEST_TIME_NUMBER) => {
+            return Err(wrong(
+                "this is read as seconds since 1970, not as an offset: write earliest, or a date as 2026-11-24",
+            ));
+        }
         _ if units::span(time).is_ok() => instant(&format!("-{time}"), now_ms),
         _ => instant(time, now_ms),
     };

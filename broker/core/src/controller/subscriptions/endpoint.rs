@@ -12,8 +12,9 @@ pub const SECRET_BYTES: usize = 32;
 const SECRET_PREFIX: &str = "whsec_";
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
 
-/// Headers that say where a request goes or where it ends, and those that describe its body.
-const RESERVED_HEADERS: [&str; 12] = [
+/// Headers that say where a request goes or where it ends, and those that describe its body or that of the answer.
+const RESERVED_HEADERS: [&str; 13] = [
+    "accept-encoding",
     "connection",
     "content-encoding",
     "content-length",
@@ -59,6 +60,9 @@ pub(super) fn parse_url(text: &str) -> Result<Uri, String> {
     let form = || wrong("write http:// or https://, a host and a path, as in https://billing.example/orders");
     if text.contains('#') {
         return Err(wrong("a fragment is never sent: remove it, or write %23 for the #"));
+    }
+    if text.contains(' ') {
+        return Err(wrong("it has a space: remove it, or write %20"));
     }
     if !text.is_ascii() {
         return Err(wrong("write the host in Punycode, and percent-encode the rest"));

@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 pub use self::edit::{Edit, Edited};
 pub use self::endpoint::{SECRET_BYTES, SigningKey, without_query};
+use self::settings::DEAD_LETTER;
 pub use self::settings::{
     DeliverySettings, Exhausted, Order, PayloadFormat, Retry, START, SettingValue, URL, is_public_setting,
 };
@@ -117,6 +118,7 @@ pub fn check(image: &Image, new: &Subscription) -> Result<(), (ErrorCode, String
     check_level(image)?;
     check_name(&new.name)?;
     new.settings.as_ref().map_err(|why| (ErrorCode::InvalidConfig, why.clone()))?;
+    check_cycle(image, new)?;
 
     match image.subscription(&new.name) {
         Some(old) if old == new => Ok(()),
@@ -131,6 +133,32 @@ pub fn check(image: &Image, new: &Subscription) -> Result<(), (ErrorCode, String
         }
         None => Ok(()),
     }
+}
+
+/// Checks that no dead letter comes back through other subscriptions. A record that they all fail at would go round for ever.
+fn check_cycle(image: &Image, new: &Subscription) -> Result<(), Rejection> {
+    let Some(letters) = new.setting(DEAD_LETTER) else { return Ok(()) };
+    let mut leads_to: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for other in image.subscriptions().filter(|other| other.name != new.name) {
+        let Some(next) = other.setting(DEAD_LETTER) else { continue };
+        for topic in &other.topics {
+            leads_to.entry(topic.as_str()).or_default().push(next);
+        }
+    }
+
+    let mut reached = vec![letters];
+    while let Some(topic) = reached.pop() {
+        for next in leads_to.remove(topic).unwrap_or_default() {
+            if new.topics.iter().any(|own| own == next) {
+                let message = format!(
+                    "{DEAD_LETTER}={letters}: other subscriptions lead its records back to {next}: name another topic"
+                );
+                return Err((ErrorCode::InvalidConfig, message));
+            }
+            reached.push(next);
+        }
+    }
+    Ok(())
 }
 
 /// Returns the error for a name that no subscription has.

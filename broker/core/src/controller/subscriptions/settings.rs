@@ -20,7 +20,7 @@ pub(super) const SECRET: &str = "secret";
 pub(super) const HEADERS: &str = "headers.";
 const FILTER: &str = "filter.";
 const MAX_RECORDS: &str = "batch.max_records";
-const DEAD_LETTER: &str = "dead_letter";
+pub(super) const DEAD_LETTER: &str = "dead_letter";
 const EXHAUSTED: &str = "exhausted";
 const FORMAT: &str = "format";
 
@@ -189,7 +189,8 @@ impl DeliverySettings {
         };
 
         settings.check_letters(&topics)?;
-        settings.check_format()?;
+        settings.check_format(given)?;
+        settings.check_giving_up()?;
         Ok(settings)
     }
 
@@ -221,11 +222,27 @@ impl DeliverySettings {
         }
     }
 
-    fn check_format(&self) -> Result<(), String> {
+    fn check_giving_up(&self) -> Result<(), String> {
+        if self.retry.max.is_none() && self.max_age_ms.is_none() && self.exhausted != Exhausted::Block {
+            return Err(
+                "retry.max=-1 gives up no record, so dead_letter and exhausted have no effect: set a limit, or \
+                        max_age_ms"
+                    .to_owned(),
+            );
+        }
+        Ok(())
+    }
+
+    fn check_format(&self, given: &Settings) -> Result<(), String> {
         if self.format == PayloadFormat::CloudEvents && (self.is_partial || self.max_records > 1) {
             return Err(format!(
                 "format=cloudevents sends one record in each request: remove partial and {MAX_RECORDS}"
             ));
+        }
+        let is_set = |name: &&str| value_of(given, name) != value_of(&Settings::new(), name);
+        let useless = ["batch.window_ms", "batch.max_bytes"].into_iter().find(is_set);
+        if let Some(name) = useless.filter(|_| self.format == PayloadFormat::CloudEvents) {
+            return Err(format!("format=cloudevents sends one record in each request: remove {name}"));
         }
         Ok(())
     }
@@ -268,7 +285,7 @@ pub(super) fn normalized(name: &str, value: Option<&str>) -> Result<(String, Opt
     }
 
     let value = match value {
-        // The spaces around a key are part of it.
+        // The spaces around a text are part of it.
         Some(value) if name.starts_with(FILTER) => value.to_owned(),
         Some(value) if name == TOPICS => {
             let topics: BTreeSet<&str> = value.split(',').map(str::trim).filter(|topic| !topic.is_empty()).collect();
@@ -324,23 +341,63 @@ fn unknown(name: &str) -> String {
     format!("unknown setting {name}: a subscription has {}, headers.NAME, filter.{filters}", fixed.join(", "))
 }
 
-/// Returns the kind of condition of a setting such as `filter.where` or `filter.where.price`.
+/// Returns the kind of condition of a setting such as `filter.where` or `filter.where.2`.
 fn filter_kind(name: &str) -> Option<&'static str> {
     let kind = name.strip_prefix(FILTER)?.split('.').next()?;
     KINDS.iter().copied().find(|known| *known == kind)
 }
 
 fn conditions(given: &Settings) -> Result<Vec<(&'static str, String)>, String> {
-    let mut conditions = Vec::new();
+    let mut conditions: Vec<(&str, String)> = Vec::new();
     for (name, text) in given {
         let Some(kind) = filter_kind(name) else { continue };
-        Filter::default().add(kind, text).map_err(|why| format!("{name}={text:.200}: {why}"))?;
+        let wrong = |why: &str| format!("{name}={text:.200}: {why}");
+        let suffix = name.splitn(3, '.').nth(2);
+        if suffix.is_some_and(|suffix| !suffix.bytes().all(|byte| byte.is_ascii_digit())) {
+            return Err(wrong(
+                "only a number may follow the kind, as in filter.header=type=order and filter.header.2=region=eu",
+            ));
+        }
+        Filter::default().add(kind, text).map_err(wrong)?;
+        if let Some(why) = likely_mistake(kind, text) {
+            return Err(wrong(why));
+        }
+        if kind == "key" && conditions.iter().any(|(other, key)| *other == kind && key != text) {
+            return Err(wrong("all filters must match, and a record has one key: create a subscription for each"));
+        }
         conditions.push((kind, text.clone()));
     }
     if conditions.len() > CONDITIONS {
         return Err(format!("the subscription has {} filters, and the limit is {CONDITIONS}", conditions.len()));
     }
     Ok(conditions)
+}
+
+/// Says why a condition would hardly match what its author means. The records that it misses would count as done.
+fn likely_mistake(kind: &str, text: &str) -> Option<&'static str> {
+    const CURLY_QUOTES: [char; 5] = ['“', '”', '„', '‘', '’'];
+    let is_quote = |letter: char| letter == '"' || letter == '\'' || CURLY_QUOTES.contains(&letter);
+    match kind {
+        "where" => {
+            let value = text.rsplit(['=', '<', '>']).next()?.trim();
+            if value.starts_with(CURLY_QUOTES) {
+                return Some("write straight quotes");
+            }
+            let is_foreign = ["True", "TRUE", "False", "FALSE", "Null", "NULL", "None"].contains(&value);
+            is_foreign.then_some("write true, false or null, or put a text in quotes")
+        }
+        _ if text.contains(char::is_control) => Some("it has a line break or another control character: remove it"),
+        "key" => (text.trim() != text).then_some("remove the spaces around the key"),
+        "header" => {
+            let (name, value) = text.split_once('=').unwrap_or((text, ""));
+            let has_wrong_name = name.is_empty() || name.contains(char::is_whitespace) || name.contains(is_quote);
+            let has_wrong_value = value.trim() != value || value.starts_with(is_quote) || value.starts_with('=');
+            let has_colon = name == text && name.contains(':');
+            (has_wrong_name || has_wrong_value || has_colon)
+                .then_some("write NAME=VALUE or NAME, without quotes or spaces around them")
+        }
+        _ => None,
+    }
 }
 
 fn check_sizes(given: &Settings) -> Result<(), String> {
@@ -393,4 +450,52 @@ fn word<T: Copy>(given: &Settings, name: &str, words: &[(&str, T)]) -> Result<T,
         let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
         format!("{name}={text:.100}: write {}", words.join(" or "))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(text: &str) -> Result<DeliverySettings, String> {
+        let usual = ["topics=t", "url=http://a", "secret=whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"];
+        let pairs = text.split('|').chain(usual).filter_map(|pair| pair.split_once('='));
+        DeliverySettings::parse(&pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+    }
+
+    /// People write filters as other programs taught them. One that matches nothing would let every record count as done.
+    #[test]
+    fn a_filter_that_would_be_misread_is_rejected() {
+        for (text, why) in [
+            ("filter.header.type=order", "only a number"),
+            ("filter.header=type:order", "NAME=VALUE"),
+            ("filter.header=type = order", "NAME=VALUE"),
+            ("filter.header=type==order", "NAME=VALUE"),
+            ("filter.header=type=\"order\"", "NAME=VALUE"),
+            ("filter.key=c-17\r", "line break"),
+            ("filter.key= c-17", "spaces"),
+            ("filter.key=a|filter.key.2=b", "one key"),
+            ("filter.where=ok = True", "write true"),
+            ("filter.where=type = “order”", "straight quotes"),
+        ] {
+            assert!(parse(text).expect_err(text).contains(why), "{text}");
+        }
+        let good =
+            "filter.header=a:b=c: d|filter.header.2=type|filter.key=c 17|filter.text= a |filter.where=ok = 'True'";
+        assert_eq!(parse(good).expect("good").conditions.len(), 5);
+    }
+
+    /// Somebody copies the defaults of another service, and waits for dead letters that never come.
+    #[test]
+    fn a_setting_without_effect_is_rejected() {
+        for (text, why) in [
+            ("retry.max=-1|dead_letter=d", "gives up no record"),
+            ("retry.max=-1|exhausted=drop", "gives up no record"),
+            ("format=cloudevents|batch.window_ms=5", "remove batch.window_ms"),
+            ("format=cloudevents|batch.max_bytes=5", "remove batch.max_bytes"),
+            ("headers.accept-encoding=gzip", "only the node"),
+        ] {
+            assert!(parse(text).expect_err(text).contains(why), "{text}");
+        }
+        assert!(parse("retry.max=-1|dead_letter=d|max_age_ms=1000|format=cloudevents|batch.window_ms=0").is_ok());
+    }
 }

@@ -106,3 +106,15 @@ fn subscriptions_and_their_settings_are_limited() {
     assert_eq!(printed.matches("1000 subscriptions, which is the limit").count(), 1);
     assert_eq!(bench.image().subscriptions().count(), SUBSCRIPTIONS);
 }
+
+/// A team retries dead letters with further subscriptions, and lets the last one write to the first topic.
+#[test]
+fn dead_letters_cannot_go_round() {
+    let mut bench = TestController::large();
+    for settings in ["a topics=t dead_letter=u", "b topics=u dead_letter=v", "d topics=v dead_letter=w"] {
+        bench.run_for_each("subscribe", &format!("{settings} url=http://a"), 0..1);
+    }
+    let printed = bench.run_for_each("subscribe", "c topics=v dead_letter=t url=http://a", 0..1);
+    assert!(printed.contains("lead its records back to v"), "{printed}");
+    assert_eq!(bench.image().subscriptions().count(), 3);
+}
