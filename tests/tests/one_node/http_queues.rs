@@ -128,13 +128,14 @@ fn a_request_with_a_mistake_changes_nothing() {
         ("reject", json!(a), "this receipt twice"),
         ("reject", foreign.clone(), "another group than billing"),
         ("reject", json!({ "receipt": b, "delay_ms": 5 }), "unknown field delay_ms: it has receipt, reason"),
-        ("reject", json!({ "receipt": b, "reason": "ü".repeat(101) }), "reason has 202 bytes"),
+        ("reject", json!({ "receipt": b, "reason": 7 }), "reason is not a text"),
         ("retry", json!({ "receipt": b, "delay_ms": -1 }), "delay_ms is -1"),
         ("renew", json!({ "receipt": b, "lock_ms": 3_600_001 }), "lock_ms is 3600001"),
     ] {
         http.post(SETTLE, &json!({ "done": [a], list: [item] }).to_string()).fails(400, said);
     }
-    http.post(SETTLE, &json!({ "retry": [a, b] }).to_string()).json(200);
+    // A worker passes the whole text of an exception.
+    http.post(SETTLE, &json!({ "retry": [a, { "receipt": b, "reason": "€".repeat(101) }] }).to_string()).json(200);
     assert_eq!(summary(&receive(&http, WAITING)), "a2 b2");
 }
 

@@ -152,9 +152,10 @@ impl Outcome {
 fn reason(value: Option<Value>) -> Result<String, HttpError> {
     match value {
         None => Ok(String::new()),
-        Some(Value::String(reason)) if reason.len() <= MAX_REASON_BYTES => Ok(reason),
-        Some(Value::String(reason)) => {
-            Err(HttpError::invalid(format!("reason has {} bytes: write at most {MAX_REASON_BYTES}", reason.len())))
+        // Workers pass the text of an exception, and its length must not keep their records from being settled.
+        Some(Value::String(mut reason)) => {
+            reason.truncate(reason.floor_char_boundary(MAX_REASON_BYTES));
+            Ok(reason)
         }
         Some(_) => Err(HttpError::invalid("reason is not a text")),
     }
