@@ -299,3 +299,16 @@ fn replicas_are_added_and_removed() {
         cluster.wait_until_healthy(DEADLINE);
     }
 }
+
+/// A template with an unset variable has written a file with only a space. The endpoint would get no header, or a secret
+/// that nobody knows.
+#[test]
+fn a_blank_secret_or_header_is_rejected() {
+    let shop = Shop::new();
+    shop.broker.ok(&["topic", "create", "t"], "");
+    std::fs::write(shop.dir.path().join("blank.txt"), " \r\n").expect("writes");
+    for line in ["secret_file = 'blank.txt'", "headers.authorization = { value_file = 'blank.txt' }"] {
+        let file = format!("[subscriptions.s]\ntopics = 't'\nurl = 'http://127.0.0.1:1'\n{line}");
+        assert!(shop.apply(file, &["--dry-run"], ERROR).stderr.contains("is empty"), "{line}");
+    }
+}

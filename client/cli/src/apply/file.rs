@@ -228,6 +228,8 @@ impl Password {
                 .map_err(|failure| failure.to_string())?,
             Source::Variable(name) => password::of_variable(name, &format!("{}_env", self.noun))?,
         };
-        if password.is_empty() { Err(format!("the {} is empty", self.noun)) } else { Ok(password) }
+        // The cluster trims a header or a secret, and takes an empty one for none. The spaces of a password count.
+        let counted = if self.noun == "password" { password.as_str() } else { password.trim() };
+        if counted.is_empty() { Err(format!("the {} is empty", self.noun)) } else { Ok(password) }
     }
 }
