@@ -72,7 +72,7 @@ pub fn advice(subscription: &Subscription) -> Option<String> {
 /// Converts the value of a setting. Times and sizes may have a unit, as in `30s` or `1MiB`. The cluster checks the rest.
 pub fn setting(name: &str, value: &str) -> Result<String, String> {
     let name = name.trim().to_ascii_lowercase();
-    // The spaces around a key are part of it.
+    // The spaces around a text are part of it.
     if name.starts_with("filter.") || name.starts_with(HEADERS) {
         return Ok(value.to_owned());
     }
@@ -113,6 +113,18 @@ pub async fn replay_offsets(
         }
     }
     Ok(offsets)
+}
+
+/// Checks that every partition has the offset that a replay names. A larger number is rather a time, and would skip all records.
+pub fn check_replay(from: Position, offsets: &[CommittedOffset]) -> Result<(), String> {
+    let Position::Offset(number) = from else { return Ok(()) };
+    match offsets.iter().find(|one| one.offset < number) {
+        Some(CommittedOffset { topic, partition, offset }) => Err(format!(
+            "{number} is read as an offset, and partition {partition} of {topic} ends at {offset}: write a time as @{number} \
+             or 2026-11-24T12:00:00Z, or write end to skip all records"
+        )),
+        None => Ok(()),
+    }
 }
 
 /// Pauses a subscription, sets its offsets, and resumes it, also if that fails. One that was paused stays so.
@@ -187,5 +199,14 @@ mod tests {
             assert_eq!(replay_position(text, NOW), Ok(expected), "{text}");
         }
         assert!(["", "2M", "@-2M", "1:2"].iter().all(|text| replay_position(text, NOW).is_err()));
+    }
+
+    /// Somebody pastes a record's timestamp after `--from`. As an offset, it would skip the whole backlog.
+    #[test]
+    fn a_replay_from_beyond_the_end_is_rejected() {
+        let end = [CommittedOffset { topic: "t".to_owned(), partition: 0, offset: 5 }];
+        let check = |text| check_replay(replay_position(text, 0).expect("a position"), &end);
+        assert!(check("1798291827555").is_err_and(|why| why.contains("@1798291827555")));
+        assert_eq!(["5", "end", "@1798291827555"].map(check), [Ok(()), Ok(()), Ok(())]);
     }
 }

@@ -167,3 +167,17 @@ fn a_delayed_record_does_not_come_early() {
     let values = work(&broker, "workers", &["-n", "2"]);
     assert!(["duelate", "latedue"].contains(&values.as_str()) && start.elapsed() >= Duration::from_secs(1), "{values}");
 }
+
+/// A topic has large records, which endpoints like to refuse, and keeps them for a month. Their letters must not have less.
+#[test]
+fn a_new_topic_for_letters_fits_the_records_of_its_source() {
+    let broker = TestBroker::with_settings(&[("offsets.topic.num.partitions", "1"), ("push.allow", "127.0.0.1:*")]);
+    let endpoint = highwater_tests::endpoint::Endpoint::start(|_| highwater_tests::endpoint::Reply::Status(200));
+    broker.ok(&["topic", "create", "jobs"], "");
+    broker
+        .ok(&["topic", "alter", "jobs", "--set", "max.message.bytes=5000000", "--set", "retention.ms=2592000000"], "");
+    broker.ok(&["subscription", "create", "s", "--topic", "jobs", "--url", &endpoint.url()], "");
+    broker.ok(&["subscription", "alter", "s", "--dead-letter", "failed"], "");
+    let settings = broker.ok(&["topic", "describe", "failed", "--json"], "").text().to_owned();
+    assert!(settings.contains("5065536") && settings.contains("2592000000"), "{settings}");
+}

@@ -123,7 +123,7 @@ pub(super) async fn turn_on(caller: Caller, Json(LetterTopic { group, topic }): 
     let changes = [set(GROUP_TOPIC_SETTING, &topic), set(COPY_SETTING, "true")];
     // A name that the group cannot have creates no topic.
     admin.alter_group_configs(&group, &changes, true).await?;
-    prepare_group_topic(&admin, &topic, false).await?;
+    prepare_group_topic(&admin, &group, &topic, false).await?;
     admin.alter_group_configs(&group, &changes, false).await?;
     DONE
 }

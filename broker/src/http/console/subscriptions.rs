@@ -125,8 +125,14 @@ impl Change {
         }
         let admin = caller.client().await?.admin();
         if let Some(topic) = self.get(SUBSCRIPTION_TOPIC_SETTING) {
-            prepare_subscription_topic(&admin, (topic, self.get("topics")), self.send(&admin, verb, true), false)
-                .await?;
+            prepare_subscription_topic(
+                &admin,
+                &self.name,
+                (topic, self.get("topics")),
+                self.send(&admin, verb, true),
+                false,
+            )
+            .await?;
         }
         Ok(Json(json!({ "secret": self.send(&admin, verb, false).await?.secret })))
     }
@@ -181,6 +187,7 @@ pub(super) async fn preview_replay(caller: Caller, query: Query) -> Answer {
     let from = subscription::replay_position(required(&query, "to")?, jiff::Timestamp::now().as_millisecond());
     let from = from.map_err(HttpError::invalid)?;
     let new = subscription::replay_offsets(&admin, &admin.describe_subscription(name).await?, from).await?;
+    subscription::check_replay(from, &new).map_err(HttpError::invalid)?;
     Ok(Json(preview_rows(&load_progress(&admin, name).await?, &new)))
 }
 

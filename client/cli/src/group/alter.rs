@@ -63,7 +63,7 @@ pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
     check_names(&admin, group, &changes).await?;
     if let Some(topic) = &arguments.changes.dead_letter {
         admin.alter_group_configs(group, &changes, true).await?;
-        prepare_letter_topic(&admin, topic.trim(), arguments.dry_run).await?;
+        prepare_letter_topic(&admin, group, topic.trim(), arguments.dry_run).await?;
     }
     admin.alter_group_configs(group, &changes, arguments.dry_run).await?;
 
@@ -86,8 +86,8 @@ async fn check_names(admin: &Admin, group: &str, changes: &[ConfigChange]) -> Re
     }
 }
 
-async fn prepare_letter_topic(admin: &Admin, topic: &str, dry_run: bool) -> Result<(), Failure> {
-    if let Some(done) = prepare_group_topic(admin, topic, dry_run).await?.filter(|_| !dry_run) {
+async fn prepare_letter_topic(admin: &Admin, group: &str, topic: &str, dry_run: bool) -> Result<(), Failure> {
+    if let Some(done) = prepare_group_topic(admin, group, topic, dry_run).await?.filter(|_| !dry_run) {
         eprintln!("{done} topic {topic}, with {CONSENT_SETTING}=true");
     }
     Ok(())

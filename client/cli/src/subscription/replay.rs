@@ -1,7 +1,7 @@
 //! `subscription replay`: moves a subscription to another position in all its partitions.
 
 use highwater_common::position::Position;
-use highwater_common::subscription::{ReplayError, replay, replay_offsets, replay_position};
+use highwater_common::subscription::{ReplayError, check_replay, replay, replay_offsets, replay_position};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -16,7 +16,7 @@ pub struct ReplayArguments {
     pub(crate) connect: Connect,
     /// Name of the subscription.
     pub(crate) name: String,
-    /// Continue from here: a time ago such as 2h, a time such as 2026-11-24T12:00:00Z, start, end, or -N from the end.
+    /// Continue from here: a time ago such as 2h, a time such as 2026-11-24T12:00:00Z, start, end, an offset, or -N from the end.
     #[arg(long, value_name = "POSITION", allow_hyphen_values = true, value_parser = position)]
     from: Position,
     /// Show the new offsets without setting them.
@@ -40,10 +40,12 @@ pub(super) async fn run(arguments: ReplayArguments) -> Result<(), Failure> {
     let subscription = admin.describe_subscription(name).await?;
     let before = super::describe::offsets(&admin, name).await;
     let after = replay_offsets(&admin, &subscription, arguments.from).await?;
-    let mut rows = Vec::new();
+    check_replay(arguments.from, &after).map_err(Failure::Usage)?;
+    let (mut rows, mut skipped) = (Vec::new(), 0);
     for one in &after {
         let old = before.iter().find(|old| (&old.topic, old.partition) == (&one.topic, one.partition));
         let old = old.and_then(|old| old.start);
+        skipped += old.map_or(0, |old| (one.offset - old).max(0));
         if arguments.json {
             output::object(&json!({
                 "subscription": name, "topic": one.topic, "partition": one.partition, "offset": old, "new_offset": one.offset,
@@ -53,6 +55,9 @@ pub(super) async fn run(arguments: ReplayArguments) -> Result<(), Failure> {
     }
     if !arguments.json {
         output::table(&["TOPIC", "PARTITION", "OFFSET", "NEW"], &rows)?;
+    }
+    if skipped > 0 {
+        eprintln!("this skips records that were not sent: up to {skipped}");
     }
     if arguments.dry_run {
         return Ok(());

@@ -8,12 +8,48 @@ use super::CONSENT_SETTING;
 /// The setting by which a group's letters have the records themselves.
 pub const COPY_SETTING: &str = "errors.deadletterqueue.copy.record.enable";
 
+const MAX_BYTES: &str = "max.message.bytes";
+const RETENTION: &str = "retention.ms";
+/// What a letter may add to the size of its record.
+const HEADER_BYTES: i64 = 64 * 1024;
+/// The default of [`RETENTION`]. Letters wait for people, so a source with less does not shorten their time.
+const WEEK_MS: i64 = 7 * 24 * 60 * 60 * 1000;
+
+/// Describes a topic that has room for the records of its sources, and keeps them as long. A source whose settings the user
+/// may not see does not count.
+async fn new_topic(admin: &Admin, topic: &str, mut sources: Vec<String>) -> Result<NewTopic, Error> {
+    let mut new = NewTopic::new(topic);
+    sources.sort();
+    sources.dedup();
+    if sources.is_empty() {
+        return Ok(new);
+    }
+    let entries: Vec<_> = admin.describe_topic_configs(&sources).await?.into_iter().flatten().flatten().collect();
+    let largest = |name: &str| {
+        let values = entries.iter().filter(|entry| entry.name == name);
+        let numbers = values.filter_map(|entry| entry.value.as_deref()?.parse::<i64>().ok());
+        numbers.max_by_key(|number| if *number < 0 { i64::MAX } else { *number })
+    };
+    if let Some(bytes) = largest(MAX_BYTES) {
+        new = new.config(MAX_BYTES, bytes.saturating_add(HEADER_BYTES).min(i32::MAX.into()).to_string());
+    }
+    if let Some(retention_ms) = largest(RETENTION).filter(|ms| !(0..=WEEK_MS).contains(ms)) {
+        new = new.config(RETENTION, retention_ms.to_string());
+    }
+    Ok(new)
+}
+
 fn is_missing(error: &Error) -> bool {
     error.code() == Some(ErrorCode::UnknownTopicOrPartition)
 }
 
 /// Lets a topic take the letters of share groups. Returns `created` or `changed`, or nothing if it took them already.
-pub async fn prepare_group_topic(admin: &Admin, topic: &str, dry_run: bool) -> Result<Option<&'static str>, Error> {
+pub async fn prepare_group_topic(
+    admin: &Admin,
+    group: &str,
+    topic: &str,
+    dry_run: bool,
+) -> Result<Option<&'static str>, Error> {
     let resource = ConfigResource::Topic(topic.to_owned());
     match admin.describe_configs(&resource, Some(&[CONSENT_SETTING.to_owned()]), false).await {
         Ok(entries) if entries.iter().any(|entry| entry.value.as_deref() == Some("true")) => Ok(None),
@@ -23,7 +59,10 @@ pub async fn prepare_group_topic(admin: &Admin, topic: &str, dry_run: bool) -> R
             Ok(Some("changed"))
         }
         Err(error) if is_missing(&error) => {
-            admin.create_topic(NewTopic::new(topic).config(CONSENT_SETTING, "true"), dry_run).await?;
+            // The group need not exist yet.
+            let queues = admin.share_group_offsets(group).await.unwrap_or_default();
+            let new = new_topic(admin, topic, queues.into_iter().map(|queue| queue.topic).collect()).await?;
+            admin.create_topic(new.config(CONSENT_SETTING, "true"), dry_run).await?;
             Ok(Some("created"))
         }
         Err(error) => Err(error),
@@ -35,6 +74,7 @@ pub async fn prepare_group_topic(admin: &Admin, topic: &str, dry_run: bool) -> R
 /// `check` is a dry run of the change, and `sources` its setting `topics`: a change with another mistake creates nothing.
 pub async fn prepare_subscription_topic<T>(
     admin: &Admin,
+    name: &str,
     (topic, sources): (&str, Option<&str>),
     check: impl Future<Output = Result<T, Error>>,
     dry_run: bool,
@@ -42,14 +82,17 @@ pub async fn prepare_subscription_topic<T>(
     if topic.is_empty() || !admin.describe_topic(topic).await.is_err_and(|error| is_missing(&error)) {
         return Ok(false);
     }
-    for source in sources.unwrap_or_default().split(',') {
-        if !source.trim().is_empty() {
-            admin.describe_topic(source.trim()).await?;
-        }
+    let named = sources.unwrap_or_default().split(',').map(str::trim).filter(|source| !source.is_empty());
+    let mut sources: Vec<String> = named.map(str::to_owned).collect();
+    for source in &sources {
+        admin.describe_topic(source).await?;
     }
     if let Some(error) = check.await.err().filter(|error| !is_missing(error)) {
         return Err(error);
     }
-    admin.create_topic(NewTopic::new(topic), dry_run).await?;
+    if sources.is_empty() {
+        sources = admin.describe_subscription(name).await?.topics().into_iter().map(str::to_owned).collect();
+    }
+    admin.create_topic(new_topic(admin, topic, sources).await?, dry_run).await?;
     Ok(true)
 }
