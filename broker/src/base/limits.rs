@@ -237,6 +237,8 @@ pub(crate) const OUTGOING_IDLE_CONNECTIONS: usize = 256;
 pub(crate) const OUTGOING_IDLE_TIME: Duration = Duration::from_secs(30);
 /// The buffer of such a connection, which the head of an answer has to fit into.
 pub(crate) const OUTGOING_BUFFER_BYTES: usize = 64 * 1024;
+/// Most header lines of an answer.
+pub(crate) const OUTGOING_HEADERS: usize = 500;
 /// How often a request is sent again because a reused connection was closed.
 pub(crate) const OUTGOING_RESENDS: u32 = 2;
 /// How long CAs are used before they are read again.
@@ -253,6 +255,8 @@ pub(crate) const PUSH_KEPT_BYTES: usize = 2 << 20;
 /// The body of an endpoint's answer, and the longest key or type of a record that goes into a header.
 pub(crate) const PUSH_ANSWER_BYTES: usize = 64 * 1024;
 pub(crate) const PUSH_ATTRIBUTE_BYTES: usize = 1024;
+/// Most attributes that a CloudEvent keeps.
+pub(crate) const PUSH_ATTRIBUTES: usize = 32;
 /// Failed requests in a row after which a partition only probes its endpoint, and the longest pause between probes.
 pub(crate) const PUSH_FAILURES: u32 = 20;
 pub(crate) const PUSH_PROBE_PAUSE_MS: i64 = 30_000;

@@ -72,7 +72,14 @@ impl Destination {
                  [fd00::/8]:* or public:443"
             ))
         };
-        entries.into_iter().map(|entry| Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| wrong(entry))).collect()
+        let checked = |entry: &str| {
+            let destination = Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| wrong(entry))?;
+            match destination.hosts.mistake() {
+                Some(why) => Err(ConfigError::BadValue(format!("{ALLOW} {entry}: {why}"))),
+                None => Ok(destination),
+            }
+        };
+        entries.into_iter().map(checked).collect()
     }
 
     fn parse(entry: &str) -> Option<Self> {
@@ -83,6 +90,19 @@ impl Destination {
 }
 
 impl Hosts {
+    /// Says why an entry allows more than it seems to, or nothing.
+    fn mistake(&self) -> Option<&'static str> {
+        let Self::Range(first, bits) = *self else { return None };
+        let (all, zeros) = match first {
+            IpAddr::V4(first) => (32, first.to_bits().trailing_zeros()),
+            IpAddr::V6(first) => (128, first.to_bits().trailing_zeros()),
+        };
+        if zeros < all - bits {
+            return Some("write the first address of the range, or one address without the /");
+        }
+        (first.is_unspecified() && bits == all).then_some("no host has this address: name the endpoint, or a range")
+    }
+
     fn parse(text: &str) -> Option<Self> {
         if text == "public" {
             return Some(Self::Public);
@@ -90,10 +110,15 @@ impl Hosts {
         let plain = text.replace(['[', ']'], "");
         let (address, bits) = plain.split_once('/').map_or((plain.as_str(), None), |(first, bits)| (first, Some(bits)));
         if let Ok(address) = address.parse::<IpAddr>() {
-            let all = if address.is_ipv4() { 32 } else { 128 };
+            let all: u32 = if address.is_ipv4() { 32 } else { 128 };
             let bits = bits.map_or(Some(all), |bits| bits.parse().ok().filter(|bits| *bits <= all))?;
+            // The addresses of endpoints are compared in their canonical form.
+            let range = match (address.to_canonical(), bits.checked_sub(96)) {
+                (IpAddr::V4(inner), Some(bits)) => Self::Range(inner.into(), bits),
+                _ => Self::Range(address, bits),
+            };
             // Without brackets, the last group of an IPv6 address could have been taken for the port.
-            return (address.is_ipv6() == text.starts_with('[')).then_some(Self::Range(address, bits));
+            return (address.is_ipv6() == text.starts_with('[')).then_some(range);
         }
 
         let name = text.strip_suffix('.').unwrap_or(text);
@@ -139,6 +164,16 @@ mod tests {
         for entry in entries.split(' ') {
             let error = Destination::parse_list(entry).expect_err(entry).to_string();
             assert!(error.starts_with(&format!("push.allow {entry}: write HOSTS:PORT")), "{error}");
+        }
+    }
+
+    /// An operator copies an address with its mask from `ip address`, or the one on which the endpoint listens.
+    #[test]
+    fn an_entry_that_allows_more_than_it_seems_to_or_nothing_is_rejected() {
+        for (entry, why) in
+            [("10.0.0.9/8:80", "first address"), ("[fd00::1/64]:80", "first address"), ("0.0.0.0:80", "no host")]
+        {
+            assert!(Destination::parse_list(entry).expect_err(entry).to_string().contains(why), "{entry}");
         }
     }
 }

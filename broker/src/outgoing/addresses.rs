@@ -73,6 +73,15 @@ pub(super) fn scope(address: IpAddr) -> Scope {
     }
 }
 
+/// Whether a range has only addresses of [`Scope::Local`].
+pub(super) fn is_local_range(first: IpAddr, bits: u32) -> bool {
+    let last: IpAddr = match first {
+        IpAddr::V4(first) => Ipv4Addr::from_bits(first.to_bits() | u32::MAX.checked_shr(bits).unwrap_or(0)).into(),
+        IpAddr::V6(first) => Ipv6Addr::from_bits(first.to_bits() | u128::MAX.checked_shr(bits).unwrap_or(0)).into(),
+    };
+    scope(first) == Scope::Local && scope(last) == Scope::Local
+}
+
 /// Whether two addresses of the same family have the same first bits.
 pub(super) fn is_in_range(address: IpAddr, first: IpAddr, bits: u32) -> bool {
     match (address, first) {

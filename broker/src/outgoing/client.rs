@@ -1,6 +1,7 @@
 //! Sends a request on a connection of a pool, and reads the answer, within limits of time and size.
 
-use std::error::Error as _;
+use std::error::Error as StdError;
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
-use hyper::header::{HeaderValue, USER_AGENT};
+use hyper::header::{ACCEPT_ENCODING, HeaderValue, USER_AGENT};
 use hyper::http::Extensions;
 use hyper::{HeaderMap, Request, Response, StatusCode, Uri};
 use hyper_util::client::legacy::connect::capture_connection;
@@ -20,7 +21,8 @@ use super::connector::{Authorities, Connector, HasAnswered, PoolConnector, Reque
 use super::guard::Guard;
 use super::network::Network;
 use crate::base::limits::{
-    OUTGOING_BUFFER_BYTES, OUTGOING_CONNECT_TIME, OUTGOING_IDLE_CONNECTIONS, OUTGOING_IDLE_TIME, OUTGOING_RESENDS,
+    OUTGOING_BUFFER_BYTES, OUTGOING_CONNECT_TIME, OUTGOING_HEADERS, OUTGOING_IDLE_CONNECTIONS, OUTGOING_IDLE_TIME,
+    OUTGOING_RESENDS,
 };
 
 /// Firewalls reject requests that name no program.
@@ -49,6 +51,9 @@ impl HttpClient {
             .pool_idle_timeout(OUTGOING_IDLE_TIME)
             .pool_max_idle_per_host(OUTGOING_IDLE_CONNECTIONS)
             .http1_max_buf_size(OUTGOING_BUFFER_BYTES)
+            .http1_max_headers(OUTGOING_HEADERS)
+            .http1_allow_spaces_after_header_name_in_responses(true)
+            .http1_allow_obsolete_multiline_headers_in_responses(true)
             .build(PoolConnector(Arc::clone(&connector)));
         Self { connector, pool }
     }
@@ -71,6 +76,8 @@ impl HttpClient {
     ) -> Result<HttpResponse, RequestError> {
         let deadline = Instant::now() + within;
         request.headers_mut().entry(USER_AGENT).or_insert(HeaderValue::from_static(PROGRAM));
+        // Without this header, a server may compress its answer in any way.
+        request.headers_mut().insert(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
         let (head, body) = self.exchange(&request, deadline).await?.into_parts();
         if let Some(HasAnswered(has_answered)) = head.extensions.get() {
             has_answered.store(true, Ordering::Relaxed);
@@ -91,7 +98,9 @@ impl HttpClient {
             match timeout_at(deadline, self.pool.request(copy)).await {
                 Ok(Ok(response)) => return Ok(response),
                 // A server may close an idle connection just as a request sets out. That says nothing about the request.
-                Ok(Err(error)) if was_reused(&error) && resends < OUTGOING_RESENDS => resends += 1,
+                Ok(Err(error)) if was_reused(&error) && parse_error(&error).is_none() && resends < OUTGOING_RESENDS => {
+                    resends += 1
+                }
                 Ok(Err(error)) => return Err(request_error(&error)),
                 Err(_) if connection.connection_metadata().is_some() => return Err(RequestError::TimedOut),
                 Err(_) => return Err(RequestError::Unconnected("cannot connect: timed out".to_owned())),
@@ -108,7 +117,27 @@ fn was_reused(error: &Error) -> bool {
     extras.get().is_some_and(|HasAnswered(has_answered)| has_answered.load(Ordering::Relaxed))
 }
 
+fn cause<T: StdError + 'static>(error: &Error) -> Option<&T> {
+    std::iter::successors(error.source(), |&cause| cause.source()).find_map(|cause| cause.downcast_ref())
+}
+
+/// Returns what is wrong with the answer, if one has come.
+fn parse_error(error: &Error) -> Option<&hyper::Error> {
+    cause::<hyper::Error>(error).filter(|error| error.is_parse())
+}
+
 fn request_error(error: &Error) -> RequestError {
+    // In TLS 1.3, a server that wants a client's certificate says so only after the client has finished its handshake.
+    let tls = cause::<io::Error>(error).and_then(|error| error.get_ref()?.downcast_ref::<rustls::Error>());
+    if let Some(rustls::Error::AlertReceived(alert)) = tls {
+        return RequestError::Unconnected(format!("cannot connect: the server sent the TLS alert {alert:?}"));
+    }
+    // Only the text tells that the very first bytes were wrong.
+    if parse_error(error).is_some_and(|error| error.to_string().contains("HTTP version")) {
+        return RequestError::Unconnected(
+            "the server does not speak HTTP/1.1: check the port, and http or https".to_owned(),
+        );
+    }
     match error.source() {
         Some(cause) => cause.downcast_ref().cloned().unwrap_or_else(|| RequestError::Broken(cause.to_string())),
         None => RequestError::Broken(error.to_string()),

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::addresses::{Scope, is_in_range, scope};
+use super::addresses::{Scope, is_in_range, is_local_range, scope};
 use super::network::Network;
 use crate::config::address::joined;
 use crate::config::{Destination, Hosts};
@@ -47,7 +47,11 @@ impl Guard {
             let scope = scope(*address);
             let allows = |hosts: &Hosts| match hosts {
                 Hosts::Public => scope == Scope::Public,
-                Hosts::Range(first, bits) => scope != Scope::Unusable && is_in_range(*address, *first, *bits),
+                // Whoever writes 0.0.0.0/0 does not mean this host, or the service with its credentials.
+                Hosts::Range(first, bits) => {
+                    let is_meant = scope <= Scope::Private || (scope == Scope::Local && is_local_range(*first, *bits));
+                    is_meant && is_in_range(*address, *first, *bits)
+                }
                 Hosts::Name(_) | Hosts::Suffix(_) => is_named && scope <= Scope::Private,
             };
             if !self.hosts(port).any(allows) {

@@ -129,8 +129,12 @@ async fn only_what_is_listed_is_dialled() {
         ("127.0.0.0/8:*,[::1]:*", "http://localhost:81", "::1 127.0.0.1", None),
         ("[::/0]:*", "http://[::ffff:127.0.0.1]", "", UNLISTED),
         ("0.0.0.0/0:*", "http://0.0.0.0:81", "", UNLISTED),
-        ("0.0.0.0/0:*", "http://127.0.0.1:8080", "", OWN),
-        ("0.0.0.0/0:*", "http://127.0.0.2:9092", "", OWN),
+        ("0.0.0.0/0:*", "http://127.0.0.1:81", "", UNLISTED),
+        ("0.0.0.0/0:*", "http://a", "169.254.169.254", UNLISTED),
+        ("[fd00::/8]:*", "http://a", "fd00:ec2::254", UNLISTED),
+        ("[::ffff:127.0.0.1]:81", "http://[::ffff:127.0.0.1]:81", "", None),
+        ("127.0.0.0/8:*", "http://127.0.0.1:8080", "", OWN),
+        ("127.0.0.0/8:*", "http://127.0.0.2:9092", "", OWN),
         ("0.0.0.0/0:*", "http://a:9092", THIS_HOST, OWN),
         ("0.0.0.0/0:*", "http://10.0.0.6:9093", "", OWN),
         ("0.0.0.0/0:*", "http://10.0.0.7:9092", "", None),
@@ -195,4 +199,30 @@ async fn a_long_body_is_not_read_but_its_status_counts() {
     let (client, _) = client("public:80", "11.0.0.1", &["HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\nabc"]);
     let response = get(&client, "http://a").await.expect("an answer");
     assert!(response.status.is_success() && response.body.is_err());
+}
+
+/// An endpoint has done the work, and a proxy before it writes headers as it likes.
+#[tokio::test]
+async fn an_answer_with_sloppy_or_many_headers_counts() {
+    for headers in ["x : 1\r\n".to_owned(), "x: 1,\r\n 2\r\n".to_owned(), "x: 1\r\n".repeat(200)] {
+        let answer: &'static str = format!("HTTP/1.1 200 OK\r\n{headers}content-length: 0\r\n\r\n").leak();
+        let (client, _) = client("public:80", "11.0.0.1", &[answer]);
+        assert_eq!(get(&client, "http://a").await.expect("an answer").status, 200, "{headers}");
+    }
+}
+
+/// The server has got the request, so sending it again would do its work twice.
+#[tokio::test]
+async fn a_request_with_an_unreadable_answer_is_not_sent_again() {
+    let (client, network) = client("public:80", "11.0.0.1", &[OK, "HTTP/1.1 200 OK\r\n(: 1\r\n\r\n"]);
+    assert!(get(&client, "http://a").await.is_ok());
+    assert!(matches!(get(&client, "http://a").await, Err(RequestError::Broken(_))));
+    assert_eq!(network.dialled.lock().len(), 1);
+}
+
+/// A URL has http:// and the port for TLS, which answers with an alert. No handler has seen the request.
+#[tokio::test]
+async fn a_server_that_speaks_no_http_is_not_connected() {
+    let (client, _) = client("public:80", "11.0.0.1", &["\x15\x03\x03\x00\x02\x02\x32"]);
+    assert!(matches!(get(&client, "http://a").await, Err(RequestError::Unconnected(_))));
 }

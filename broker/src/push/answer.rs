@@ -7,11 +7,14 @@ use hyper::{HeaderMap, StatusCode};
 use serde_json::Value;
 
 use super::payload::record_id;
-use crate::base::limits::PUSH_RETRY_AFTER_MS;
+use crate::base::limits::{PUSH_ANSWER_BYTES, PUSH_RETRY_AFTER_MS};
 use crate::outgoing::{HttpResponse, RequestError};
 
 /// The statuses that say nothing about the records.
 const UNAVAILABLE: [u16; 6] = [401, 403, 404, 410, 429, 503];
+
+/// The two old forms of a date that HTTP still allows, followed by an offset.
+const OLD_DATES: [&str; 2] = ["%A, %d-%b-%y %H:%M:%S GMT %z", "%a %b %e %H:%M:%S %Y %z"];
 
 /// The result of a request. No text here has anything from the answer but its status, because users see it.
 #[derive(PartialEq, Eq, Debug)]
@@ -19,8 +22,11 @@ pub(super) enum Answer {
     Done,
     /// The records at these offsets have failed, and the others have not.
     Partial(BTreeSet<i64>),
-    /// All records have failed, for this reason.
-    Failed(String),
+    /// All records have failed.
+    Failed {
+        reason: String,
+        retry_after_ms: i64,
+    },
     /// No attempt counts.
     Unavailable {
         reason: String,
@@ -30,63 +36,81 @@ pub(super) enum Answer {
     Forbidden(String),
 }
 
-/// The records of a request whose answer names those that failed.
-pub(super) struct PartialRecords<'a> {
+/// The records of a request.
+pub(super) struct SentRecords<'a> {
+    /// Whether the answer has to name those that failed.
+    pub(super) is_partial: bool,
     pub(super) partition: i32,
     /// In ascending order.
     pub(super) offsets: &'a [i64],
 }
 
 impl Answer {
-    pub(super) fn of(
-        response: Result<HttpResponse, RequestError>,
-        partial: Option<PartialRecords<'_>>,
-        now_ms: i64,
-    ) -> Self {
+    pub(super) fn failed(reason: impl Into<String>) -> Self {
+        Self::Failed { reason: reason.into(), retry_after_ms: 0 }
+    }
+
+    pub(super) fn of(response: Result<HttpResponse, RequestError>, sent: &SentRecords<'_>, now_ms: i64) -> Self {
         let HttpResponse { status, headers, body } = match response {
             Ok(response) => response,
             Err(RequestError::Forbidden(reason)) => return Self::Forbidden(reason),
             Err(RequestError::Unconnected(reason)) => return Self::Unavailable { reason, retry_after_ms: 0 },
             Err(RequestError::TimedOut) => {
-                return Self::Failed("the endpoint did not answer within timeout_ms".to_owned());
+                return Self::failed("the endpoint did not answer within timeout_ms");
             }
             Err(RequestError::Broken(_)) => {
-                return Self::Failed("the endpoint closed the connection, or did not answer in HTTP/1.1".to_owned());
+                return Self::failed("the endpoint closed the connection, or did not answer in HTTP/1.1");
             }
         };
+        let retry_after_ms = retry_after_ms(&headers, now_ms).unwrap_or(0).clamp(0, PUSH_RETRY_AFTER_MS);
+        let failure = |more: &str| Self::Failed { reason: answered(status) + more, retry_after_ms };
         if UNAVAILABLE.contains(&status.as_u16()) {
-            let retry_after_ms = retry_after_ms(&headers, now_ms).unwrap_or(0).clamp(0, PUSH_RETRY_AFTER_MS);
             return Self::Unavailable { reason: answered(status), retry_after_ms };
         }
         if status.is_redirection() {
-            return Self::Failed(format!("{}: set the URL that it redirects to", answered(status)));
+            return failure(": set the URL that it redirects to");
         }
         if !status.is_success() {
-            return Self::Failed(answered(status));
+            return failure("");
         }
 
-        match partial.map(|records| records.failed(&body.ok()?)) {
-            None => Self::Done,
-            Some(Some(failed)) if failed.is_empty() => Self::Done,
-            Some(Some(failed)) => Self::Partial(failed),
-            Some(None) => Self::Failed(format!(
-                "{}, but partial=true needs the body {{\"failed\":[ID, ...]}} with ids of the request",
-                answered(status)
-            )),
+        let list = body.as_deref().ok().and_then(failed_list);
+        let offsets: Vec<Option<i64>> = list.iter().flatten().map(|id| sent.offset_of(id)).collect();
+        // An endpoint that names a record as failed means it, also if nobody has set `partial`.
+        if !sent.is_partial && offsets.iter().all(Option::is_none) {
+            return Self::Done;
+        }
+        if body.is_err() {
+            return failure(&format!(", but its body was cut off, late, or above {PUSH_ANSWER_BYTES} bytes"));
+        }
+        // Anything doubtful fails, so that no mistake counts as success.
+        match list.and(offsets.into_iter().collect::<Option<BTreeSet<i64>>>()) {
+            Some(failed) if failed.is_empty() => Self::Done,
+            Some(failed) => Self::Partial(failed),
+            None if sent.is_partial => {
+                failure(r#", but partial=true needs the body {"failed":[ID, ...]} with ids of the request"#)
+            }
+            None => failure(", and named ids as failed that the request did not have"),
         }
     }
 }
 
-impl PartialRecords<'_> {
-    /// Returns the offsets that a body names. Anything doubtful is none, so that no mistake counts as success.
-    fn failed(&self, body: &[u8]) -> Option<BTreeSet<i64>> {
-        let body: Value = serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)).ok()?;
-        let offset = |id: &Value| {
-            let id = id.as_str()?;
-            let offset = id.split_once(':')?.1.parse().ok()?;
-            (id == record_id(self.partition, offset) && self.offsets.binary_search(&offset).is_ok()).then_some(offset)
-        };
-        body.get("failed")?.as_array()?.iter().map(offset).collect()
+impl SentRecords<'_> {
+    /// Returns the offset of an id, if the request had it.
+    fn offset_of(&self, id: &Value) -> Option<i64> {
+        let id = id.as_str()?;
+        let offset = id.split_once(':')?.1.parse().ok()?;
+        (id == record_id(self.partition, offset) && self.offsets.binary_search(&offset).is_ok()).then_some(offset)
+    }
+}
+
+/// Returns the list `failed` of a body. Go writes an empty one as `null`.
+fn failed_list(body: &[u8]) -> Option<Vec<Value>> {
+    let mut body: Value = serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)).ok()?;
+    match body.get_mut("failed")?.take() {
+        Value::Null => Some(Vec::new()),
+        Value::Array(ids) => Some(ids),
+        _ => None,
     }
 }
 
@@ -102,7 +126,11 @@ fn retry_after_ms(headers: &HeaderMap, now_ms: i64) -> Option<i64> {
     match text.parse::<f64>() {
         // The conversion keeps to the limits of the type.
         Ok(seconds) => Some((seconds * 1000.0) as i64),
-        Err(_) => Some(jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?.as_millisecond() - now_ms),
+        Err(_) => {
+            let old = |format: &&str| jiff::Timestamp::strptime(format, format!("{text} +0000")).ok();
+            let time = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok();
+            Some(time.or_else(|| OLD_DATES.iter().find_map(old))?.as_millisecond() - now_ms)
+        }
     }
 }
 
@@ -113,32 +141,52 @@ mod tests {
     use super::*;
 
     fn answer(status: u16, retry_after: &'static str, body: &'static str) -> Answer {
+        answer_to(true, status, retry_after, body)
+    }
+
+    fn answer_to(is_partial: bool, status: u16, retry_after: &'static str, body: &'static str) -> Answer {
         let headers = HeaderMap::from_iter([(RETRY_AFTER, HeaderValue::from_static(retry_after))]);
         let response = HttpResponse { status: status.try_into().expect("a status"), headers, body: Ok(body.into()) };
-        Answer::of(Ok(response), Some(PartialRecords { partition: 4, offsets: &[7, 9] }), 0)
+        Answer::of(Ok(response), &SentRecords { is_partial, partition: 4, offsets: &[7, 9] }, 0)
     }
 
     #[test]
     fn a_partial_answer_counts_only_if_it_names_records_of_the_request() {
         assert_eq!(answer(200, "", "\u{feff} {\"failed\": [], \"took\": 3}\r\n"), Answer::Done);
         assert_eq!(answer(207, "", r#"{"failed":["4:9","4:7","4:9"]}"#), Answer::Partial([7, 9].into()));
-        let bodies =
-            r#" {} null [[]] ok {"Failed":[]} {"failed":null} {"failed":"4:7"} {"failed":[7]} {"failed":["7"]}"#;
+        assert_eq!(answer(200, "", r#"{"failed":null}"#), Answer::Done, "Go writes an empty list so");
+        let bodies = r#" {} null [[]] ok {"Failed":[]} {"failed":"4:7"} {"failed":[7]} {"failed":["7"]}"#;
         for body in
             bodies.split(' ').chain([r#"{"failed":["4:8"]}"#, r#"{"failed":["3:7"]}"#, r#"{"failed":["4:+7"]}"#])
         {
-            assert!(matches!(answer(200, "", body), Answer::Failed(_)), "{body}");
+            assert!(matches!(answer(200, "", body), Answer::Failed { .. }), "{body}");
         }
     }
 
     #[test]
     fn retry_after_has_seconds_or_a_date_and_a_limit() {
         let limit = PUSH_RETRY_AFTER_MS;
-        for (text, expected) in
-            [("2", 2000), ("Thu, 01 Jan 1970 00:01:00 GMT", 60_000), ("1e99", limit), ("-1", 0), ("x", 0)]
-        {
+        for (text, expected) in [
+            ("2", 2000),
+            ("Thu, 01 Jan 1970 00:01:00 GMT", 60_000),
+            ("Thursday, 01-Jan-70 00:01:00 GMT", 60_000),
+            ("Thu Jan  1 00:01:00 1970", 60_000),
+            ("1e99", limit),
+            ("-1", 0),
+            ("x", 0),
+        ] {
             let reason = "the endpoint answered 429 Too Many Requests".to_owned();
             assert_eq!(answer(429, text, ""), Answer::Unavailable { reason, retry_after_ms: expected }, "{text}");
+        }
+    }
+
+    /// A handler names its failures, but nobody has set `partial`. Another one has a field `failed` for its own purposes.
+    #[test]
+    fn records_that_are_named_as_failed_are_never_done() {
+        assert_eq!(answer_to(false, 207, "", r#"{"failed":["4:9"]}"#), Answer::Partial([9].into()));
+        assert!(matches!(answer_to(false, 200, "", r#"{"failed":["4:9","4:8"]}"#), Answer::Failed { .. }));
+        for body in ["", "ok", r#"{"failed":0}"#, r#"{"failed":[]}"#, r#"{"failed":["mail"]}"#] {
+            assert_eq!(answer_to(false, 200, "", body), Answer::Done, "{body}");
         }
     }
 }

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use super::answer::Answer;
 use super::budget::Permit;
 use super::intake::{Found, Intake, Source};
-use super::lanes::{Held, LaneBatch, Lanes};
+use super::lanes::{Held, LaneBatch, Lanes, Pick};
 use super::pacing::{Pacing, with_jitter};
 use super::plan::Instruction;
 use super::request::{Attempt, Attempted, gone};
@@ -131,7 +131,12 @@ impl<'a> Driver<'a> {
         self.settle(expired.into_iter().map(|offset| (offset, Verdict::Expired)).collect());
 
         while self.send_at().is_some_and(|at| at <= time.now) {
-            let batch = self.lanes.start(time.now, self.pacing.fails_always()).expect("a batch is ready");
+            let pick = match () {
+                () if self.pacing.fails_always() => Pick::OneRecord,
+                () if self.pacing.is_probing() => Pick::LeastRefused,
+                () => Pick::Oldest,
+            };
+            let batch = self.lanes.start(time.now, pick).expect("a batch is ready");
             self.send(batch);
         }
 
@@ -225,6 +230,7 @@ impl<'a> Driver<'a> {
         Held {
             offset,
             attempts: range.attempts,
+            refusals: 0,
             due_at: if backoff_ms > 0 && !self.skips_backoff { time.now + backoff_ms } else { 0 },
             taken_at: time.now,
             expires_at: max_age_ms.map_or(i64::MAX, expires_at),
@@ -243,18 +249,18 @@ impl<'a> Driver<'a> {
         self.is_forbidden = matches!(answer, Answer::Forbidden(_));
         let note_error = |error: &str| plan.delivery.set_error(partition, error, time.wall);
         let has_succeeded = match answer {
-            Answer::Done => self.conclude(batch, |_| false, "", time),
+            Answer::Done => self.conclude(batch, |_| false, ("", 0), time),
             Answer::Partial(failed) => {
                 note_error(&format!(
                     "the endpoint named {} of {} records as failed",
                     failed.len(),
                     batch.records.len()
                 ));
-                self.conclude(batch, |offset| failed.contains(&offset), NAMED_AS_FAILED, time)
+                self.conclude(batch, |offset| failed.contains(&offset), (NAMED_AS_FAILED, 0), time)
             }
-            Answer::Failed(reason) => {
+            Answer::Failed { reason, retry_after_ms } => {
                 note_error(&reason);
-                self.conclude(batch, |_| true, &reason, time)
+                self.conclude(batch, |_| true, (&reason, retry_after_ms), time)
             }
             Answer::Unavailable { reason, retry_after_ms } => {
                 note_error(&reason);
@@ -275,12 +281,20 @@ impl<'a> Driver<'a> {
     /// Keeps records that the endpoint has not looked at.
     fn put_back(&mut self, LaneBatch { lane, records }: LaneBatch, retry_after_ms: i64, time: Time) -> bool {
         self.pacing.note_outage(retry_after_ms, time.now);
-        records.into_iter().for_each(|record| self.lanes.add(lane, record));
+        let refusals = records.first().map_or(0, |first| first.refusals).saturating_add(1);
+        let due_at = time.now + self.pacing.refusal_backoff_ms(refusals);
+        records.into_iter().for_each(|record| self.lanes.add(lane, Held { refusals, due_at, ..record }));
         false
     }
 
     /// Settles the records of an attempt. Returns whether any has not failed.
-    fn conclude(&mut self, batch: LaneBatch, has_failed: impl Fn(i64) -> bool, reason: &str, time: Time) -> bool {
+    fn conclude(
+        &mut self,
+        batch: LaneBatch,
+        has_failed: impl Fn(i64) -> bool,
+        (reason, retry_after_ms): (&str, i64),
+        time: Time,
+    ) -> bool {
         let plan = self.source.plan;
         let has_succeeded = !batch.records.iter().all(|record| has_failed(record.offset));
         if has_succeeded {
@@ -294,7 +308,8 @@ impl<'a> Driver<'a> {
             if has_failed(record.offset) {
                 is_behind_failure = plan.settings.order != Order::None;
                 // The records of a batch have the same attempts, and come back together.
-                let backoff_ms = *backoff_ms.get_or_insert_with(|| self.backoff_ms(record.attempts.saturating_add(1)));
+                let backoff_ms = *backoff_ms
+                    .get_or_insert_with(|| self.backoff_ms(record.attempts.saturating_add(1)).max(retry_after_ms));
                 verdicts.push((record.offset, self.fail(batch.lane, record, backoff_ms, reason, time)));
             } else if is_behind_failure {
                 // It must be the last of its key that the endpoint gets, so it follows the failed one again.

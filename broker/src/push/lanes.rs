@@ -18,6 +18,8 @@ pub(super) struct Held {
     pub(super) offset: i64,
     /// Number of attempts that have failed.
     pub(super) attempts: u32,
+    /// How often the endpoint was unavailable for it.
+    pub(super) refusals: u32,
     /// The end of its back-off, or 0.
     pub(super) due_at: i64,
     pub(super) taken_at: i64,
@@ -35,13 +37,23 @@ pub(super) struct LaneBatch {
     pub(super) records: Vec<Held>,
 }
 
+/// Which of the batches that are ready goes out.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pick {
+    Oldest,
+    /// The endpoint seems unavailable. Lanes take turns, because it may only refuse one record.
+    LeastRefused,
+    /// The endpoint fails at everything. It gets one record, and the one that can best afford to fail.
+    OneRecord,
+}
+
 /// All locked records.
 pub(super) struct Lanes<'a> {
     settings: &'a DeliverySettings,
     /// Only those with records or requests.
     lanes: BTreeMap<usize, Lane>,
     in_flight: usize,
-    /// The numbers of records, also in requests: all, those that have failed, and those without attempts left.
+    /// The numbers of records, also in requests: all, those that have failed or were refused, and those without attempts left.
     records: usize,
     retried: usize,
     exhausted: usize,
@@ -128,14 +140,18 @@ impl<'a> Lanes<'a> {
         self.candidates().map(|(_, _, batch)| batch.ready_at).min()
     }
 
-    /// Removes a batch that is ready. A `probe` is one record, and the one that can best afford to fail.
-    pub(super) fn start(&mut self, now: i64, is_probe: bool) -> Option<LaneBatch> {
+    /// Removes a batch that is ready.
+    pub(super) fn start(&mut self, now: i64, pick: Pick) -> Option<LaneBatch> {
         let ready = self.candidates().filter(|(_, _, batch)| batch.ready_at <= now);
-        let (number, _, batch) =
-            ready.min_by_key(|(_, first, _)| (if is_probe { first.attempts } else { 0 }, first.offset))?;
+        let (number, _, batch) = ready.min_by_key(|(_, first, _)| match pick {
+            Pick::Oldest => (0, 0, first.offset),
+            Pick::LeastRefused => (0, first.refusals, first.offset),
+            Pick::OneRecord => (first.attempts, first.refusals, first.offset),
+        })?;
 
         let lane = self.lanes.get_mut(&number).expect("it was a candidate");
-        let records: Vec<Held> = lane.waiting.drain(..if is_probe { 1 } else { batch.records }).collect();
+        let records: Vec<Held> =
+            lane.waiting.drain(..if pick == Pick::OneRecord { 1 } else { batch.records }).collect();
         lane.kept_bytes -= records.iter().map(kept_bytes).sum::<usize>();
         lane.in_flight += 1;
         self.in_flight += 1;
@@ -239,14 +255,18 @@ impl<'a> Lanes<'a> {
 
         let is_cut = records == most || records < lane.waiting.len() || bytes >= settings.max_bytes;
         let is_full = is_cut || first.attempts > 0 || self.room() == 0;
-        let ready_at = if is_full { first.due_at } else { first.taken_at + settings.window_ms };
-        Some(NextBatch { records, is_full, ready_at })
+        // A record spends at most half of the time that it has left on waiting for others.
+        let waits_until = |record: &Held| {
+            record.taken_at + settings.window_ms.min(record.expires_at.saturating_sub(record.taken_at) / 2)
+        };
+        let filled_at = if is_full { None } else { lane.waiting.iter().map(waits_until).min() };
+        Some(NextBatch { records, is_full, ready_at: first.due_at.max(filled_at.unwrap_or(0)) })
     }
 
     fn count(&mut self, record: &Held, change: isize) {
         let is_exhausted = self.settings.retry.is_exhausted(record.attempts);
-        let counts =
-            [(&mut self.records, true), (&mut self.retried, record.attempts > 0), (&mut self.exhausted, is_exhausted)];
+        let is_retried = record.attempts > 0 || record.refusals > 0;
+        let counts = [(&mut self.records, true), (&mut self.retried, is_retried), (&mut self.exhausted, is_exhausted)];
         for (count, _) in counts.into_iter().filter(|(_, applies)| *applies) {
             *count = count.checked_add_signed(change).expect("a record is removed once");
         }
@@ -284,7 +304,7 @@ mod tests {
     }
 
     fn held(offset: i64, attempts: u32, due_at: i64) -> Held {
-        Held { offset, attempts, due_at, taken_at: 0, expires_at: i64::MAX, bytes: 100, payload: None }
+        Held { offset, attempts, refusals: 0, due_at, taken_at: 0, expires_at: i64::MAX, bytes: 100, payload: None }
     }
 
     fn offsets(batch: Option<LaneBatch>) -> Vec<i64> {
@@ -306,7 +326,7 @@ mod tests {
             let settings = settings(text);
             let mut lanes = Lanes::new(&settings);
             (0..200).for_each(|offset| lanes.add(0, held(offset, attempts, 0)));
-            assert_eq!(offsets(lanes.start(0, false)).len(), expected, "{text} {attempts}");
+            assert_eq!(offsets(lanes.start(0, Pick::Oldest)).len(), expected, "{text} {attempts}");
         }
     }
 
@@ -317,12 +337,12 @@ mod tests {
         lanes.add(0, held(2, 0, 0));
         lanes.add(0, held(1, 1, 50));
         lanes.add(1, held(3, 0, 0));
-        assert_eq!((offsets(lanes.start(49, false)), lanes.ready_at()), (vec![3], Some(50)));
+        assert_eq!((offsets(lanes.start(49, Pick::Oldest)), lanes.ready_at()), (vec![3], Some(50)));
 
-        let first = lanes.start(50, false).expect("it is due");
+        let first = lanes.start(50, Pick::Oldest).expect("it is due");
         assert_eq!((first.records.len(), lanes.ready_at()), (1, None));
         lanes.finish(&first);
-        assert_eq!(offsets(lanes.start(50, false)), [2]);
+        assert_eq!(offsets(lanes.start(50, Pick::Oldest)), [2]);
     }
 
     #[test]
@@ -342,10 +362,10 @@ mod tests {
         for record in [held(0, 11, 90), held(1, 11, 50), held(2, 0, 0), held(3, 0, 0), held(4, 0, 0)] {
             lanes.add(0, record);
         }
-        let started = [(); 3].map(|()| lanes.start(0, false));
+        let started = [(); 3].map(|()| lanes.start(0, Pick::Oldest));
         lanes.finish(started[0].as_ref().expect("a batch"));
         assert_eq!(started.map(offsets), [vec![2], vec![3], vec![]]);
-        assert_eq!(offsets(lanes.start(50, false)), [1]);
+        assert_eq!(offsets(lanes.start(50, Pick::Oldest)), [1]);
     }
 
     #[test]
@@ -356,5 +376,16 @@ mod tests {
         lanes.add(0, Held { expires_at: 10, ..held(1, 0, 0) });
         assert_eq!((lanes.expire(10), lanes.next_expiry(), lanes.has_exhausted()), (vec![1], Some(20), true));
         assert_eq!((lanes.expire(20), lanes.next_expiry(), lanes.has_exhausted()), (vec![0], None, false));
+    }
+
+    /// After a pause, a record has less time left than the window. The endpoint is healthy, so it must not expire.
+    #[test]
+    fn no_record_gets_too_old_while_it_waits_for_others() {
+        let settings = settings("batch.window_ms=5000 max_age_ms=3000");
+        let mut lanes = Lanes::new(&settings);
+        lanes.add(0, Held { expires_at: 3000, ..held(0, 0, 0) });
+        assert_eq!(lanes.ready_at(), Some(1500));
+        lanes.add(0, Held { expires_at: 400, ..held(1, 0, 0) });
+        assert_eq!(offsets(lanes.start(200, Pick::Oldest)), [0, 1]);
     }
 }

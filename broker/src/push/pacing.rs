@@ -55,6 +55,11 @@ impl Pacing {
         self.pause(self.outages, retry_after_ms, now);
     }
 
+    /// Returns how long records wait for which the endpoint was unavailable so often, while others may go.
+    pub(super) fn refusal_backoff_ms(&self, refusals: u32) -> i64 {
+        self.retry.backoff_ms(refusals).min(PUSH_PROBE_PAUSE_MS)
+    }
+
     /// The pause has a lower limit than a record's back-off, because all records of the partition wait for it.
     fn pause(&mut self, count: u32, at_least_ms: i64, now: i64) {
         let pause_ms = with_jitter(self.retry.backoff_ms(count).min(PUSH_PROBE_PAUSE_MS));

@@ -1,5 +1,7 @@
 //! What is sent: records as JSON or as CloudEvents, with the signatures of Standard Webhooks.
 
+use std::collections::BTreeMap;
+
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use bytes::Bytes;
@@ -16,7 +18,8 @@ use uuid::Uuid;
 
 use super::CLUSTER_HEADER;
 use super::plan::Plan;
-use crate::base::limits::PUSH_ATTRIBUTE_BYTES;
+use crate::base::limits::{PUSH_ATTRIBUTE_BYTES, PUSH_ATTRIBUTES};
+use crate::base::random;
 
 /// The most that a body adds to the JSON of a record, and to all its records together.
 const RECORD_OVERHEAD: usize = 64;
@@ -57,7 +60,11 @@ impl Payload {
     pub(super) fn bytes(&self) -> usize {
         self.body.len()
             + RECORD_OVERHEAD
-            + self.headers.iter().map(|(_, value)| RECORD_OVERHEAD + value.len()).sum::<usize>()
+            + self
+                .headers
+                .iter()
+                .map(|(name, value)| RECORD_OVERHEAD + name.as_str().len() + value.len())
+                .sum::<usize>()
     }
 
     fn cloud_event(plan: &Plan, partition: i32, record: &Record) -> Self {
@@ -79,6 +86,22 @@ impl Payload {
         ];
         let mut headers: Vec<_> =
             attributes.into_iter().filter_map(|(name, value)| Some(own_header(name, &value?))).collect();
+
+        // A record that is an event already keeps its identity, by which its receivers route it and know duplicates.
+        if ["ce_specversion", "ce_id", "ce_source"].into_iter().all(|name| header(name).is_some()) {
+            let own = record
+                .headers
+                .iter()
+                .filter_map(|header| Some((attribute_header(&header.key)?, header.value.as_deref().filter(fits)?)));
+            let own: BTreeMap<String, &[u8]> = own.collect();
+            let is_required = |name: &str| ["ce-id", "ce-source", "ce-specversion", "ce-type"].contains(&name);
+            let (required, others): (Vec<_>, Vec<_>) = own.into_iter().partition(|(name, _)| is_required(name));
+            for (name, value) in required.into_iter().chain(others).take(PUSH_ATTRIBUTES) {
+                let name = HeaderName::try_from(name).expect("it has letters and digits");
+                headers.retain(|(other, _)| *other != name);
+                headers.push((name, HeaderValue::try_from(encoded(value)).expect("it is printable ASCII")));
+            }
+        }
 
         let body = Bytes::copy_from_slice(record.value.as_deref().unwrap_or_default());
         let given =
@@ -134,12 +157,16 @@ impl Message<'_> {
         body.into()
     }
 
-    /// The same records have the same id, unless they are replayed or go to another subscription.
+    /// The same records have the same id, unless they are replayed, go to another subscription, or get partial answers.
     fn id(&self, plan: &Plan) -> String {
         let mut hash = digest::Context::new(&digest::SHA256);
         hash.update(plan.subscription.id.as_bytes());
         for number in [self.generation.term.into(), self.generation.offset].iter().chain(self.offsets) {
             hash.update(&number.to_be_bytes());
+        }
+        // An endpoint ignores an id that it has answered with 2xx, also if that answer named records as failed.
+        if plan.settings.is_partial {
+            hash.update(&random().to_be_bytes());
         }
         let hash = u64::from_be_bytes(*hash.finish().as_ref().first_chunk().expect("it has 32 bytes"));
         format!("{}-{}-{hash:016x}", short_id(plan.topic_id), self.partition)
@@ -149,6 +176,13 @@ impl Message<'_> {
 /// Returns the name of a record in requests and in partial answers.
 pub(super) fn record_id(partition: i32, offset: i64) -> String {
     format!("{partition}:{offset}")
+}
+
+/// Returns the HTTP header for a record's header such as `ce_subject`. The type of the data has a header of its own.
+fn attribute_header(key: &[u8]) -> Option<String> {
+    let key = str::from_utf8(key).ok().filter(|key| key.len() <= PUSH_ATTRIBUTE_BYTES)?.to_ascii_lowercase();
+    let name = key.strip_prefix("ce_").filter(|name| !name.is_empty() && *name != "datacontenttype")?;
+    name.bytes().all(|byte| byte.is_ascii_alphanumeric()).then(|| format!("ce-{name}"))
 }
 
 /// Returns an id as Kafka prints it.

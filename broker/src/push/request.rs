@@ -6,7 +6,7 @@ use highwater_core::queue::{Generation, QueueError};
 use highwater_protocol::error_code::ErrorCode;
 use tokio::sync::watch;
 
-use super::answer::{Answer, PartialRecords};
+use super::answer::{Answer, SentRecords};
 use super::budget::Permit;
 use super::intake::{Found, Source};
 use super::lanes::LaneBatch;
@@ -45,7 +45,7 @@ impl<'a> Attempt<'a> {
     async fn send(&mut self, following: &mut Vec<(i64, Payload)>) -> Result<Option<Answer>, QueueError> {
         let Some((_request, mut memory)) = self.take_permits().await else { return Ok(None) };
         if let Some(unreadable) = self.read_missing(following).await? {
-            return Ok(Some(Answer::Failed(unreadable)));
+            return Ok(Some(Answer::failed(unreadable)));
         }
 
         if !memory.resize(self.bytes() + following.iter().map(|(_, payload)| payload.bytes()).sum::<usize>()) {
@@ -71,12 +71,12 @@ impl<'a> Attempt<'a> {
 
         let (started, within) = (Instant::now(), Duration::from_millis(plan.settings.timeout_ms.unsigned_abs()));
         let response = shell.endpoints.send(request, within, PUSH_ANSWER_BYTES).await;
-        let partial = plan.settings.is_partial.then_some(PartialRecords { partition, offsets: &offsets });
-        let answer = Answer::of(response, partial, shell.clock().wall.0);
+        let sent = SentRecords { is_partial: plan.settings.is_partial, partition, offsets: &offsets };
+        let answer = Answer::of(response, &sent, shell.clock().wall.0);
         let outcome = match answer {
             Answer::Done => RequestOutcome::Done,
             Answer::Partial(_) => RequestOutcome::Partial,
-            Answer::Failed(_) => RequestOutcome::Failed,
+            Answer::Failed { .. } => RequestOutcome::Failed,
             Answer::Unavailable { .. } | Answer::Forbidden(_) => RequestOutcome::Unavailable,
         };
         plan.delivery.count_request(outcome, started.elapsed());

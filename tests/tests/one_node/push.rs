@@ -239,7 +239,9 @@ fn a_subscription_begins_where_it_is_told_and_later_topics_at_their_start() {
         values.sort();
         assert_eq!(values.join(" "), expected);
     }
-    for (start, why) in [("soon", "write latest, earliest"), ("2999-01-01", "in the future")] {
+    for (start, why) in
+        [("soon", "write latest, earliest"), ("2999-01-01", "in the future"), ("2026", "not as an offset")]
+    {
         assert!(stand.try_create("d", &format!("start={start}")).expect_err(start).to_string().contains(why));
     }
     stand.finish(&[]);
@@ -369,6 +371,7 @@ fn a_partial_answer_that_is_empty_or_wrong_fails_the_whole_batch() {
     let calls = stand.endpoint.calls();
     let sent: Vec<String> = calls.iter().map(|call| format!("{}{}", call.values().concat(), call.attempt())).collect();
     assert_eq!(sent, ["abc1", "abc2", "abc3", "abc4", "b5", "c4"]);
+    assert_ne!(calls[0].headers["webhook-id"], calls[1].headers["webhook-id"], "it has answered that id with 200");
 
     // Without an order, only the named records come again.
     stand.alter("order=none");
@@ -679,4 +682,46 @@ fn dead_letters_that_cannot_be_written_show_as_blocked_and_are_not_lost() {
     calls::create_topic(&mut stand.wire, "failed", 1, &[]).expect("answers").expect("creates");
     assert_eq!(stand.wait_for_letters(1).len(), 1);
     stand.wait_for_state(DeliveryState::Delivering);
+}
+
+/// A firewall answers 403 to one record. That looks like an outage, but the records of other keys have to go on.
+#[test]
+fn a_record_that_is_always_refused_holds_back_no_other_lane() {
+    for order in ["key", "none"] {
+        let mut stand = Stand::start(|call| Reply::Status(if call.has("bad") { 403 } else { 200 }));
+        stand.create(&format!("{QUICK} order={order} retry.max=0 exhausted=drop lanes=64"));
+        stand.produce("k=bad");
+        stand.endpoint.wait_for_calls(3);
+        stand.produce("other=free");
+        assert_eq!(stand.endpoint.wait_for_accepted(1), ["free"]);
+        stand.endpoint.set(ok);
+        assert_eq!(stand.endpoint.wait_for_accepted(2), ["free", "bad"]);
+        stand.finish(&[]);
+    }
+}
+
+/// A proxy says how long its backend needs for a restart. Quicker retries would use up the attempts.
+#[test]
+fn a_failed_record_waits_for_retry_after() {
+    let mut replies = [Reply::Header(502, "Retry-After: 0.3".into())].into_iter();
+    let mut stand = Stand::start(move |_| replies.next().unwrap_or(Reply::Status(200)));
+    stand.create(QUICK);
+    stand.produce("a");
+    let calls = stand.endpoint.wait_for_calls(2);
+    assert!(calls[1].attempt() == 2 && calls[1].at - calls[0].at >= Duration::from_millis(290));
+    stand.finish(&[]);
+}
+
+/// An SDK of CloudEvents has produced the record, and the receiver knows duplicates by source and id.
+#[test]
+fn a_record_that_is_a_cloud_event_keeps_its_attributes() {
+    let mut stand = Stand::start(ok);
+    stand.create("format=cloudevents");
+    let given = pairs("ce_specversion=1.0 ce_id=ID1 ce_source=/shop ce_type=paid ce_subject=ü ce_a:b=1 other=1");
+    let headers = given.into_iter().map(|(key, value)| Header { key: key.into(), value: Some(value.into()) }).collect();
+    stand.produce_to("t", Compression::None, &[Record { headers, ..Record::new(None, Some("{}"), 1500) }]);
+    let call = stand.endpoint.wait_for_calls(1).remove(0);
+    let names = ["ce-id", "ce-source", "ce-type", "ce-subject", "accept-encoding"];
+    assert_eq!(names.map(|name| &call.headers[name]), ["ID1", "/shop", "paid", "%C3%BC", "identity"]);
+    stand.finish(&[]);
 }
