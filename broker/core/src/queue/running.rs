@@ -118,6 +118,10 @@ impl RunningQueue {
         }
         self.image = Arc::downgrade(&cluster.image);
 
+        // A caller that only looks is no reason to wake another one before the time.
+        if !matches!(action, Action::Peek(..) | Action::Wait { .. } | Action::EndWait(_)) {
+            self.wake_at = None;
+        }
         let reply = match action {
             Action::Stored(fence, answer, log) => {
                 self.receive(fence, answer, log, cluster, step);
@@ -312,7 +316,9 @@ impl RunningQueue {
         self.state.iter_mut().for_each(|state| state.advance(step.at));
         self.time_out(step);
         self.send(step);
-        self.wake(step.view, Wait::Entry(step.at.folded), now, step.out);
+        if self.wake_at.is_none_or(|due| due <= now) {
+            self.wake(step.view, Wait::Entry(step.at.folded), now, step.out);
+        }
         for (reason, records) in self.state.iter_mut().flat_map(|state| state.dropped.drain(..)) {
             step.effect(Effect::CountDropped(Arc::clone(&self.id), reason, records));
         }
