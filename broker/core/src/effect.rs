@@ -22,6 +22,8 @@ pub enum Effect {
     QueuesReplaced(Vec<QueueId>),
     /// Has the dead letters of a queue written. The origin is that of its group.
     WriteLetters(Arc<QueueId>, Origin),
+    /// Logs that a queue hands out no new records, because it has as many delayed ones as it may.
+    LogFullQueue(Arc<QueueId>),
     /// Counts records that have left a queue without being done, and without a dead letter.
     CountDropped(Arc<QueueId>, DropReason, u64),
 }

@@ -25,6 +25,8 @@ const COORDINATOR_WAIT_MS: u64 = 5_000;
 const IDLE_MS: u64 = 600_000;
 /// After how long the next waiter is woken, if the last one has left records.
 const WAKE_MS: u64 = 50;
+/// How often the log says that a queue is full of delayed records.
+const WARNING_MS: u64 = 3_600_000;
 
 /// What a step of a queue sees and changes beside the queue.
 pub(super) struct Step<'a, 'b> {
@@ -65,6 +67,8 @@ pub(super) struct RunningQueue {
     wake_at: Option<Monotonic>,
     unsaved: VecDeque<UnsavedReply>,
     used_at: Monotonic,
+    /// From when on the log may say again that the queue is full.
+    warns_from: Monotonic,
     /// Whether the queue has to leave the memory. Its next use loads it again.
     pub(super) is_over: bool,
 }
@@ -98,6 +102,7 @@ impl RunningQueue {
             wake_at: None,
             unsaved: VecDeque::new(),
             used_at: now,
+            warns_from: now,
             is_over: false,
         }
     }
@@ -321,6 +326,11 @@ impl RunningQueue {
         }
         for (reason, records) in self.state.iter_mut().flat_map(|state| state.dropped.drain(..)) {
             step.effect(Effect::CountDropped(Arc::clone(&self.id), reason, records));
+        }
+
+        if self.warns_from <= now && self.state.as_ref().is_some_and(|state| state.delayed.room() == 0) {
+            self.warns_from = now.after_ms(WARNING_MS);
+            step.effect(Effect::LogFullQueue(Arc::clone(&self.id)));
         }
 
         if self.used_at.after_ms(IDLE_MS) <= now {

@@ -81,6 +81,7 @@ impl Node {
             PendingEffect::Effect(_, Effect::StoreQueue(request)) => to_store.push(request),
             PendingEffect::Effect(_, Effect::QueuesReplaced(ids)) => self.announce_replaced(ids, outbox),
             PendingEffect::Effect(_, Effect::WriteLetters(id, origin)) => self.note_letters(id, origin, outbox),
+            PendingEffect::Effect(_, Effect::LogFullQueue(id)) => self.log_full_queue(&id),
             PendingEffect::Effect(_, Effect::CountDropped(id, reason, records)) => {
                 self.count_dropped(&id, reason, records)
             }

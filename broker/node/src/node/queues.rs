@@ -117,6 +117,17 @@ impl Node {
         }
     }
 
+    pub(super) fn log_full_queue(&self, id: &QueueId) {
+        let topic = self.image().topic_by_id(id.topic_id).map(|topic| topic.name.clone());
+        tracing::warn!(
+            group = id.group,
+            topic,
+            partition = id.partition,
+            delayed = highwater_core::queue::MAX_DELAYED,
+            "a queue hands out no new records until delayed ones are due; give delayed records more partitions, or a topic of their own"
+        );
+    }
+
     /// Counts dropped records, and logs the first, the tenth, the hundredth and so on.
     pub(super) fn count_dropped(&self, id: &QueueId, reason: DropReason, records: u64) {
         let mut dropped = self.queues.dropped.lock();
