@@ -137,6 +137,10 @@ fn every_key_needs_its_rights_and_no_others() {
     );
     let committed = administrator.wire.call(&commit(&place(9)), 9).expect("answers");
     assert_eq!(committed.topics[0].partitions[0].error_code, 0, "the group exists");
+    // A share group that does not exist has no answer for single topics.
+    let reset = all.iter().find(|question| question.key == ApiKey::AlterShareGroupOffsets).expect("it is served");
+    administrator.version = 0;
+    (reset.ask)(&mut administrator, &place(0));
 
     let asks = |question: &Question<Client>| question.clients().collect::<Vec<_>>();
     let clients: Vec<(&Question<Client>, Granted, IpAddr)> = (1..)

@@ -298,9 +298,9 @@ fn a_record_waits_until_its_letter_is_written() {
     for (name, value) in [("cleanup.policy", "compact"), CONSENT] {
         calls::set_config(&mut node.wire, LETTERS, name, value).expect("answers").expect("sets");
     }
+    let request = DescribeNodesRequest { only_warnings: true, ..Default::default() };
     wait::until("the node names the compaction", DEADLINE, || {
-        format!("{:?}", node.wire.call(&DescribeNodesRequest::default(), 0).expect("answers"))
-            .contains("compaction would remove")
+        format!("{:?}", node.wire.call(&request, 0).expect("answers")).contains("compaction would remove")
     });
     calls::set_config(&mut node.wire, LETTERS, "cleanup.policy", "delete").expect("answers").expect("sets");
     let mut letters = node.letters(2);
