@@ -147,7 +147,6 @@ pub(super) const ACCEPTED: &[Accepted] = &[
         "Highwater rejects a topic for dead letters whose name is illegal or lacks the prefix. Kafka accepts it, and writes no letters.",
     ),
     design(OFFSETS, "*", "*.leader_epoch", ("epoch-1", "epoch-2"), NO_EPOCH),
-    design(ALTER, "*", "*.leader_epoch", ("epoch-1", "epoch-2"), NO_EPOCH),
     design(
         OFFSETS,
         "progress/*",
