@@ -102,7 +102,7 @@ impl Shell {
         }
     }
 
-    /// Returns a client that may do everything on every node. Its caller has checked the rights of whoever it is for.
+    /// Returns a client that may do everything on every node. Its caller has checked the user's rights.
     pub(crate) async fn own_client(&self) -> Result<Client, String> {
         let connect = self.own_clients.get().and_then(Weak::upgrade).ok_or("the node is stopping")?;
         connect().await.map_err(|error| error.to_string())

@@ -47,7 +47,7 @@ impl Guard {
             let scope = scope(*address);
             let allows = |hosts: &Hosts| match hosts {
                 Hosts::Public => scope == Scope::Public,
-                // Whoever writes 0.0.0.0/0 does not mean this host, or the service with its credentials.
+                // An operator who writes 0.0.0.0/0 does not mean this host, or the service with its credentials.
                 Hosts::Range(first, bits) => {
                     let is_meant = scope <= Scope::Private || (scope == Scope::Local && is_local_range(*first, *bits));
                     is_meant && is_in_range(*address, *first, *bits)

@@ -72,7 +72,7 @@ pub struct LogState {
     pub epoch_end: Offset,
 }
 
-/// Whoever holds locks: a share session, one request over HTTP, or a subscription's task. Unique within a process.
+/// The owner of locks: a share session, one request over HTTP, or a subscription's task. Unique within a process.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Holder(pub u64);
 

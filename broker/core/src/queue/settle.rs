@@ -118,7 +118,7 @@ impl QueueState {
         self.window.insert(Span { state: State::Locked(holder, until), ..span });
     }
 
-    /// Finishes a record, whoever has it now.
+    /// Finishes a record, even if another worker has locked it since.
     fn finish(&mut self, offset: i64) -> Result<(), QueueError> {
         let end = self.end.ok_or_else(|| not_held(offset))?;
         if offset < end {

@@ -25,7 +25,7 @@ pub(super) struct QueueState {
     /// Who created the group.
     pub(super) origin: Origin,
     pub(super) settings: QueueSettings,
-    /// The offset from which no record was handed out. `None` until the queue has begun.
+    /// The offset from which no record was handed out. `None` until the start offset is known.
     pub(super) end: Option<i64>,
     pub(super) window: Window,
     pub(super) delayed: Delayed,

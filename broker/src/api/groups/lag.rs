@@ -56,7 +56,7 @@ pub(crate) fn offset_position(offset: &ReportedOffset) -> Position<'_> {
     (&offset.topic, offset.partition, offset.committed)
 }
 
-/// Returns the start of a queue that has begun, and its end if that differs.
+/// Returns the start offset of a queue, if it has one, and its end if that differs.
 pub(crate) fn queue_positions(queue: &ReportedQueue) -> impl Iterator<Item = Position<'_>> {
     let offsets = [(queue.start >= 0).then_some(queue.start), (queue.end != queue.start).then_some(queue.end)];
     offsets.into_iter().flatten().map(|offset| (queue.topic.as_str(), queue.partition, offset))

@@ -16,7 +16,7 @@ use super::limits::{CONCURRENT_GROUPS, PART_WAIT};
 use super::progress::{self, Behind, Progress};
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
 
-/// Returns the offsets of a subscription. It has no group until a leader has begun.
+/// Returns the offsets of a subscription. It has no group until a leader has loaded one of its queues.
 async fn load_progress(admin: &Admin, name: &str) -> highwater_client::Result<Vec<Progress>> {
     match progress::load(admin, name, true).await {
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(Vec::new()),

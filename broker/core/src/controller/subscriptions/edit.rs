@@ -106,7 +106,7 @@ impl Edit<'_> {
         }
 
         let mut given = old.clone();
-        // Headers are credentials for one endpoint. Whoever may alter the subscription must not get them sent elsewhere.
+        // Headers are credentials for one endpoint. A user who alters the subscription must not get them sent elsewhere.
         if changes.get(URL).is_some_and(|url| url.as_ref() != old.get(URL)) {
             given.retain(|name, _| !name.starts_with(HEADERS));
         }
