@@ -30,6 +30,7 @@ mod replica;
 
 pub use crate::base::cold_reads::ColdEntries;
 pub use crate::base::fetch_waiters::{FetchWaiter, FetchWaiters};
+pub use base::bucket;
 pub use base::clock::Clock;
 pub use base::flush::FlushReport;
 pub use base::ids::{CONTROLLER, ReplicaKey, is_log_name};

@@ -1,5 +1,6 @@
 //! Types and queues that everything else in this crate uses.
 
+pub mod bucket;
 pub(crate) mod clock;
 pub(crate) mod cold_reads;
 pub(crate) mod deadlines;
