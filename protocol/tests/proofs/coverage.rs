@@ -92,6 +92,7 @@ const KEYS: &[Row] = &[
     (32005, "SettleRecords", 0, 0, Some(0)),
     (32006, "AlterSubscriptions", 0, 0, Some(0)),
     (32007, "DescribeSubscriptions", 0, 0, Some(0)),
+    (32008, "DescribeRemoteStorage", 0, 0, Some(0)),
 ];
 
 #[test]

@@ -75,6 +75,7 @@ pub enum ApiKey {
     SettleRecords = 32005,
     AlterSubscriptions = 32006,
     DescribeSubscriptions = 32007,
+    DescribeRemoteStorage = 32008,
 }
 
 impl ApiKey {
@@ -150,6 +151,7 @@ impl ApiKey {
         Self::SettleRecords,
         Self::AlterSubscriptions,
         Self::DescribeSubscriptions,
+        Self::DescribeRemoteStorage,
     ];
 
     /// Returns the API key with this number.
@@ -225,6 +227,7 @@ impl ApiKey {
             32005 => Some(Self::SettleRecords),
             32006 => Some(Self::AlterSubscriptions),
             32007 => Some(Self::DescribeSubscriptions),
+            32008 => Some(Self::DescribeRemoteStorage),
             _ => None,
         }
     }
@@ -302,6 +305,7 @@ impl ApiKey {
             Self::SettleRecords => "SettleRecords",
             Self::AlterSubscriptions => "AlterSubscriptions",
             Self::DescribeSubscriptions => "DescribeSubscriptions",
+            Self::DescribeRemoteStorage => "DescribeRemoteStorage",
         }
     }
 
@@ -378,6 +382,7 @@ impl ApiKey {
             Self::SettleRecords => (0, 0),
             Self::AlterSubscriptions => (0, 0),
             Self::DescribeSubscriptions => (0, 0),
+            Self::DescribeRemoteStorage => (0, 0),
         }
     }
 
@@ -454,6 +459,7 @@ impl ApiKey {
             Self::SettleRecords => Some(0),
             Self::AlterSubscriptions => Some(0),
             Self::DescribeSubscriptions => Some(0),
+            Self::DescribeRemoteStorage => Some(0),
         }
     }
 }
@@ -535,6 +541,7 @@ macro_rules! with_all_messages {
             SettleRecordsRequest, SettleRecordsResponse, highwater;
             AlterSubscriptionsRequest, AlterSubscriptionsResponse, highwater;
             DescribeSubscriptionsRequest, DescribeSubscriptionsResponse, highwater;
+            DescribeRemoteStorageRequest, DescribeRemoteStorageResponse, highwater;
         }
     };
 }
