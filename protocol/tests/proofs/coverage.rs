@@ -93,6 +93,7 @@ const KEYS: &[Row] = &[
     (32006, "AlterSubscriptions", 0, 0, Some(0)),
     (32007, "DescribeSubscriptions", 0, 0, Some(0)),
     (32008, "DescribeRemoteStorage", 0, 0, Some(0)),
+    (32009, "RestoreBackup", 0, 0, Some(0)),
 ];
 
 #[test]

@@ -76,6 +76,7 @@ pub enum ApiKey {
     AlterSubscriptions = 32006,
     DescribeSubscriptions = 32007,
     DescribeRemoteStorage = 32008,
+    RestoreBackup = 32009,
 }
 
 impl ApiKey {
@@ -152,6 +153,7 @@ impl ApiKey {
         Self::AlterSubscriptions,
         Self::DescribeSubscriptions,
         Self::DescribeRemoteStorage,
+        Self::RestoreBackup,
     ];
 
     /// Returns the API key with this number.
@@ -228,6 +230,7 @@ impl ApiKey {
             32006 => Some(Self::AlterSubscriptions),
             32007 => Some(Self::DescribeSubscriptions),
             32008 => Some(Self::DescribeRemoteStorage),
+            32009 => Some(Self::RestoreBackup),
             _ => None,
         }
     }
@@ -306,6 +309,7 @@ impl ApiKey {
             Self::AlterSubscriptions => "AlterSubscriptions",
             Self::DescribeSubscriptions => "DescribeSubscriptions",
             Self::DescribeRemoteStorage => "DescribeRemoteStorage",
+            Self::RestoreBackup => "RestoreBackup",
         }
     }
 
@@ -383,6 +387,7 @@ impl ApiKey {
             Self::AlterSubscriptions => (0, 0),
             Self::DescribeSubscriptions => (0, 0),
             Self::DescribeRemoteStorage => (0, 0),
+            Self::RestoreBackup => (0, 0),
         }
     }
 
@@ -460,6 +465,7 @@ impl ApiKey {
             Self::AlterSubscriptions => Some(0),
             Self::DescribeSubscriptions => Some(0),
             Self::DescribeRemoteStorage => Some(0),
+            Self::RestoreBackup => Some(0),
         }
     }
 }
@@ -542,6 +548,7 @@ macro_rules! with_all_messages {
             AlterSubscriptionsRequest, AlterSubscriptionsResponse, highwater;
             DescribeSubscriptionsRequest, DescribeSubscriptionsResponse, highwater;
             DescribeRemoteStorageRequest, DescribeRemoteStorageResponse, highwater;
+            RestoreBackupRequest, RestoreBackupResponse, highwater;
         }
     };
 }

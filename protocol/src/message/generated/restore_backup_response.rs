@@ -1,0 +1,341 @@
+// Written by `cargo run -p highwater-codegen` from protocol/specs. Do not edit.
+
+use crate::message::prelude::*;
+
+/// `RestoreBackupResponse`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct RestoreBackupResponse {
+    pub throttle_time_ms: i32,
+    pub error_code: i16,
+    pub error_message: Option<String>,
+    pub bucket: String,
+    pub backups: Vec<BackedUpCluster>,
+    pub topics: Vec<BackedUpTopic>,
+    pub warnings: Vec<RestoreWarning>,
+}
+
+impl Default for RestoreBackupResponse {
+    fn default() -> Self {
+        Self {
+            throttle_time_ms: Default::default(),
+            error_code: Default::default(),
+            error_message: None,
+            bucket: Default::default(),
+            backups: Default::default(),
+            topics: Default::default(),
+            warnings: Default::default(),
+        }
+    }
+}
+
+impl RestoreBackupResponse {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.throttle_time_ms = reader.i32()?;
+        value.error_code = reader.i16()?;
+        value.error_message = reader.nullable_string(flexible)?;
+        value.bucket = reader.string(flexible)?;
+        value.backups = reader.array(flexible, 49, |reader| BackedUpCluster::read(reader, version))?;
+        value.topics = reader.array(flexible, 54, |reader| BackedUpTopic::read(reader, version))?;
+        value.warnings = reader.array(flexible, 3, |reader| RestoreWarning::read(reader, version))?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.i32(self.throttle_time_ms);
+        writer.i16(self.error_code);
+        match &self.error_message {
+            None => {
+                writer.null_string(flexible);
+            }
+            Some(inside) => {
+                writer.string(inside, flexible)?;
+            }
+        }
+        writer.string(&self.bucket, flexible)?;
+        writer.array_length(self.backups.len(), flexible)?;
+        for element in &self.backups {
+            element.write(writer, version)?;
+        }
+        writer.array_length(self.topics.len(), flexible)?;
+        for element in &self.topics {
+            element.write(writer, version)?;
+        }
+        writer.array_length(self.warnings.len(), flexible)?;
+        for element in &self.warnings {
+            element.write(writer, version)?;
+        }
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl RestoreBackupResponse {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.throttle_time_ms = chance.i32();
+        value.error_code = chance.i16();
+        value.error_message = chance.option(true, |chance| chance.string());
+        value.bucket = chance.string();
+        value.backups = chance.array(|chance| BackedUpCluster::draw(chance, version));
+        value.topics = chance.array(|chance| BackedUpTopic::draw(chance, version));
+        value.warnings = chance.array(|chance| RestoreWarning::draw(chance, version));
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `BackedUpCluster`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct BackedUpCluster {
+    pub cluster_id: Uuid,
+    pub state: String,
+    pub saved_at_ms: i64,
+    pub taken_over_by: Uuid,
+    pub topics: i32,
+    pub groups: i32,
+}
+
+impl Default for BackedUpCluster {
+    fn default() -> Self {
+        Self {
+            cluster_id: Default::default(),
+            state: Default::default(),
+            saved_at_ms: -1,
+            taken_over_by: Default::default(),
+            topics: Default::default(),
+            groups: Default::default(),
+        }
+    }
+}
+
+impl BackedUpCluster {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.cluster_id = reader.uuid()?;
+        value.state = reader.string(flexible)?;
+        value.saved_at_ms = reader.i64()?;
+        value.taken_over_by = reader.uuid()?;
+        value.topics = reader.i32()?;
+        value.groups = reader.i32()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.uuid(self.cluster_id);
+        writer.string(&self.state, flexible)?;
+        writer.i64(self.saved_at_ms);
+        writer.uuid(self.taken_over_by);
+        writer.i32(self.topics);
+        writer.i32(self.groups);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl BackedUpCluster {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.cluster_id = chance.uuid();
+        value.state = chance.string();
+        value.saved_at_ms = chance.i64();
+        value.taken_over_by = chance.uuid();
+        value.topics = chance.i32();
+        value.groups = chance.i32();
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `BackedUpTopic`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct BackedUpTopic {
+    pub cluster_id: Uuid,
+    pub topic_id: Uuid,
+    pub name: String,
+    pub is_deleted: bool,
+    pub partitions: i32,
+    pub bytes: i64,
+    pub saved_at_ms: i64,
+}
+
+impl Default for BackedUpTopic {
+    fn default() -> Self {
+        Self {
+            cluster_id: Default::default(),
+            topic_id: Default::default(),
+            name: Default::default(),
+            is_deleted: Default::default(),
+            partitions: Default::default(),
+            bytes: -1,
+            saved_at_ms: -1,
+        }
+    }
+}
+
+impl BackedUpTopic {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.cluster_id = reader.uuid()?;
+        value.topic_id = reader.uuid()?;
+        value.name = reader.string(flexible)?;
+        value.is_deleted = reader.bool()?;
+        value.partitions = reader.i32()?;
+        value.bytes = reader.i64()?;
+        value.saved_at_ms = reader.i64()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.uuid(self.cluster_id);
+        writer.uuid(self.topic_id);
+        writer.string(&self.name, flexible)?;
+        writer.bool(self.is_deleted);
+        writer.i32(self.partitions);
+        writer.i64(self.bytes);
+        writer.i64(self.saved_at_ms);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl BackedUpTopic {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.cluster_id = chance.uuid();
+        value.topic_id = chance.uuid();
+        value.name = chance.string();
+        value.is_deleted = chance.bool();
+        value.partitions = chance.i32();
+        value.bytes = chance.i64();
+        value.saved_at_ms = chance.i64();
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `RestoreWarning`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct RestoreWarning {
+    pub kind: String,
+    pub message: String,
+    pub subjects: Vec<String>,
+}
+
+impl Default for RestoreWarning {
+    fn default() -> Self {
+        Self { kind: Default::default(), message: Default::default(), subjects: Default::default() }
+    }
+}
+
+impl RestoreWarning {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.kind = reader.string(flexible)?;
+        value.message = reader.string(flexible)?;
+        value.subjects = reader.array(flexible, 1, |reader| reader.string(flexible))?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.string(&self.kind, flexible)?;
+        writer.string(&self.message, flexible)?;
+        writer.array_length(self.subjects.len(), flexible)?;
+        for element in &self.subjects {
+            writer.string(element, flexible)?;
+        }
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl RestoreWarning {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.kind = chance.string();
+        value.message = chance.string();
+        value.subjects = chance.array(|chance| chance.string());
+        let _ = (&chance, version);
+        value
+    }
+}
+
+impl Message for RestoreBackupResponse {
+    const KEY: ApiKey = ApiKey::RestoreBackup;
+    fn decode(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        version_is_known(Self::KEY, version).map_err(DecodeError::from)?;
+        Self::read(reader, version)
+    }
+    fn encode(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        version_is_known(Self::KEY, version).map_err(EncodeError::from)?;
+        self.write(writer, version)
+    }
+    #[cfg(any(test, feature = "testing"))]
+    fn sample(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        Self::draw(chance, version)
+    }
+}
