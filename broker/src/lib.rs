@@ -4,6 +4,7 @@
 
 mod api;
 mod base;
+mod bucket;
 pub mod commands;
 pub mod config;
 pub mod events;

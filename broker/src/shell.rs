@@ -24,6 +24,7 @@ use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::limits;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
+use crate::bucket::Buckets;
 use crate::config::Config;
 use crate::events::EventLog;
 use crate::outgoing::HttpClient;
@@ -44,6 +45,7 @@ pub(crate) struct Shell {
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) budget: Arc<Budget>,
     pub(crate) reads: Reads,
+    pub(crate) buckets: Arc<Buckets>,
     pub(crate) heavy: HeavyTasks,
     pub(crate) sessions: Mutex<Sessions>,
     pub(crate) queues: Queues,

@@ -335,3 +335,23 @@ pub(crate) const LETTER_IDLE: Duration = Duration::from_secs(30);
 pub(crate) const LETTER_COUNTS: usize = 10_000;
 
 const _: () = assert!(READ_BYTES >= SENDFILE_BYTES, "a read must hold at least what is not worth a sendfile");
+/// Threads that sign and send requests to the bucket, and those that may wait for the files of a folder.
+pub(crate) const BUCKET_THREADS: usize = 2;
+pub(crate) const BUCKET_FILE_THREADS: usize = 32;
+/// How long a request to S3 may take with all its tries, and how much longer for each MiB in it or in its answer.
+pub(crate) const BUCKET_REQUEST_TIME: Duration = Duration::from_secs(20);
+pub(crate) const BUCKET_TIME_PER_MIB: Duration = Duration::from_secs(2);
+/// The pauses before its second and third try.
+pub(crate) const BUCKET_RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(250)];
+/// How long a read or a write in a folder may take.
+pub(crate) const BUCKET_FILE_TIME: Duration = Duration::from_secs(30);
+/// How long the bucket may take for work on a whole object or folder, such as a copy.
+pub(crate) const BUCKET_SLOW_TIME: Duration = Duration::from_secs(300);
+/// Most bytes of one read from the bucket.
+pub(crate) const BUCKET_OBJECT_BYTES: usize = 1 << 30;
+/// A file of an upload to a folder is deleted once nobody has written to it for this long.
+pub(crate) const BUCKET_STAGING_TIME: Duration = Duration::from_secs(3600);
+/// The first and the longest pause between two tests of a bucket that fails.
+pub(crate) const BUCKET_TEST_PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
+/// How soon a node notices new settings of the bucket.
+pub(crate) const BUCKET_SETTINGS_CHECK: Duration = Duration::from_secs(1);

@@ -6,6 +6,7 @@
 
 pub(crate) mod address;
 mod audit;
+pub mod bucket;
 mod dev_cluster;
 mod environment;
 mod file;
@@ -42,6 +43,7 @@ use highwater_core::config::{Settings, check, find, table};
 
 pub(crate) use self::audit::AuditOutput;
 pub use self::audit::AuditSettings;
+pub use self::bucket::BucketUrl;
 pub use self::first_topics::FirstTopic;
 use self::first_users::{ADMIN, ADMIN_PASSWORD, BROKER_PASSWORD, BROKER_USER, PASSWORDS, USERS};
 pub(crate) use self::http::HttpOpen;
@@ -347,6 +349,7 @@ impl Config {
         let NodeAddresses { node_id, nodes, peer, future_peer, listeners } =
             node_addresses(&given, id.filter(|id| *id >= 0))?;
         without_effect::check(&given, &listeners)?;
+        bucket::check(&given)?;
         let (dir, unused_volume) = data_dir(&given);
         let request_memory_bytes =
             if number("queued.max.request.bytes") < 0 { 256 << 20 } else { size("queued.max.request.bytes") };

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::Incoming;
+use hyper::body::{Body, Incoming};
 use hyper::header::{ACCEPT_ENCODING, HeaderValue, USER_AGENT};
 use hyper::http::Extensions;
 use hyper::{HeaderMap, Request, Response, StatusCode, Uri};
@@ -70,24 +70,30 @@ impl HttpClient {
     /// Sends a request that may arrive more than once, and reads at most `body_bytes` of the answer's body.
     pub(crate) async fn send(
         &self,
-        mut request: Request<Bytes>,
+        request: Request<Bytes>,
         within: Duration,
         body_bytes: usize,
     ) -> Result<HttpResponse, RequestError> {
         let deadline = Instant::now() + within;
+        let (head, body) = self.begin(request, deadline).await?.into_parts();
+        let body = read_body(body, deadline, body_bytes).await;
+        Ok(HttpResponse { status: head.status, headers: head.headers, body })
+    }
+
+    /// Sends a request that may arrive more than once, and returns the answer before its body is read.
+    pub(crate) async fn begin(
+        &self,
+        mut request: Request<Bytes>,
+        deadline: Instant,
+    ) -> Result<Response<Incoming>, RequestError> {
         request.headers_mut().entry(USER_AGENT).or_insert(HeaderValue::from_static(PROGRAM));
         // Without this header, a server may compress its answer in any way.
         request.headers_mut().insert(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
-        let (head, body) = self.exchange(&request, deadline).await?.into_parts();
-        if let Some(HasAnswered(has_answered)) = head.extensions.get() {
+        let response = self.exchange(&request, deadline).await?;
+        if let Some(HasAnswered(has_answered)) = response.extensions().get() {
             has_answered.store(true, Ordering::Relaxed);
         }
-
-        let body = match timeout_at(deadline, Limited::new(body, body_bytes).collect()).await {
-            Ok(body) => body.map(|body| body.to_bytes()).map_err(|error| RequestError::Broken(error.to_string())),
-            Err(_) => Err(RequestError::TimedOut),
-        };
-        Ok(HttpResponse { status: head.status, headers: head.headers, body })
+        Ok(response)
     }
 
     async fn exchange(&self, request: &Request<Bytes>, deadline: Instant) -> Result<Response<Incoming>, RequestError> {
@@ -107,6 +113,18 @@ impl HttpClient {
             }
         }
     }
+}
+
+/// Reads a body of at most `limit` bytes into one buffer, so that it is never in memory twice.
+pub(crate) async fn read_body(body: Incoming, deadline: Instant, limit: usize) -> Result<Bytes, RequestError> {
+    let mut bytes = Vec::with_capacity(body.size_hint().lower().min(limit as u64) as usize);
+    let mut body = Limited::new(body, limit);
+    while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(|_| RequestError::TimedOut)? {
+        if let Some(data) = frame.map_err(|error| RequestError::Broken(error.to_string()))?.data_ref() {
+            bytes.extend_from_slice(data);
+        }
+    }
+    Ok(bytes.into())
 }
 
 fn was_reused(error: &Error) -> bool {

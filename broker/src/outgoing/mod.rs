@@ -1,4 +1,5 @@
-//! HTTP requests that a node sends: records to the endpoints of subscriptions, and questions to identity providers.
+//! HTTP requests that a node sends: records to the endpoints of subscriptions, questions to identity providers, and
+//! requests to the bucket.
 //!
 //! The client follows no redirect and uses no proxy. With a [`Guard`], it connects only to an address that it has just
 //! checked.
@@ -11,7 +12,7 @@ mod network;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::client::{HttpClient, HttpResponse};
+pub(crate) use self::client::{HttpClient, HttpResponse, read_body};
 pub(crate) use self::connector::{Authorities, RequestError};
 pub(crate) use self::guard::{Guard, OwnPorts};
 pub(crate) use self::network::SystemNetwork;

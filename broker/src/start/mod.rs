@@ -39,6 +39,7 @@ use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
 use crate::base::{limits, random};
+use crate::bucket::Buckets;
 use crate::config::Config;
 use crate::peer::tls::PeerTls;
 use crate::peer::{PeerPort, ServingNode, connect_alone};
@@ -94,6 +95,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let bound = kafka_addresses.chain([http_address, registry_address]).collect();
     let shell = Arc::new(Shell {
         endpoints: endpoints::client(&config, authorities, &node, bound),
+        buckets: Buckets::new(Arc::clone(&node)),
         deliveries: Deliveries::default(),
         own_clients: OnceLock::new(),
         reads: Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics)),
@@ -258,6 +260,7 @@ fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
     tasks.push(tokio::spawn(async move { notifiers.fetch_wakeups.run().await }));
     tasks.push(tokio::spawn(shell.certificates.clone().reload_when_changed()));
     tasks.extend(shell.tokens.start());
+    tasks.push(tokio::spawn(Arc::clone(&shell.buckets).watch()));
     tasks.push(tokio::spawn(push::supervise(Arc::clone(shell))));
     tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(shell))));
     if shell.config.security.reports_only {

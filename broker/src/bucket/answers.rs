@@ -1,0 +1,142 @@
+//! Finds the failure in an answer of an S3 server, and says in plain words what it means.
+
+use std::error::Error;
+
+use bytes::Bytes;
+use highwater_node::bucket::BucketError::{self, Damaged, Denied, Failed, NotFound};
+use hyper::{Method, Request, Response, StatusCode};
+
+/// Most characters of a server's own words that an error repeats.
+const QUOTED_CHARS: usize = 300;
+
+/// Why a request has failed. It travels through `object_store` as the source of its error.
+#[derive(Debug, thiserror::Error)]
+#[error("{error}")]
+pub(super) struct Failure {
+    pub(super) error: BucketError,
+    /// Is missing if there was no answer.
+    pub(super) status: Option<StatusCode>,
+    /// S3's name for it, or empty.
+    pub(super) code: String,
+}
+
+impl Failure {
+    pub(super) fn unanswered(cause: String) -> Self {
+        Self { error: Failed(cause), status: None, code: String::new() }
+    }
+
+    pub(super) fn of(error: &object_store::Error) -> Option<&Self> {
+        std::iter::successors(error.source(), |&cause| cause.source()).find_map(|cause| cause.downcast_ref())
+    }
+
+    /// Returns the failure in an answer of the bucket, if it has one. `region` is the one that the request named.
+    pub(super) fn in_answer(request: &Request<Bytes>, answer: &Response<Bytes>, region: &str) -> Option<Self> {
+        let status = answer.status();
+        if status.is_success() && request.method() == Method::GET {
+            return None;
+        }
+        // A copy, a completion and a deletion may fail after their status was sent. A missing object counts as deleted.
+        let body = String::from_utf8_lossy(answer.body());
+        let mut errors = body.split("<Error").skip(1).filter(|error| error.starts_with(['>', ' ']));
+        let is_deletion = status.is_success() && body.contains("<DeleteResult");
+        let error = errors.find(|error| !is_deletion || element(error, "Code") != "NoSuchKey");
+        if status.is_success() && error.is_none() {
+            return None;
+        }
+
+        let error = error.unwrap_or_default();
+        let header = answer.headers().get("x-amz-bucket-region").and_then(|value| value.to_str().ok());
+        let its_region = quoted(header.unwrap_or(element(error, "Region")));
+        let code = quoted(element(error, "Code"));
+        let is_misdirected = status.is_redirection() || status == StatusCode::BAD_REQUEST;
+        let error = if is_misdirected && !its_region.is_empty() && its_region != region {
+            Failed(format!("the bucket is in the region {its_region}, not in {region}: set remote.region={its_region}"))
+        } else {
+            meaning(request, status, &code, &message(request, error))
+        };
+        Some(Self { error, status: Some(status), code })
+    }
+
+    /// Returns the failure in an answer of a service that hands out credentials. Its words might repeat a token.
+    pub(super) fn of_credentials(server: &str, answer: &Response<Bytes>) -> Option<Self> {
+        let status = Some(answer.status()).filter(|status| !status.is_success())?;
+        let code = quoted(element(&String::from_utf8_lossy(answer.body()), "Code"));
+        let text = format!("{server} gives the node no credentials: it answered {status} {code}").trim_end().to_owned();
+        let error = if status.is_client_error() { Denied(text) } else { Failed(text) };
+        Some(Self { error, status: Some(status), code: String::new() })
+    }
+
+    /// Whether the same request may succeed a moment later.
+    pub(super) fn may_pass(&self) -> bool {
+        let is_busy = |status: StatusCode| matches!(status.as_u16(), 408 | 429 | 500 | 502..);
+        self.status.is_none_or(is_busy) || ["InternalError", "SlowDown", "RequestTimeout"].contains(&self.code.as_str())
+    }
+
+    /// Whether the server may not know this kind of request.
+    pub(super) fn is_unsupported(&self) -> bool {
+        self.status.is_some_and(|status| matches!(status.as_u16(), 400 | 405 | 501))
+    }
+}
+
+fn meaning(request: &Request<Bytes>, status: StatusCode, code: &str, message: &str) -> BucketError {
+    let server = request.uri().authority().map_or("", |server| server.as_str());
+    let said = [code, message].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(": ");
+    let said = if said.is_empty() { status.to_string() } else { said };
+    match (code, status.as_u16()) {
+        ("NoSuchKey", _) => NotFound("there is no such object".to_owned()),
+        ("NoSuchBucket", _) => Failed(format!("{server} has no such bucket: create it, or correct remote.bucket")),
+        ("InvalidRange", _) | (_, 416) => Damaged("it is shorter than it should be".to_owned()),
+        ("InvalidAccessKeyId", _) => Denied(format!("{server} does not know the access key: check AWS_ACCESS_KEY_ID")),
+        ("SignatureDoesNotMatch", _) => Denied("the secret key is wrong: check AWS_SECRET_ACCESS_KEY".to_owned()),
+        ("ExpiredToken" | "InvalidToken" | "InvalidTokenId" | "TokenRefreshRequired", _) => {
+            Denied("the session token is wrong or has expired: check AWS_SESSION_TOKEN".to_owned())
+        }
+        ("RequestTimeTooSkewed", _) => {
+            Failed(format!("the clocks of this host and of {server} differ: set them right"))
+        }
+        ("InvalidObjectState", _) => Denied(
+            "it is in an archive storage class: restore it there, and remove the lifecycle rule that moved it"
+                .to_owned(),
+        ),
+        ("AuthorizationHeaderMalformed" | "InvalidRegion" | "PermanentRedirect", _) | (_, 300..=399) => {
+            Failed(format!("{server} answered {said}; check remote.region and remote.endpoint"))
+        }
+        ("AccessDenied", _) | (_, 401 | 403) => Denied(format!(
+            "{server} answered {said}; check the keys, and that they have the right {}",
+            needed_right(request)
+        )),
+        ("", 400..=499) => Failed(format!("{server} answered {said}; check that remote.endpoint is an S3 server")),
+        _ => Failed(format!("{server} answered {said}")),
+    }
+}
+
+fn needed_right(request: &Request<Bytes>) -> &'static str {
+    let query = request.uri().query().unwrap_or_default();
+    match *request.method() {
+        Method::GET if query.contains("list-type") => "s3:ListBucket",
+        Method::GET | Method::HEAD => "s3:GetObject",
+        Method::DELETE if query.contains("uploadId") => "s3:AbortMultipartUpload",
+        Method::DELETE => "s3:DeleteObject",
+        Method::POST if query == "delete" => "s3:DeleteObject",
+        _ => "s3:PutObject",
+    }
+}
+
+/// Returns the server's own words, without the session token.
+fn message(request: &Request<Bytes>, error: &str) -> String {
+    let message = element(error, "Message").trim_end_matches('.');
+    let message = message.replace("&#39;", "'").replace("&apos;", "'").replace("&quot;", "\"").replace("&#34;", "\"");
+    match request.headers().get("x-amz-security-token").and_then(|token| token.to_str().ok()) {
+        Some(token) => quoted(&message.replace(token, "(hidden)")),
+        None => quoted(&message),
+    }
+}
+
+/// Returns the text of the first element with this name, or nothing.
+fn element<'a>(xml: &'a str, name: &str) -> &'a str {
+    xml.split_once(&format!("<{name}>")).and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default()
+}
+
+fn quoted(text: &str) -> String {
+    text.trim().chars().filter(|one| !one.is_control()).take(QUOTED_CHARS).collect()
+}

@@ -1,0 +1,197 @@
+//! Runs the requests of a store on the bucket's threads: paces them, counts them, and names the object in their errors.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use highwater_node::bucket::{Bucket, BucketError, BucketReply, Listed, Upload};
+use tokio::runtime::{Builder, Runtime};
+
+use super::counts::{Counts, Operation};
+use super::pacer::Pacer;
+use super::store::{Parts, Result, Store};
+use crate::base::limits::{BUCKET_FILE_THREADS, BUCKET_THREADS};
+
+/// What outlives a change of the bucket. Dropping it ends the requests that still run.
+pub(super) struct Shared {
+    runtime: Option<Runtime>,
+    pub(super) counts: Arc<Counts>,
+    pub(super) uploads: Arc<Pacer>,
+    pub(super) downloads: Arc<Pacer>,
+}
+
+impl Shared {
+    pub(super) fn new() -> std::result::Result<Arc<Self>, String> {
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(BUCKET_THREADS)
+            .max_blocking_threads(BUCKET_FILE_THREADS)
+            .thread_name("bucket")
+            .enable_all()
+            .build()
+            .map_err(|error| format!("cannot start the threads for the bucket: {error}"))?;
+        let (uploads, downloads) = (Arc::new(Pacer::new()), Arc::new(Pacer::new()));
+        Ok(Arc::new(Self { runtime: Some(runtime), counts: Arc::default(), uploads, downloads }))
+    }
+}
+
+impl Drop for Shared {
+    fn drop(&mut self) {
+        // A runtime that is simply dropped waits for its threads, which no task may do.
+        self.runtime.take().expect("it is dropped once").shutdown_background();
+    }
+}
+
+/// A store as a [`Bucket`].
+#[derive(Clone)]
+pub(super) struct OpenBucket {
+    url: Arc<str>,
+    store: Arc<dyn Store>,
+    shared: Arc<Shared>,
+    is_paced: bool,
+}
+
+impl OpenBucket {
+    pub(super) fn new(url: &str, store: Arc<dyn Store>, shared: Arc<Shared>) -> Self {
+        Self { url: url.into(), store, shared, is_paced: true }
+    }
+
+    /// Returns the same bucket, whose requests do not wait behind others.
+    pub(super) fn unpaced(&self) -> Self {
+        Self { is_paced: false, ..self.clone() }
+    }
+
+    /// Starts a request. `key` is for its error.
+    fn start<T: Send + 'static>(
+        &self,
+        operation: Operation,
+        key: &str,
+        request: impl Future<Output = Result<T>> + Send + 'static,
+    ) -> BucketReply<T> {
+        let counts = Arc::clone(&self.shared.counts);
+        let task = self.shared.runtime.as_ref().expect("it is not dropped").spawn(async move {
+            let result = request.await;
+            counts.add(operation, result.as_ref().err());
+            result
+        });
+        let (url, key) = (Arc::clone(&self.url), key.to_owned());
+        Box::pin(async move {
+            let result = task.await.unwrap_or_else(|_| Err(BucketError::Failed("the request was ended".to_owned())));
+            result.map_err(|error| explained(error, operation, &format!("{}/{key}", url.trim_end_matches('/'))))
+        })
+    }
+
+    fn upload(&self, operation: Operation, key: &str, bytes: usize, request: BucketReply<()>) -> BucketReply<()> {
+        let pacer = self.is_paced.then(|| Arc::clone(&self.shared.uploads));
+        let counts = Arc::clone(&self.shared.counts);
+        self.start(operation, key, async move {
+            if let Some(pacer) = pacer {
+                pacer.admit(bytes as u64).await;
+            }
+            request.await?;
+            counts.uploaded_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+            Ok(())
+        })
+    }
+}
+
+impl Bucket for OpenBucket {
+    fn url(&self) -> &str {
+        &self.url
+    }
+
+    fn get(&self, key: &str, range: Option<Range<u64>>) -> BucketReply<Bytes> {
+        let (store, name) = (Arc::clone(&self.store), key.to_owned());
+        let pacer = self.is_paced.then(|| Arc::clone(&self.shared.downloads));
+        let counts = Arc::clone(&self.shared.counts);
+        self.start(Operation::Get, key, async move {
+            if let (Some(pacer), Some(range)) = (pacer, &range) {
+                pacer.admit(range.end - range.start).await;
+            }
+            let bytes = store.get(&name, range.clone()).await?;
+            counts.downloaded_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+            match range {
+                Some(Range { start, end }) if end - start != bytes.len() as u64 => Err(BucketError::Damaged(format!(
+                    "it has {} of the {} bytes from position {start}",
+                    bytes.len(),
+                    end - start
+                ))),
+                _ => Ok(bytes),
+            }
+        })
+    }
+
+    fn put(&self, key: &str, bytes: Bytes) -> BucketReply<()> {
+        let (store, name) = (Arc::clone(&self.store), key.to_owned());
+        self.upload(Operation::Put, key, bytes.len(), Box::pin(async move { store.put(&name, bytes).await }))
+    }
+
+    fn begin_upload(&self, key: &str) -> BucketReply<Box<dyn Upload>> {
+        let (store, name) = (Arc::clone(&self.store), key.to_owned());
+        let parts = self.start(Operation::Begin, key, async move { store.begin_upload(&name).await });
+        let (bucket, key) = (self.clone(), key.to_owned());
+        Box::pin(async move { Ok(Box::new(OpenUpload { bucket, key, parts: parts.await? }) as Box<dyn Upload>) })
+    }
+
+    fn copy(&self, from: &str, to: &str) -> BucketReply<()> {
+        let (store, source, target) = (Arc::clone(&self.store), from.to_owned(), to.to_owned());
+        self.start(Operation::Copy, from, async move { store.copy(&source, &target).await })
+    }
+
+    fn list(&self, folder: &str) -> BucketReply<Vec<Listed>> {
+        let (store, name) = (Arc::clone(&self.store), folder.to_owned());
+        self.start(Operation::List, folder, async move { store.list(&name).await })
+    }
+
+    fn list_folders(&self) -> BucketReply<Vec<String>> {
+        let store = Arc::clone(&self.store);
+        self.start(Operation::List, "", async move { store.list_folders().await })
+    }
+
+    fn delete(&self, keys: Vec<String>) -> BucketReply<()> {
+        let named = match keys.as_slice() {
+            [] => return Box::pin(async { Ok(()) }),
+            [key] => key.clone(),
+            [key, others @ ..] => format!("{key} and {} more", others.len()),
+        };
+        let store = Arc::clone(&self.store);
+        self.start(Operation::Delete, &named, async move { store.delete(keys).await })
+    }
+}
+
+struct OpenUpload {
+    bucket: OpenBucket,
+    key: String,
+    parts: Box<dyn Parts>,
+}
+
+impl Upload for OpenUpload {
+    fn put_part(&mut self, bytes: Bytes) -> BucketReply<()> {
+        self.bucket.upload(Operation::Part, &self.key, bytes.len(), self.parts.add(bytes))
+    }
+
+    fn complete(self: Box<Self>) -> BucketReply<()> {
+        self.bucket.start(Operation::Complete, &self.key, self.parts.complete())
+    }
+
+    fn abort(self: Box<Self>) -> BucketReply<()> {
+        self.bucket.start(Operation::Abort, &self.key, self.parts.abort())
+    }
+}
+
+fn explained(mut error: BucketError, operation: Operation, object: &str) -> BucketError {
+    let verb = match operation {
+        Operation::Get => "read",
+        Operation::Put | Operation::Begin | Operation::Part | Operation::Complete => "write",
+        Operation::Abort => "abort the upload of",
+        Operation::Copy => "copy",
+        Operation::List => "list",
+        Operation::Delete => "delete",
+    };
+    let (BucketError::NotFound(text)
+    | BucketError::Damaged(text)
+    | BucketError::Denied(text)
+    | BucketError::Failed(text)) = &mut error;
+    *text = format!("cannot {verb} {object}: {text}");
+    error
+}

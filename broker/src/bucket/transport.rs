@@ -1,0 +1,106 @@
+//! Sends the requests of `object_store` with our HTTP client, within a time that grows with their size.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use http_body_util::BodyExt;
+use hyper::body::Body;
+use hyper::{Method, Request, Response};
+use object_store::ClientOptions;
+use object_store::client::{self, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService};
+use tokio::time::{Instant, sleep};
+
+use super::answers::Failure;
+use crate::base::limits::{
+    BUCKET_OBJECT_BYTES, BUCKET_REQUEST_TIME, BUCKET_RETRY_PAUSES, BUCKET_SLOW_TIME, BUCKET_TIME_PER_MIB,
+};
+use crate::outgoing::{Authorities, HttpClient, RequestError, SystemNetwork, read_body};
+
+/// Carries the requests for a bucket, and those for its credentials. Any answer but a success is a [`Failure`].
+#[derive(Clone)]
+pub(super) struct Transport {
+    client: Arc<HttpClient>,
+    region: String,
+}
+
+impl Transport {
+    pub(super) fn new(region: String, authorities: Authorities) -> Self {
+        Self { client: Arc::new(HttpClient::new(Arc::new(SystemNetwork), None, authorities)), region }
+    }
+
+    /// Every request of ours may arrive twice.
+    async fn send(&self, request: &Request<Bytes>) -> Result<Response<Bytes>, Failure> {
+        let deadline = Instant::now() + time_to_answer(request);
+        for pause in BUCKET_RETRY_PAUSES {
+            match self.send_once(request, deadline).await {
+                Err(failure) if failure.may_pass() && Instant::now() + 2 * pause < deadline => sleep(pause).await,
+                result => return result,
+            }
+        }
+        self.send_once(request, deadline).await
+    }
+
+    async fn send_once(&self, request: &Request<Bytes>, deadline: Instant) -> Result<Response<Bytes>, Failure> {
+        let server = request.uri().authority().map_or("", |server| server.as_str());
+        // Requests for credentials have no signature.
+        let is_for_bucket = request.headers().contains_key("x-amz-content-sha256");
+        let answer = self.exchange(request, deadline).await.map_err(|error| {
+            let purpose = if is_for_bucket { "" } else { "cannot get credentials from " };
+            let advice =
+                if error.to_string().contains("certificate") { "; AWS_CA_BUNDLE names a private CA" } else { "" };
+            Failure::unanswered(format!("{purpose}{server}: {error}{advice}"))
+        })?;
+        let failure = match is_for_bucket {
+            true => Failure::in_answer(request, &answer, &self.region),
+            false => Failure::of_credentials(server, &answer),
+        };
+        failure.map_or(Ok(answer), Err)
+    }
+
+    async fn exchange(&self, request: &Request<Bytes>, deadline: Instant) -> Result<Response<Bytes>, RequestError> {
+        let (head, body) = self.client.begin(request.clone(), deadline).await?.into_parts();
+        let bytes = body.size_hint().lower().min(BUCKET_OBJECT_BYTES as u64);
+        let body = read_body(body, deadline + time_for(bytes), BUCKET_OBJECT_BYTES).await?;
+        Ok(Response::from_parts(head, body))
+    }
+}
+
+fn time_to_answer(request: &Request<Bytes>) -> Duration {
+    let is_completion =
+        request.method() == Method::POST && request.uri().query().is_some_and(|query| query.contains("uploadId"));
+    // The server moves a whole object before it answers these.
+    if is_completion || request.headers().contains_key("x-amz-copy-source") {
+        return BUCKET_SLOW_TIME;
+    }
+    BUCKET_REQUEST_TIME + time_for(request.body().len() as u64)
+}
+
+fn time_for(bytes: u64) -> Duration {
+    BUCKET_TIME_PER_MIB.mul_f64(bytes as f64 / f64::from(1 << 20))
+}
+
+impl HttpConnector for Transport {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<client::HttpClient> {
+        Ok(client::HttpClient::new(self.clone()))
+    }
+}
+
+#[async_trait]
+impl HttpService for Transport {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        // A body is one piece, so this copies nothing.
+        let (head, body) = request.into_parts();
+        let request = Request::from_parts(head, body.collect().await?.to_bytes());
+        let answer = self.send(&request).await.map_err(|failure| HttpError::new(HttpErrorKind::Unknown, failure))?;
+        Ok(answer.map(Into::into))
+    }
+}
+
+impl fmt::Debug for Transport {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.debug_struct("Transport").field("region", &self.region).finish_non_exhaustive()
+    }
+}
