@@ -19,6 +19,7 @@ pub mod recorder;
 pub mod registry;
 pub mod released;
 pub mod rights;
+pub mod s3;
 pub mod sasl;
 pub mod size;
 pub mod wait;

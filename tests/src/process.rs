@@ -332,6 +332,13 @@ fn spawn(program: &Path, wrapper: &[&str], arguments: &[String]) -> Child {
         }
     };
     command.arg("serve").args(arguments);
+    // A node has keys only for a server of the test, so that it never turns to a cloud.
+    for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"AWS_")) {
+        command.env_remove(name);
+    }
+    if arguments.iter().any(|argument| argument.starts_with("remote.endpoint=")) {
+        command.envs(crate::s3::KEYS);
+    }
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command.spawn().unwrap_or_else(|error| panic!("{command:?} does not start: {error}"))
 }
