@@ -353,5 +353,7 @@ pub(crate) const BUCKET_OBJECT_BYTES: usize = 1 << 30;
 pub(crate) const BUCKET_STAGING_TIME: Duration = Duration::from_secs(3600);
 /// The first and the longest pause between two tests of a bucket that fails.
 pub(crate) const BUCKET_TEST_PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
+/// How long a request waits for the test of the bucket that it names or needs.
+pub(crate) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
 /// How soon a node notices new settings of the bucket.
 pub(crate) const BUCKET_SETTINGS_CHECK: Duration = Duration::from_secs(1);

@@ -4,6 +4,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use highwater_node::bucket::BucketError;
 
+use crate::base::page::Page;
+
 /// A kind of request.
 #[derive(Clone, Copy)]
 pub(super) enum Operation {
@@ -42,5 +44,30 @@ impl Counts {
             Some(BucketError::Failed(_)) => 3,
         };
         self.errors[operation as usize][kind].fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(super) fn write(&self, page: &mut Page) {
+        let value = |count: &AtomicU64| count.load(Ordering::Relaxed);
+        let name = "highwater_remote_requests_total";
+        page.family(
+            name,
+            "counter",
+            "Requests to the bucket. All tries of one, and all pages of a listing, count once.",
+        );
+        for (operation, count) in OPERATIONS.iter().zip(&self.requests) {
+            page.sample(name, &format!("operation=\"{operation}\""), value(count));
+        }
+
+        let name = "highwater_remote_errors_total";
+        page.family(name, "counter", "Requests to the bucket that have failed, or whose object was not found.");
+        for (operation, counts) in OPERATIONS.iter().zip(&self.errors) {
+            for (kind, count) in KINDS.iter().zip(counts) {
+                page.sample(name, &format!("operation=\"{operation}\",kind=\"{kind}\""), value(count));
+            }
+        }
+
+        let (uploaded, downloaded) = (value(&self.uploaded_bytes), value(&self.downloaded_bytes));
+        page.counter("highwater_remote_uploaded_bytes_total", "Bytes written to the bucket.", uploaded);
+        page.counter("highwater_remote_downloaded_bytes_total", "Bytes read from the bucket.", downloaded);
     }
 }

@@ -12,22 +12,28 @@ mod probe;
 mod requests;
 mod s3;
 mod store;
+#[cfg(test)]
+mod tests;
 mod transport;
 
 use std::sync::{Arc, OnceLock, Weak};
 
+use highwater_common::bucket::{BucketUrl, parse_region};
 use highwater_core::config::describe::broker_value;
 use highwater_core::controller::image::Image;
 use highwater_node::Node;
 use highwater_node::bucket::Bucket;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
+use self::counts::Counts;
 use self::folder::Folder;
+use self::probe::Probe;
 use self::requests::{OpenBucket, Shared};
 use self::s3::S3;
 use self::store::Store;
 use crate::base::limits::{BUCKET_SETTINGS_CHECK, BUCKET_TEST_PAUSES};
-use crate::config::BucketUrl;
+use crate::base::page::Page;
 
 /// The bucket that the settings name now.
 pub(crate) struct Buckets {
@@ -35,8 +41,7 @@ pub(crate) struct Buckets {
     /// Exists once a bucket was set.
     shared: OnceLock<Result<Arc<Shared>, String>>,
     state: Mutex<State>,
-    /// Is held during a test, because all tests use the same object.
-    testing: tokio::sync::Mutex<()>,
+    counts: Arc<Counts>,
 }
 
 /// The settings that choose a bucket, and that may change while a node runs.
@@ -52,29 +57,30 @@ struct State {
     /// The image whose settings these are.
     image: Weak<Image>,
     choice: Choice,
-    bucket: Option<Arc<OpenBucket>>,
-    problem: Option<String>,
+    probe: Option<Arc<Probe>>,
+    /// The result of its last test, or why it cannot be opened.
+    tested: Option<Result<(), String>>,
 }
 
 impl Buckets {
     pub(crate) fn new(node: Arc<Node>) -> Arc<Self> {
-        Arc::new(Self {
-            node,
-            shared: OnceLock::new(),
-            state: Mutex::default(),
-            testing: tokio::sync::Mutex::default(),
-        })
+        Arc::new(Self { node, shared: OnceLock::new(), state: Mutex::default(), counts: Arc::default() })
     }
 
     /// Returns the bucket, also while its test fails.
     #[allow(dead_code, reason = "tiering calls it")]
     pub(crate) fn current(&self) -> Option<Arc<dyn Bucket>> {
-        self.state().bucket.clone().map(|bucket| bucket as Arc<dyn Bucket>)
+        Some(Arc::clone(&self.state().probe.as_ref()?.bucket) as Arc<dyn Bucket>)
     }
 
     /// Returns why there is no bucket though one is set, or why its last test failed.
     pub(crate) fn problem(&self) -> Option<String> {
-        self.state().problem.clone()
+        self.state().tested.clone()?.err()
+    }
+
+    /// Whether the bucket has passed its last test.
+    pub(crate) fn has_passed(&self) -> bool {
+        self.state().tested == Some(Ok(()))
     }
 
     /// Returns the settings in force.
@@ -82,45 +88,55 @@ impl Buckets {
         self.state().choice.clone()
     }
 
-    /// Tries a test object in a bucket, which need not be the current one.
+    /// Tries a test object in a bucket, which need not be the current one. Without a bucket, checks only the region.
     pub(crate) async fn test(&self, choice: &Choice) -> Result<(), String> {
-        let _turn = self.testing.lock().await;
-        let current = Some(self.state()).filter(|state| state.choice == *choice).and_then(|state| state.bucket.clone());
-        let tested = match current.map_or_else(|| self.open(choice), Ok) {
-            Ok(bucket) => probe::run(&bucket, self.node.image().cluster_id, self.node.identity().node_id).await,
-            Err(problem) => Err(problem),
-        };
+        if choice.url.is_empty() {
+            return parse_region(&choice.region).map(drop);
+        }
+        let current = Some(self.state()).filter(|state| state.choice == *choice).and_then(|state| state.probe.clone());
+        let probe = current.map_or_else(|| self.open(choice), Ok)?;
+        let tested = probe.run(self.node.image().cluster_id, self.node.identity().node_id).await;
+        let tested = tested.map_err(|error| error.to_string());
 
         let mut state = self.state();
         if state.choice == *choice {
-            state.problem = tested.clone().err();
+            state.tested = Some(tested.clone());
         }
         tested
     }
 
-    /// Tests the bucket at the start, after each change of its settings, and again for as long as the test fails.
+    /// Tests the bucket after the start, after each change of its settings, and again for as long as the test fails.
     pub(crate) async fn watch(self: Arc<Self>) {
         let (shortest, longest) = BUCKET_TEST_PAUSES;
-        let (mut tested, mut logged) = (Choice::default(), None);
-        let (mut pause, mut next_test) = (shortest, tokio::time::Instant::now());
+        let (mut watched, mut logged) = (Choice::default(), None);
+        let (mut pause, mut next_test) = (shortest, Instant::now());
         loop {
+            // The first test waits too, so that its syncs do not delay the first client.
+            tokio::time::sleep(BUCKET_SETTINGS_CHECK).await;
             let choice = self.choice();
-            if choice != tested {
-                (pause, logged) = (shortest, None);
+            if choice != watched {
+                (watched, logged, pause, next_test) = (choice, None, shortest, Instant::now());
             }
-            let is_due = self.problem().is_some() && next_test <= tokio::time::Instant::now();
-            if !choice.url.is_empty() && (choice != tested || is_due) {
-                let result = self.test(&choice).await;
-                if logged.as_ref() != Some(&result) {
-                    log_test(&choice, &result);
-                }
-                logged = Some(result);
-                next_test = tokio::time::Instant::now() + pause;
+            if watched.url.is_empty() {
+                continue;
+            }
+
+            if !self.has_passed() && next_test <= Instant::now() {
+                // The state has the result.
+                let _ = self.test(&watched).await;
+                next_test = Instant::now() + pause;
                 pause = longest.min(pause * 2);
             }
-            tested = choice;
-            tokio::time::sleep(BUCKET_SETTINGS_CHECK).await;
+            let tested = self.problem().map(Err).or_else(|| self.has_passed().then_some(Ok(())));
+            if let Some(result) = tested.filter(|result| logged.as_ref() != Some(result)) {
+                log_test(&watched, &result);
+                logged = Some(result);
+            }
         }
+    }
+
+    pub(crate) fn write_metrics(&self, page: &mut Page) {
+        self.counts.write(page);
     }
 
     /// Returns the state for the newest image.
@@ -137,7 +153,7 @@ impl Buckets {
         let choice = Choice { url: value("remote.bucket"), region: value("remote.region") };
         if choice != state.choice {
             let opened = (!choice.url.is_empty()).then(|| self.open(&choice)).transpose();
-            (state.bucket, state.problem) = (opened.clone().ok().flatten(), opened.err());
+            (state.probe, state.tested) = (opened.clone().ok().flatten(), opened.err().map(Err));
             state.choice = choice;
         }
         if let Some(Ok(shared)) = self.shared.get() {
@@ -149,7 +165,7 @@ impl Buckets {
     }
 
     /// Sends no request, and touches no file.
-    fn open(&self, choice: &Choice) -> Result<Arc<OpenBucket>, String> {
+    fn open(&self, choice: &Choice) -> Result<Arc<Probe>, String> {
         let store: Arc<dyn Store> = match BucketUrl::parse(&choice.url)? {
             BucketUrl::Folder(path) => Arc::new(Folder::new(path)),
             BucketUrl::S3 { name, prefix } => {
@@ -157,14 +173,14 @@ impl Buckets {
                 Arc::new(S3::new(&name, prefix, &choice.region, self.node.static_config(), &variable)?)
             }
         };
-        let shared = self.shared.get_or_init(Shared::new).clone()?;
-        Ok(Arc::new(OpenBucket::new(&choice.url, store, shared)))
+        let shared = self.shared.get_or_init(|| Shared::new(Arc::clone(&self.counts))).clone()?;
+        Ok(Arc::new(Probe::new(OpenBucket::new(&choice.url, store, shared))))
     }
 }
 
 fn log_test(choice: &Choice, result: &Result<(), String>) {
     match result {
         Ok(()) => tracing::info!(bucket = choice.url, "the bucket works"),
-        Err(cause) => tracing::warn!(bucket = choice.url, cause, "the test of the bucket failed; trying again"),
+        Err(cause) => tracing::warn!(bucket = choice.url, cause, "the test of the bucket failed"),
     }
 }

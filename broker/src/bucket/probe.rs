@@ -1,27 +1,45 @@
 //! The test of a bucket: writes, reads, lists and deletes a small object.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use highwater_node::bucket::{Bucket, BucketError};
+use tokio::sync::Mutex;
 use uuid::Uuid;
 
 use super::requests::OpenBucket;
 use crate::base::random;
 
-/// Returns the first failure. Each node has one name for its object, so failed tests leave at most one behind.
-pub(super) async fn run(bucket: &OpenBucket, cluster_id: Uuid, node_id: i32) -> Result<(), String> {
-    let (bucket, folder) = (bucket.unpaced(), format!("{cluster_id}/test-{node_id}"));
-    let key = format!("{folder}/object");
-    let content = Bytes::from(format!("test {:016x}", random()));
-    bucket.put(&key, content.clone()).await.map_err(|error| error.to_string())?;
+const CONTENT: &[u8] = b"A node has tested this bucket. This object may be deleted.";
 
-    let read = read_back(&bucket, &folder, &key, content).await;
-    let deleted = bucket.delete(vec![key]).await;
-    read.and(deleted).map_err(|error| error.to_string())
+/// A bucket with its test. All tests of it use one object, so that failed ones leave at most one behind.
+pub(super) struct Probe {
+    pub(super) bucket: Arc<OpenBucket>,
+    /// The object's name. It is locked during a test.
+    name: Mutex<String>,
 }
 
-async fn read_back(bucket: &OpenBucket, folder: &str, key: &str, content: Bytes) -> Result<(), BucketError> {
+impl Probe {
+    pub(super) fn new(bucket: OpenBucket) -> Self {
+        Self { bucket: Arc::new(bucket), name: Mutex::new(format!("{:016x}", random())) }
+    }
+
+    /// Returns the first failure.
+    pub(super) async fn run(&self, cluster_id: Uuid, node_id: i32) -> Result<(), BucketError> {
+        let name = self.name.lock().await;
+        let (bucket, folder) = (self.bucket.unpaced(), format!("{cluster_id}/test-{node_id}"));
+        let key = format!("{folder}/{name}");
+        bucket.put(&key, Bytes::from_static(CONTENT)).await?;
+
+        let read = read_back(&bucket, &folder, &key).await;
+        let deleted = bucket.delete(vec![key]).await;
+        read.and(deleted)
+    }
+}
+
+async fn read_back(bucket: &OpenBucket, folder: &str, key: &str) -> Result<(), BucketError> {
     let fault = |what| Err(BucketError::Failed(format!("{} {what} {key}, which was just written", bucket.url())));
-    if bucket.get(key, Some(1..content.len() as u64)).await? != content[1..] {
+    if bucket.get(key, Some(1..CONTENT.len() as u64)).await? != CONTENT[1..] {
         return fault("returns other bytes for");
     }
     if !bucket.list(folder).await?.iter().any(|listed| listed.key == key) {

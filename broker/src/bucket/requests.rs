@@ -16,13 +16,13 @@ use crate::base::limits::{BUCKET_FILE_THREADS, BUCKET_THREADS};
 /// What outlives a change of the bucket. Dropping it ends the requests that still run.
 pub(super) struct Shared {
     runtime: Option<Runtime>,
-    pub(super) counts: Arc<Counts>,
+    counts: Arc<Counts>,
     pub(super) uploads: Arc<Pacer>,
     pub(super) downloads: Arc<Pacer>,
 }
 
 impl Shared {
-    pub(super) fn new() -> std::result::Result<Arc<Self>, String> {
+    pub(super) fn new(counts: Arc<Counts>) -> std::result::Result<Arc<Self>, String> {
         let runtime = Builder::new_multi_thread()
             .worker_threads(BUCKET_THREADS)
             .max_blocking_threads(BUCKET_FILE_THREADS)
@@ -31,7 +31,7 @@ impl Shared {
             .build()
             .map_err(|error| format!("cannot start the threads for the bucket: {error}"))?;
         let (uploads, downloads) = (Arc::new(Pacer::new()), Arc::new(Pacer::new()));
-        Ok(Arc::new(Self { runtime: Some(runtime), counts: Arc::default(), uploads, downloads }))
+        Ok(Arc::new(Self { runtime: Some(runtime), counts, uploads, downloads }))
     }
 }
 

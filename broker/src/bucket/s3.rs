@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use highwater_common::bucket::{NAME_IN_ENDPOINT, parse_endpoint, parse_region};
 use highwater_core::config::Settings;
 use highwater_node::bucket::{BucketError, BucketReply, Listed};
 use object_store::aws::{AmazonS3, AmazonS3ConfigKey};
@@ -20,7 +21,7 @@ use super::credentials::{self, Variables};
 use super::store::{Parts, Result, Store};
 use super::transport::Transport;
 use crate::config::PemSource;
-use crate::config::bucket::{NAME_IN_ENDPOINT, asks_instance, parse_endpoint, parse_region};
+use crate::config::bucket::asks_instance;
 use crate::outgoing::Authorities;
 
 /// The bucket of `s3://NAME/PREFIX`.

@@ -1,101 +1,10 @@
-//! Where the bucket is: `remote.bucket`, `remote.region`, `remote.endpoint` and `remote.credentials`.
+//! The settings of the bucket in a node's own configuration.
 
-use std::path::PathBuf;
+use highwater_common::bucket::{BucketUrl, parse_endpoint, parse_region};
 
-use hyper::Uri;
+use super::{Config, ConfigError, RawConfig};
 
-use super::{ConfigError, RawConfig};
-
-/// What stands for the bucket's name in an endpoint that wants it in the host name.
-pub(crate) const NAME_IN_ENDPOINT: &str = "{bucket}";
-/// The longest `remote.bucket`. S3 allows 1,024 bytes for the prefix and our keys together.
-const URL_BYTES: usize = 700;
-
-/// The value of `remote.bucket`.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum BucketUrl {
-    /// A bucket of an S3 server.
-    S3 {
-        /// Its name.
-        name: String,
-        /// Empty, or ends with `/`.
-        prefix: String,
-    },
-    /// A folder, by its absolute path.
-    Folder(PathBuf),
-}
-
-impl BucketUrl {
-    /// The error says what to write instead.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let text = text.trim();
-        if text.len() > URL_BYTES {
-            return Err(format!("remote.bucket has {} bytes, and may have {URL_BYTES}", text.len()));
-        }
-        let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
-        if scheme != "file" && rest.split_once(':').is_some_and(|(_, rest)| rest.contains('@')) {
-            return Err("remote.bucket must not contain keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY".into());
-        }
-        let parsed = match scheme.to_ascii_lowercase().as_str() {
-            "s3" => Self::of_s3(rest),
-            "file" if rest.starts_with('/') => Ok(Self::Folder(PathBuf::from(rest).components().collect())),
-            "file" => Err("a folder needs an absolute path: write file:///PATH, with three slashes".to_owned()),
-            "s3a" | "s3n" => Err(format!("write s3://{rest}")),
-            "http" | "https" => Err("write s3://NAME/PREFIX; the URL of a server goes into remote.endpoint".to_owned()),
-            "gs" => Err(format!("write s3://{rest}, and set remote.endpoint=https://storage.googleapis.com")),
-            "" if rest.starts_with('/') => Err(format!("for a folder, write file://{rest}")),
-            "" if let Some((_, name)) = rest.split_once(":s3:::") => Err(format!("write s3://{name}")),
-            _ => Err("write s3://NAME/PREFIX or file:///PATH".to_owned()),
-        };
-        // The query of a signed URL is a secret.
-        parsed.map_err(|why| format!("remote.bucket {}: {why}", text.split('?').next().unwrap_or_default()))
-    }
-
-    fn of_s3(rest: &str) -> Result<Self, String> {
-        let (name, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-        if name.is_empty() || !name.chars().all(|one| one.is_ascii_alphanumeric() || ".-_".contains(one)) {
-            return Err("the name of a bucket has only letters, digits, dots and hyphens; a server goes into \
-                        remote.endpoint"
-                .to_owned());
-        }
-        if name.contains(|one: char| one.is_ascii_uppercase()) {
-            return Err(format!("the name of a bucket has no capitals: write {}", name.to_ascii_lowercase()));
-        }
-
-        let mut folders = String::new();
-        for folder in prefix.split('/').filter(|folder| !folder.is_empty()) {
-            let is_plain = folder.chars().all(|one| one.is_ascii_alphanumeric() || ".-_=".contains(one));
-            if !is_plain || folder == "." || folder == ".." {
-                return Err("a prefix has only letters, digits and . - _ = between its slashes".to_owned());
-            }
-            folders.push_str(folder);
-            folders.push('/');
-        }
-        Ok(Self::S3 { name: name.to_owned(), prefix: folders })
-    }
-}
-
-/// Returns a region as requests name it.
-pub fn parse_region(text: &str) -> Result<String, String> {
-    let region = text.trim();
-    if region.len() > 64 || !region.chars().all(|one| one.is_ascii_alphanumeric() || "-_".contains(one)) {
-        return Err(format!("remote.region {region:.64} is not a region: write its code, as in eu-central-1"));
-    }
-    Ok(region.to_ascii_lowercase())
-}
-
-/// Returns the URL of a server, without `/` at its end. `setting` is where it comes from.
-pub fn parse_endpoint(setting: &str, text: &str) -> Result<String, String> {
-    let text = text.trim().trim_end_matches('/');
-    if text.contains(['@', '?', '#']) {
-        return Err(format!("{setting} must not contain keys or a query: write https://HOST:PORT"));
-    }
-    let url = text.replace(NAME_IN_ENDPOINT, "bucket").parse::<Uri>().ok();
-    match url.as_ref().and_then(|url| Some((url.scheme_str()?, url.host()?, text.split_once("://")?.1))) {
-        Some((scheme @ ("http" | "https"), host, rest)) if !host.is_empty() => Ok(format!("{scheme}://{rest}")),
-        _ => Err(format!("{setting} {text} is not the URL of a server: write https://HOST:PORT or http://HOST:PORT")),
-    }
-}
+const BUCKET: &str = "remote.bucket";
 
 /// Returns whether `remote.credentials` allows the metadata service of the host.
 pub(crate) fn asks_instance(text: &str) -> Result<bool, String> {
@@ -113,7 +22,7 @@ pub(crate) fn asks_instance(text: &str) -> Result<bool, String> {
 pub(super) fn check(given: &RawConfig) -> Result<(), ConfigError> {
     for (key, value) in given.kafka.iter().filter(|(_, value)| !value.trim().is_empty()) {
         let checked = match key.as_str() {
-            "remote.bucket" => BucketUrl::parse(value).map(drop),
+            BUCKET => BucketUrl::parse(value).map(drop),
             "remote.region" => parse_region(value).map(drop),
             "remote.endpoint" => parse_endpoint(key, value).map(drop),
             "remote.credentials" => asks_instance(value).map(drop),
@@ -124,40 +33,26 @@ pub(super) fn check(given: &RawConfig) -> Result<(), ConfigError> {
     Ok(())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_bucket_is_read_as_people_write_it() {
-        let s3 = |prefix: &str| Ok(BucketUrl::S3 { name: "logs".to_owned(), prefix: prefix.to_owned() });
-        assert_eq!(BucketUrl::parse(" S3://logs/ "), s3(""));
-        assert_eq!(BucketUrl::parse("s3://logs//Prod/a/"), s3("Prod/a/"));
-        assert_eq!(BucketUrl::parse("file:///mnt/my logs/"), Ok(BucketUrl::Folder("/mnt/my logs".into())));
-        for (text, advice) in [
-            ("s3a://logs/a", "write s3://logs/a"),
-            ("arn:aws:s3:::logs/a", "write s3://logs/a"),
-            ("/mnt/logs", "write file:///mnt/logs"),
-            ("file://logs", "three slashes"),
-            ("logs", "write s3://NAME/PREFIX or file:///PATH"),
-            ("s3://Logs", "write logs"),
-            ("s3://minio:9000/logs", "remote.endpoint"),
-            ("s3://logs/../a", "between its slashes"),
-            ("https://logs.s3.amazonaws.com/a?X-Amz-Signature=hush", "remote.endpoint"),
-            ("s3://key:hu/hush@logs", "AWS_SECRET_ACCESS_KEY"),
-        ] {
-            let error = BucketUrl::parse(text).expect_err(text);
-            assert!(error.contains(advice) && !error.contains("hush"), "{error}");
+impl Config {
+    /// Gives a node for trials the folder `bucket` as its bucket, unless it has the setting. The nodes of a cluster
+    /// share one beside their directories.
+    pub fn use_own_bucket(&mut self, is_shared: bool) {
+        let Ok(dir) = std::path::absolute(&self.dir) else { return };
+        let folder = dir.parent().filter(|_| is_shared).unwrap_or(&dir).join("bucket");
+        // Without the folder, the directory is of no use either, and the start says why.
+        if !self.kafka_settings.contains_key(BUCKET) && std::fs::create_dir_all(&folder).is_ok() {
+            self.kafka_settings.insert(BUCKET.to_owned(), format!("file://{}", folder.display()));
         }
     }
 
-    #[test]
-    fn an_endpoint_needs_its_scheme_and_has_no_keys() {
-        let parse = |text| parse_endpoint("remote.endpoint", text);
-        assert_eq!(parse(" HTTP://minio:9000/ ").as_deref(), Ok("http://minio:9000"));
-        assert_eq!(parse("https://{bucket}.example").as_deref(), Ok("https://{bucket}.example"));
-        for text in ["minio:9000", "s3://logs", "https://", "https://key:hush@minio"] {
-            assert!(!parse(text).expect_err(text).contains("hush"));
+    /// Logs that a configuration for Kafka's tiered storage names no bucket.
+    pub(super) fn log_missing_bucket(&self) {
+        let value = |key: &str| self.kafka_settings.get(key).map_or("", |value| value.trim());
+        if value("remote.log.storage.system.enable").eq_ignore_ascii_case("true") && value(BUCKET).is_empty() {
+            tracing::warn!(
+                "remote.log.storage.system.enable and Kafka's plug-ins for tiered storage have no effect: set \
+                 remote.bucket=s3://NAME/PREFIX instead, with a new prefix, since the objects of a plug-in cannot be read"
+            );
         }
     }
 }

@@ -6,7 +6,7 @@
 
 pub(crate) mod address;
 mod audit;
-pub mod bucket;
+pub(crate) mod bucket;
 mod dev_cluster;
 mod environment;
 mod file;
@@ -43,7 +43,6 @@ use highwater_core::config::{Settings, check, find, table};
 
 pub(crate) use self::audit::AuditOutput;
 pub use self::audit::AuditSettings;
-pub use self::bucket::BucketUrl;
 pub use self::first_topics::FirstTopic;
 use self::first_users::{ADMIN, ADMIN_PASSWORD, BROKER_PASSWORD, BROKER_USER, PASSWORDS, USERS};
 pub(crate) use self::http::HttpOpen;
@@ -401,6 +400,7 @@ impl Config {
         self.log_unused_listeners();
         self.log_unused_principal_builders();
         self.log_http_warnings();
+        self.log_missing_bucket();
         for setting in &self.unresolved_passwords {
             tracing::warn!(%setting, "ignoring an unused password whose placeholder cannot be replaced");
         }

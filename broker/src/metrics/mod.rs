@@ -32,6 +32,7 @@ pub(crate) fn text(shell: &Shell, groups: &GroupLags, transactions: &[Descriptio
     queues::write(&mut page, shell);
     transactions::write(&mut page, shell, transactions);
     shell.deliveries.write_metrics(&mut page);
+    shell.buckets.write_metrics(&mut page);
     page.0
 }
 

@@ -60,8 +60,8 @@ fn parts(text: &str) -> Option<(u64, String)> {
     Some((number.parse().ok()?, unit.trim_start().to_ascii_lowercase()))
 }
 
-/// Converts the value of a setting. If the setting's name ends with `.ms`, `.bytes` or `.throttled.rate`, the value may have a unit, as in `7d` or `10GiB`.
-/// The broker checks everything else.
+/// Converts the value of a setting. If the setting's name ends with `.ms`, `.bytes`, `.bytes.per.second` or
+/// `.throttled.rate`, the value may have a unit, as in `7d` or `10GiB`. The broker checks everything else.
 pub fn setting(name: &str, value: &str) -> Result<String, String> {
     let value = value.trim();
     let has_unit = value.starts_with(|first: char| first.is_ascii_digit()) && value.ends_with(char::is_alphabetic);
@@ -69,7 +69,7 @@ pub fn setting(name: &str, value: &str) -> Result<String, String> {
     if has_unit && name.ends_with(".ms") {
         return span(value).map(|span| span.as_millis().to_string()).map_err(named);
     }
-    if has_unit && (name.ends_with(".bytes") || name.ends_with(".throttled.rate")) {
+    if has_unit && [".bytes", ".bytes.per.second", ".throttled.rate"].iter().any(|end| name.ends_with(end)) {
         return size(value).map(|size| size.to_string()).map_err(named);
     }
     Ok(value.to_owned())

@@ -4,6 +4,7 @@ mod acls_and_users;
 mod admin;
 mod audit;
 mod authorization;
+mod bucket;
 mod client;
 mod client_groups;
 mod client_share;

@@ -16,6 +16,7 @@ use highwater_protocol::message::describe_configs_request::DescribeConfigsResour
 use highwater_protocol::message::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
 };
+use highwater_protocol::message::incremental_alter_configs_request::AlterableConfig;
 use highwater_protocol::message::incremental_alter_configs_response::AlterConfigsResourceResponse as IncrementalResponse;
 use highwater_protocol::message::list_config_resources_response::ConfigResource;
 use highwater_protocol::message::{
@@ -25,6 +26,7 @@ use highwater_protocol::message::{
 };
 
 use self::loggers::BROKER_LOGGER;
+use super::request::bucket::{BucketTest, NewSetting};
 use super::request::changes::{Change, ChangeRequest, change, codes, settings};
 use super::request::errors::controller_error_code;
 use super::request::rights::{Rights, missing_right};
@@ -32,6 +34,9 @@ use super::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::{broad_requests, limits};
 use crate::security::access::Resource;
+
+/// The operation of IncrementalAlterConfigs that gives a setting a value.
+const SET: i8 = 0;
 
 pub(crate) fn describe(context: &RequestContext, request: DescribeConfigsRequest, _: &mut Actions) -> Answer {
     if request.resources.len() < broad_requests::BROAD {
@@ -192,9 +197,13 @@ fn denial(rights: &Rights<'_>, kind: i8, name: &str) -> Option<(ErrorCode, Strin
     check_rights(rights, Operation::AlterConfigs, ResourceType::from_number(kind)?, name).err()
 }
 
-/// Two API keys that differ in the types of their messages, and in the resources that this node changes on its `$own`.
+/// Two API keys that differ in the types of their messages, in the resources that this node changes on its `$own`, and
+/// in whether each setting that they name `$is_set`.
 macro_rules! change_settings {
-    ($function:ident, $variant:ident, $request:ident, $response:ident, $result:ident, $own:expr) => {
+    (
+        $function:ident, $forward:ident, $variant:ident, $request:ident, $response:ident, $result:ident, $own:expr,
+        $is_set:expr
+    ) => {
         pub(crate) fn $function(context: &RequestContext, mut request: $request, actions: &mut Actions) -> Answer {
             let shell = &context.shell;
             let image = shell.image();
@@ -212,6 +221,34 @@ macro_rules! change_settings {
                 answered.push($result { error_code, error_message, resource_type, resource_name });
                 false
             });
+
+            let mut test = BucketTest::default();
+            for (position, one) in request.resources.iter().enumerate() {
+                for config in &one.configs {
+                    let (resource_type, resource, name) = (one.resource_type, &*one.resource_name, &*config.name);
+                    let Some(value) = config.value.as_deref().filter(|_| $is_set(config)) else { continue };
+                    test.add(&shell.buckets, &image, position, &NewSetting { resource_type, resource, name, value });
+                }
+            }
+            test.before(context, actions, move |context, rejected, actions| {
+                answered.extend(rejected.take(&mut request.resources).into_iter().map(|one| $result {
+                    error_code: ErrorCode::InvalidConfig.number(),
+                    error_message: Some(rejected.cause.clone()),
+                    resource_type: one.resource_type,
+                    resource_name: one.resource_name,
+                }));
+                $forward(context, request, answered, actions)
+            })
+        }
+
+        /// Passes on to the controller what is not `answered` yet.
+        fn $forward(
+            context: &RequestContext,
+            request: $request,
+            answered: Vec<$result>,
+            actions: &mut Actions,
+        ) -> Answer {
+            let shell = &context.shell;
             // The level of the log can change while there is no controller.
             if request.resources.is_empty() {
                 return context.respond(&$response { responses: answered, ..$response::default() });
@@ -248,19 +285,23 @@ macro_rules! change_settings {
 
 change_settings!(
     alter,
+    forward_alter,
     AlterConfigs,
     AlterConfigsRequest,
     AlterConfigsResponse,
     AlterConfigsResourceResponse,
-    |_, _, _| None
+    |_, _, _| None,
+    |_| true
 );
 change_settings!(
     incremental,
+    forward_incremental,
     IncrementalAlterConfigs,
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
     IncrementalResponse,
-    loggers::alter
+    loggers::alter,
+    |config: &AlterableConfig| config.config_operation == SET
 );
 
 pub(crate) fn list(context: &RequestContext, request: ListConfigResourcesRequest, _: &mut Actions) -> Answer {

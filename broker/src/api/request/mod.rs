@@ -1,5 +1,6 @@
 //! What all handlers share: the context of a request, rights, quotas, the audit log, and responses.
 
+pub(crate) mod bucket;
 pub(crate) mod changes;
 mod context;
 pub(crate) mod errors;

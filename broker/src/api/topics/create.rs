@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use highwater_core::controller::image::ResourceType;
 use highwater_core::controller::{Reply, Request};
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -10,6 +11,7 @@ use highwater_protocol::message::create_topics_response::CreatableTopicResult;
 use highwater_protocol::message::{CreateTopicsRequest, CreateTopicsResponse};
 use tokio::time::Instant;
 
+use crate::api::request::bucket::{BucketTest, NewSetting};
 use crate::api::request::changes::{Change, ChangeRequest, change, codes, settings, topic_resource};
 use crate::api::request::errors::controller_code;
 use crate::api::request::rights::missing_right;
@@ -24,8 +26,32 @@ const CREATE_TOPICS_WITH_QUOTA: i16 = 6;
 const CREATE_TOPICS_WITH_CONFIGS: i16 = 5;
 
 pub(crate) fn handle(context: &RequestContext, mut request: CreateTopicsRequest, actions: &mut Actions) -> Answer {
+    let mut denied = take_denied_topics(context, &mut request);
+    let (image, mut test) = (context.shell.image(), BucketTest::default());
+    for (position, topic) in request.topics.iter().enumerate() {
+        for config in &topic.configs {
+            let (resource_type, value) = (ResourceType::Topic.number(), config.value.as_deref().unwrap_or_default());
+            let setting = NewSetting { resource_type, resource: &topic.name, name: &config.name, value };
+            test.add(&context.shell.buckets, &image, position, &setting);
+        }
+    }
+    test.before(context, actions, move |context, rejected, actions| {
+        let names = rejected.take(&mut request.topics).into_iter().map(|topic| topic.name).collect();
+        for topic in create_topics_failed(names, ErrorCode::InvalidConfig).topics {
+            denied.push(CreatableTopicResult { error_message: Some(rejected.cause.clone()), ..topic });
+        }
+        create(context, request, denied, actions)
+    })
+}
+
+/// `denied` has the responses for the topics that were removed from the request.
+fn create(
+    context: &RequestContext,
+    request: CreateTopicsRequest,
+    denied: Vec<CreatableTopicResult>,
+    actions: &mut Actions,
+) -> Answer {
     let shell = &context.shell;
-    let denied = take_denied_topics(context, &mut request);
     let within = request_timeout(request.timeout_ms);
     let deadline = Instant::now() + within;
     let is_real = !request.validate_only;

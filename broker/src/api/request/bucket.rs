@@ -1,0 +1,97 @@
+//! Tests the bucket before a request chooses it, or begins to rely on it.
+
+use highwater_common::bucket::BucketUrl;
+use highwater_core::controller::image::{Image, ResourceType};
+
+use super::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::BUCKET_TEST_WAIT;
+use crate::bucket::{Buckets, Choice};
+
+/// A setting that a request gives a value.
+pub(crate) struct NewSetting<'a> {
+    pub(crate) resource_type: i8,
+    pub(crate) resource: &'a str,
+    pub(crate) name: &'a str,
+    pub(crate) value: &'a str,
+}
+
+/// The test that a request needs. There is one at most, however many resources the request has.
+#[derive(Default)]
+pub(crate) struct BucketTest {
+    choice: Option<Choice>,
+    /// The positions of the resources that are rejected if it fails.
+    resources: Vec<usize>,
+}
+
+/// The resources of a request that are rejected, by their positions in ascending order, and why.
+#[derive(Default)]
+pub(crate) struct Rejected {
+    pub(crate) resources: Vec<usize>,
+    pub(crate) cause: String,
+}
+
+impl BucketTest {
+    /// Adds a setting of the resource at a position. Positions must not decrease.
+    pub(crate) fn add(&mut self, buckets: &Buckets, image: &Image, position: usize, setting: &NewSetting<'_>) {
+        let value = setting.value.trim();
+        let choice = || self.choice.clone().unwrap_or_else(|| buckets.choice());
+        let choice = match (ResourceType::from_number(setting.resource_type), setting.name) {
+            // The controller rejects a folder, and no client may have a node write to one of its choice.
+            (Some(ResourceType::Broker), "remote.bucket") if !is_folder(value) => {
+                Choice { url: value.to_owned(), ..choice() }
+            }
+            (Some(ResourceType::Broker), "remote.region") => Choice { region: value.to_owned(), ..choice() },
+            (Some(ResourceType::Topic), "remote.storage.enable") if value.eq_ignore_ascii_case("true") => {
+                let now = image.settings(ResourceType::Topic, setting.resource).get(setting.name);
+                if buckets.has_passed() || now.is_some_and(|now| now.trim().eq_ignore_ascii_case("true")) {
+                    return;
+                }
+                choice()
+            }
+            _ => return,
+        };
+        self.choice = Some(choice);
+        self.resources.push(position);
+    }
+
+    /// Calls `handle` after the test, or at once if there is none.
+    pub(crate) fn before(
+        self,
+        context: &RequestContext,
+        actions: &mut Actions,
+        handle: impl FnOnce(&RequestContext, Rejected, &mut Actions) -> Answer + Send + 'static,
+    ) -> Answer {
+        let Some(choice) = self.choice else { return handle(context, Rejected::default(), actions) };
+        let context = context.clone();
+        Answer::Preparing(Box::pin(async move {
+            let tested = tokio::time::timeout(BUCKET_TEST_WAIT, context.shell.buckets.test(&choice)).await;
+            let silent =
+                || format!("{} does not answer within {BUCKET_TEST_WAIT:?}: check remote.endpoint", choice.url);
+            let rejected = match tested.unwrap_or_else(|_| Err(silent())) {
+                Ok(()) => Rejected::default(),
+                Err(cause) => {
+                    Rejected { resources: self.resources, cause: format!("the bucket does not work: {cause}") }
+                }
+            };
+
+            let mut actions = Actions::default();
+            let answer = handle(&context, rejected, &mut actions);
+            actions.run(&context.shell.notifiers);
+            answer
+        }))
+    }
+}
+
+impl Rejected {
+    /// Removes the rejected resources from those of the request, and returns them.
+    pub(crate) fn take<T>(&self, resources: &mut Vec<T>) -> Vec<T> {
+        let mut positions = 0..;
+        let is_rejected = |_: &mut T| positions.next().is_some_and(|at| self.resources.binary_search(&at).is_ok());
+        resources.extract_if(.., is_rejected).collect()
+    }
+}
+
+fn is_folder(url: &str) -> bool {
+    matches!(BucketUrl::parse(url), Ok(BucketUrl::Folder(_)))
+}
