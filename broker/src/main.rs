@@ -119,6 +119,9 @@ struct ServeArguments {
     /// Let subscriptions send records to these destinations, as in billing.example:443,10.20.0.0/16:8443,public:443.
     #[arg(long, value_name = "LIST")]
     push_allow: Option<String>,
+    /// Keep tiered records and backups in this bucket: s3://NAME/PREFIX or file:///PATH. `dev` has a folder by default.
+    #[arg(long, value_name = "URL")]
+    bucket: Option<String>,
     /// Set the node's id, Kafka's node.id.
     #[arg(long, value_name = "NUMBER", value_parser = node_id)]
     id: Option<i32>,
@@ -211,13 +214,16 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
             Some(count) if count > 1 => given.dev_nodes(count)?,
             _ => vec![given],
         };
-        let configs = nodes.into_iter().map(Config::resolve).collect::<Result<Vec<_>, _>>()?;
+        let mut configs = nodes.into_iter().map(Config::resolve).collect::<Result<Vec<_>, _>>()?;
         if let Some(first) = configs.first() {
             *is_json = first.json_logs;
             log_to_stderr(&first.log_level, first.json_logs);
             first.log_warnings();
         }
         configs.iter().try_for_each(Config::check_new_node)?;
+        if trial.is_some() {
+            configs.iter_mut().for_each(|config| config.use_own_bucket(count > 1));
+        }
         let is_for_kafka = configs.iter().any(|config| config.foreign.is_present);
         raise_open_file_limit();
         // Start all nodes at once, because each of them waits for the others.
@@ -279,6 +285,7 @@ fn raw_config(arguments: &ServeArguments) -> Result<RawConfig, CommandError> {
         ("log.format", arguments.json.then(|| "json".to_owned())),
     ];
     flags.own.extend(own.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))));
+    flags.kafka.extend(arguments.bucket.clone().map(|url| ("remote.bucket".to_owned(), url)));
     for define in &arguments.define {
         let (key, value) = highwater_text::properties::split_argument(define).map_err(CommandError::Define)?;
         flags.define(key, value);

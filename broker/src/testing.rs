@@ -20,7 +20,8 @@ const SETTINGS: [(&str, &str); 4] = [
 /// A single node with a temporary directory and free ports of the loopback interface.
 ///
 /// It runs on threads of its own, so a test may use any runtime, or none. Dropping it stops the node and deletes its
-/// data. It reads no environment variables.
+/// data. Its bucket is a folder in its directory. It reads no environment variables, except those of AWS for another
+/// `remote.bucket`.
 #[derive(Debug)]
 pub struct Broker {
     address: String,
@@ -57,7 +58,8 @@ impl Broker {
         defaults.define("node.dir", &dir.path().display().to_string());
         SETTINGS.iter().for_each(|(key, value)| defaults.define(key, value));
         settings.iter().for_each(|(key, value)| given.define(key.trim(), value));
-        let config = Config::resolve(defaults.overridden_by(given))?;
+        let mut config = Config::resolve(defaults.overridden_by(given))?;
+        config.use_own_bucket(false);
         let ((stop, stopped), (tell, started)) = (oneshot::channel(), mpsc::channel());
         let thread = std::thread::Builder::new().name("highwater".to_owned()).spawn(move || {
             let failure = run(config, stopped, |addresses| drop(tell.send(Ok(addresses)))).err();
