@@ -28,6 +28,12 @@ fn options_reach_the_files() {
         ),
         (&["compose", "--nodes", "6", "--tls"], &["\"59092:59092\"", "\"19098:19098\"", "/hw-6:/run/tls:ro"]),
         (&["systemd", "--nodes", "a, b,c", "--tls"], &["--nodes a,b,c --tls /etc/highwater/tls\n"]),
+        (
+            &["kubernetes", "--bucket", " S3://logs/a/", "--backup-every", "5m"],
+            &["REMOTE_BUCKET, value: \"s3://logs/a\"", "BACKUP_MS, value: \"300000\"", "name: \"highwater-bucket\""],
+        ),
+        (&["compose", "--bucket", "file:///mnt/b"], &["\"/mnt/b:/mnt/b\"", "REMOTE_BUCKET: \"file:///mnt/b\""]),
+        (&["systemd", "--bucket", "s3://b", "--region", "EU-west-1"], &["REGION=eu-west-1\n", "\nEnvironmentFile="]),
         (&["systemd"], &["serve --config /etc/highwater/highwater.toml\n"]),
         (&["prometheus-alerts", "--job", "shop/kafka"], &["up{job=\"shop/kafka\"} == 0"]),
     ] {
@@ -46,6 +52,8 @@ fn a_value_that_would_change_the_structure_of_a_file_is_rejected() {
         (["kubernetes", "--storage", "100"], "at least 1GiB"),
         (["kubernetes", "--nodes", "501"], "from 1 to 500"),
         (["compose", "--image", "${HOME}"], "the name of an image"),
+        (["compose", "--bucket", "file:///$HOME"], "the name of a folder"),
+        (["systemd", "--bucket", "file:///home/a"], "cannot see /home"),
         (["compose", "--nodes", "0"], "from 1 to 9"),
         (["systemd", "--nodes", "a %h"], "the name of a host"),
         (["systemd", "--nodes", "3"], "write the hosts"),

@@ -4,6 +4,11 @@
 # Create the certificate first. All nodes share it, and it is also the administrator's: #if tls
 #   highwater certificates tls --nodes <name>.<namespace>.svc --host <hosts> #if tls
 #   kubectl -n <namespace> create secret generic <name>-tls --from-file tls/<name>.<namespace>.svc #if tls
+# #if keys
+# Create the secret for the bucket first, from a file with the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...: #if keys
+#   kubectl -n <namespace> create secret generic <name>-bucket --from-env-file bucket.env #if keys
+# #if folder
+# Create the volume claim <name>-bucket first, with the access mode ReadWriteMany. All pods share it as their bucket. #if folder
 ---
 # Gives each pod a name. Nodes must find each other before they are ready.
 apiVersion: v1
@@ -67,6 +72,7 @@ spec:
     spec:
       # A stop transfers leaderships and flushes all logs.
       terminationGracePeriodSeconds: 90
+      serviceAccountName: "<account>" #if account
       automountServiceAccountToken: false
       # A service named "kafka" would set variables that look like settings.
       enableServiceLinks: false
@@ -100,9 +106,11 @@ spec:
             - name: HIGHWATER_NODES
               value: "<hosts>"
             - name: HIGHWATER_NODE__ADVERTISE
-              value: "$(POD_NAME).<name>-nodes.<namespace>.svc:9092"
+              value: "$(POD_NAME).<name>-nodes.<namespace>.svc:9092"<bucket>
             - name: HIGHWATER_TLS #if tls
               value: /run/tls #if tls
+          envFrom: #if keys
+            - secretRef: { name: "<name>-bucket" } #if keys
           ports:
             - { name: kafka, containerPort: 9092 }
             - { name: peer, containerPort: 9093 }
@@ -128,7 +136,10 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/highwater }
             - { name: tls, mountPath: /run/tls, readOnly: true } #if tls
-      volumes: #if tls
+            - { name: bucket, mountPath: "<folder>" } #if folder
+      volumes: #if volumes
+        - name: bucket #if folder
+          persistentVolumeClaim: { claimName: "<name>-bucket" } #if folder
         - name: tls #if tls
           secret: { secretName: "<name>-tls", defaultMode: 288 } # 0440 #if tls
   volumeClaimTemplates:

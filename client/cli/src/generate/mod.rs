@@ -2,10 +2,14 @@
 //!
 //! The templates are beside this file. Values are checked for the characters that their kind may have, so none needs escaping.
 
+mod bucket;
 mod dashboard;
+
+use std::path::Path;
 
 use highwater_common::units;
 
+use self::bucket::BucketArguments;
 use crate::failure::Failure;
 use crate::output;
 
@@ -13,8 +17,10 @@ use crate::output;
 const MAX_CONTAINERS: u16 = 9;
 /// The most pods. With more, the list of nodes might not fit into a variable.
 const MAX_PODS: u16 = 500;
-/// Marks a line of a template that is only for TLS.
-const IF_TLS: &str = " #if tls";
+/// Stands between a line of a template and the condition on which it is printed.
+const IF: &str = " #if ";
+/// The folders that `ProtectHome` and `PrivateTmp` hide.
+const HIDDEN_FROM_SERVICE: [&str; 5] = ["/home", "/root", "/run/user", "/tmp", "/var/tmp"];
 
 /// The files that can be generated.
 #[derive(clap::Subcommand, Clone, Debug)]
@@ -60,6 +66,11 @@ pub struct KubernetesArguments {
     /// Let several nodes run on one host if there are too few, as in a cluster for tests.
     #[arg(long)]
     share_hosts: bool,
+    #[command(flatten)]
+    bucket: BucketArguments,
+    /// Run the pods under this service account, and use its role for the bucket instead of keys.
+    #[arg(long, value_name = "NAME", value_parser = word("-.", "a service account"))]
+    service_account: Option<String>,
 }
 
 /// Arguments of `generate systemd`.
@@ -71,6 +82,8 @@ pub struct SystemdArguments {
     /// Turn on TLS, logins and ACLs, with the node's certificate in /etc/highwater/tls.
     #[arg(long)]
     tls: bool,
+    #[command(flatten)]
+    bucket: BucketArguments,
 }
 
 /// Arguments of `generate compose`.
@@ -88,6 +101,8 @@ pub struct ComposeArguments {
     /// Turn on TLS, logins and ACLs, with the certificates in ./tls. The output says how to create them.
     #[arg(long)]
     tls: bool,
+    #[command(flatten)]
+    bucket: BucketArguments,
 }
 
 /// Arguments of `generate prometheus-alerts`.
@@ -102,16 +117,16 @@ pub struct AlertsArguments {
 pub(crate) fn run(generate: Generate) -> Result<(), Failure> {
     let text = match generate {
         Generate::Kubernetes(arguments) => kubernetes(&arguments),
-        Generate::Systemd(arguments) => systemd(&arguments),
+        Generate::Systemd(arguments) => systemd(&arguments)?,
         Generate::Compose(arguments) => compose(&arguments),
-        Generate::PrometheusAlerts(arguments) => fill(include_str!("alerts.yaml"), &[("job", &arguments.job)], false),
+        Generate::PrometheusAlerts(arguments) => fill(include_str!("alerts.yaml"), &[("job", &arguments.job)], &[]),
         Generate::GrafanaDashboard => format!("{:#}\n", dashboard::dashboard()),
     };
     output::write(text.as_bytes())
 }
 
 fn kubernetes(arguments: &KubernetesArguments) -> String {
-    let KubernetesArguments { nodes, image, storage, namespace, name, .. } = arguments;
+    let KubernetesArguments { nodes, image, storage, namespace, name, tls, bucket, service_account, .. } = arguments;
     warn_about_two(usize::from(*nodes));
     let hosts: Vec<String> =
         (0..*nodes).map(|ordinal| format!("{name}-{ordinal}.{name}-nodes.{namespace}.svc")).collect();
@@ -130,30 +145,51 @@ fn kubernetes(arguments: &KubernetesArguments) -> String {
         ("apart", apart),
         ("namespace", namespace),
         ("name", name),
+        ("bucket", &bucket.variables(|name, value| format!("            - {{ name: {name}, value: \"{value}\" }}"))),
+        ("folder", bucket.folder().unwrap_or_default()),
+        ("account", service_account.as_deref().unwrap_or_default()),
     ];
-    fill(include_str!("kubernetes.yaml"), &values, arguments.tls)
+    let conditions = [
+        ("tls", *tls),
+        ("keys", bucket.needs_keys() && service_account.is_none()),
+        ("account", service_account.is_some()),
+        ("folder", bucket.folder().is_some()),
+        ("volumes", *tls || bucket.folder().is_some()),
+    ];
+    fill(include_str!("kubernetes.yaml"), &values, &conditions)
 }
 
-fn systemd(SystemdArguments { nodes, tls }: &SystemdArguments) -> String {
+fn systemd(SystemdArguments { nodes, tls, bucket }: &SystemdArguments) -> Result<String, Failure> {
     warn_about_two(nodes.len());
+    let folder = bucket.folder().unwrap_or_default();
+    if let Some(hidden) = HIDDEN_FROM_SERVICE.iter().find(|hidden| Path::new(folder).starts_with(hidden)) {
+        return Err(Failure::Usage(format!("the service cannot see {hidden}: choose a folder such as /mnt/highwater")));
+    }
     let cluster =
         if nodes.is_empty() { String::new() } else { format!(" --kafka 0.0.0.0:9092 --nodes {}", nodes.join(",")) };
     let tls = if *tls { " --tls /etc/highwater/tls" } else { "" };
-    fill(include_str!("highwater.service"), &[("flags", &format!("{cluster}{tls}"))], false)
+    let values = [
+        ("flags", &*format!("{cluster}{tls}")),
+        ("bucket", &bucket.variables(|name, value| format!("Environment={name}={value}"))),
+        ("folder", folder),
+    ];
+    let conditions = [("keys", bucket.needs_keys()), ("folder", !folder.is_empty())];
+    Ok(fill(include_str!("highwater.service"), &values, &conditions))
 }
 
-fn compose(ComposeArguments { nodes, image, name, tls }: &ComposeArguments) -> String {
+fn compose(ComposeArguments { nodes, image, name, tls, bucket }: &ComposeArguments) -> String {
     warn_about_two(usize::from(*nodes));
     // 69092 is no port.
     let port = |id: u16| if id <= 5 { id * 10_000 + 9092 } else { 19_092 + id };
     let each =
         |separator: &str, text: &dyn Fn(u16) -> String| (1..=*nodes).map(text).collect::<Vec<_>>().join(separator);
+    let folder = bucket.folder().map(|path| format!(", \"{path}:{path}\"")).unwrap_or_default();
     let service = |id: u16| {
         let (host, port) = (format!("{name}-{id}"), port(id));
         let http = if id == 1 { ", \"${HTTP_PORT:-8080}:8080\"" } else { "" };
         let certificate = if *tls { format!(", \"${{TLS:-./tls}}/{host}:/run/tls:ro\"") } else { String::new() };
         format!(
-            "  {host}: {{ <<: *node, hostname: {host}, volumes: [\"{host}:/var/lib/highwater\"{certificate}], \
+            "  {host}: {{ <<: *node, hostname: {host}, volumes: [\"{host}:/var/lib/highwater\"{certificate}{folder}], \
              ports: [\"{port}:{port}\"{http}], environment: {{ <<: *environment, HIGHWATER_EXTERNAL: \"localhost:{port}\" }} }}"
         )
     };
@@ -164,8 +200,11 @@ fn compose(ComposeArguments { nodes, image, name, tls }: &ComposeArguments) -> S
         ("outside", &each(",", &|id| format!("localhost:{}", port(id)))),
         ("services", &each("\n", &service)),
         ("volumes", &each(", ", &|id| format!("{name}-{id}: {{}}"))),
+        ("bucket", &bucket.variables(|name, value| format!("  {name}: \"{value}\""))),
+        ("folder", bucket.folder().unwrap_or_default()),
     ];
-    fill(include_str!("compose.yaml"), &values, *tls)
+    let conditions = [("tls", *tls), ("keys", bucket.needs_keys()), ("folder", bucket.folder().is_some())];
+    fill(include_str!("compose.yaml"), &values, &conditions)
 }
 
 fn warn_about_two(nodes: usize) {
@@ -174,10 +213,13 @@ fn warn_about_two(nodes: usize) {
     }
 }
 
-/// Replaces each `<key>` of a template, and keeps or drops its lines for TLS.
-fn fill(template: &str, values: &[(&str, &str)], has_tls: bool) -> String {
-    let lines = template.lines().filter(|line| has_tls || !line.ends_with(IF_TLS));
-    let text: String = lines.flat_map(|line| [line.trim_end_matches(IF_TLS), "\n"]).collect();
+/// Replaces each `<key>` of a template, and drops the lines whose condition does not hold.
+fn fill(template: &str, values: &[(&str, &str)], conditions: &[(&str, bool)]) -> String {
+    let lines = template.lines().filter_map(|line| match line.split_once(IF) {
+        Some((line, condition)) => conditions.contains(&(condition, true)).then_some(line),
+        None => Some(line),
+    });
+    let text: String = lines.flat_map(|line| [line, "\n"]).collect();
     values.iter().fold(text, |text, (key, value)| text.replace(&format!("<{key}>"), value))
 }
 
