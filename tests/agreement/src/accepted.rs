@@ -306,6 +306,14 @@ const ACCEPTED: &[Accepted] = &[
         "This setting limits the schema registry.",
     ),
     stays(
+        Some(ApiKey::DescribeConfigs),
+        "brokers/*",
+        "results[*].configs[remote.*]",
+        ("absent", "{*"),
+        Reason::Design,
+        "These settings belong to the bucket of tiered storage and backups.",
+    ),
+    stays(
         None,
         "*",
         "*configs[errors.deadletterqueue.on.failure]",

@@ -156,7 +156,8 @@ Kafka's clients and tools work with Highwater unchanged. This page lists what di
 2. **A partition needs a majority of its replicas**, not one that is in sync. Three replicas survive the loss of one, and two survive
    none. `min.insync.replicas` can only ask for more, and an unclean election is a [step of recovery](../operate/recovery.md).
 3. **Topics get three replicas by default**, or one on each node of a smaller cluster. In Kafka they get one.
-4. **Streams groups, tiered storage and two-phase commit are missing.** Kafka Streams works with classic groups.
+4. **Streams groups and two-phase commit are missing.** Kafka Streams works with classic groups.
+   [Tiered storage](../operate/tiering.md) is built in, and takes no plug-ins.
 5. **There is no ZooKeeper, no KRaft and no separate controller.** A node cannot join a cluster of Kafka or read its data directory.
    Copy topics with MirrorMaker 2.
 6. **Java plug-ins and Kerberos do not work.** A node [does not start](../operate/security.md#settings-written-for-kafka) with a class
