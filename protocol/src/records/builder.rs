@@ -79,6 +79,15 @@ impl BatchBuilder {
         marker.to_batch(timestamp)
     }
 
+    /// Builds a batch without records that takes so many offsets, at least one. Consumers skip it, as they do what compaction leaves.
+    pub fn empty(offsets: i32) -> BytesMut {
+        let header = Self::new(Compression::None).header;
+        assemble(
+            BatchHeader { last_offset_delta: offsets.saturating_sub(1), base_timestamp: -1, ..header },
+            &Bytes::new(),
+        )
+    }
+
     /// Adds a record with the next offset.
     pub fn push(&mut self, record: &Record) {
         if self.header.count == 0 {
