@@ -26,6 +26,7 @@ mod kept;
 pub mod limits;
 pub mod log;
 mod log_dir;
+pub mod object;
 mod open_files;
 mod opening;
 mod parallel;

@@ -39,3 +39,7 @@ pub const TIMESTAMP_BYTES: u64 = 64 << 20;
 pub const INFLATED_BYTES: usize = 256 << 20;
 
 const _: () = assert!(FIRST_JOURNAL_BYTES.is_multiple_of(BLOCK as u64), "journal files consist of whole blocks");
+
+/// Most bytes of batches in a block of an object, unless one batch is larger. A read from the bucket is one request for a whole
+/// block, and a GiB should take fewer than 300 even if batches of 1 MB fit badly.
+pub const BLOCK_BYTES: usize = 5 << 20;

@@ -434,6 +434,11 @@ impl LogHandle {
         self.0.poison.get().is_some()
     }
 
+    /// The last entry that a durable checkpoint covers.
+    pub fn checkpointed_index(&self) -> Index {
+        Index(self.0.checkpointed_index.load(Ordering::Acquire))
+    }
+
     /// Bytes that are written and not synced.
     pub fn unsynced_bytes(&self) -> u64 {
         self.0.state.read().unsynced()

@@ -4,6 +4,7 @@ mod entries;
 mod slice;
 pub mod unread;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use highwater_protocol::ids::{LeaderEpoch, Offset, Timestamp};
@@ -11,18 +12,22 @@ use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError, verif
 use highwater_protocol::records::outline::outlines;
 
 pub use self::slice::Slice;
+use crate::disk::DiskFile;
 use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::index::aborted::AbortedTransaction;
 use crate::index::row::{InternalFrame, Row};
 use crate::limits::INFLATED_BYTES;
-use crate::log::SharedLog;
+use crate::log::{SegmentInfo, SharedLog};
 use crate::segment::{Cursor, Segment};
 
 /// How many record bytes one lookup may read to find timestamps that are not known yet. After that it uses the
 /// timestamps claimed by batch headers, so that the client gets an answer. Directories written by an older version may
 /// have nothing else.
 const TIMESTAMP_READ_BYTES: u64 = 16 << 20;
+
+/// Most files that [`LogReader::hold_files`] keeps open.
+const HELD_FILES: usize = 8;
 
 /// Reads one log.
 #[derive(Clone)]
@@ -73,6 +78,8 @@ impl LogReader {
     /// `max_bytes`. With `at_least_one`, the first batch may be larger. Internal frames between them are skipped.
     /// `None` if there is nothing to return. With [`Isolation::ReadCommitted`], `below` must not be above the last stable
     /// offset.
+    ///
+    /// A read below [`Self::first_offset`] begins there. Whoever must not skip records compares the two afterwards.
     pub fn read(
         &self,
         from: Offset,
@@ -174,6 +181,33 @@ impl LogReader {
     /// The term of the record at an offset.
     pub fn epoch_of(&self, offset: Offset) -> Option<LeaderEpoch> {
         self.0.state.read().terms.at_offset(offset)
+    }
+
+    /// Returns the terms of some offsets, each with the first of them that it has.
+    pub fn epochs_of(&self, offsets: Range<Offset>) -> Vec<(LeaderEpoch, Offset)> {
+        let state = self.0.state.read();
+        let terms = state.terms.terms();
+        let in_force = terms.partition_point(|term| term.from_offset < offsets.start).saturating_sub(1);
+        let within = terms[in_force..].iter().take_while(|term| term.from_offset < offsets.end);
+        within.map(|term| (term.epoch, term.from_offset.max(offsets.start))).collect()
+    }
+
+    /// The segments, oldest first.
+    pub fn segments(&self) -> Vec<SegmentInfo> {
+        self.0.segments()
+    }
+
+    /// The offset below which compaction may have removed records.
+    pub fn compacted_below(&self) -> Offset {
+        self.0.compaction_progress().rewritten
+    }
+
+    /// Opens the files of the segments below an offset. If they are trimmed meanwhile, their space is freed when the result is
+    /// dropped: that takes long, and need not happen under the owner's lock.
+    pub fn hold_files(&self, below: Offset) -> Vec<Arc<dyn DiskFile>> {
+        let segments = self.0.state.read().segments.clone();
+        let trimmed = segments.windows(2).take_while(|pair| pair[1].base_offset <= below).take(HELD_FILES);
+        trimmed.filter_map(|pair| pair[0].file().ok()).collect()
     }
 
     /// The total length of its segments.
@@ -353,15 +387,20 @@ fn max_timestamp_in_batch(
     if batch.is_log_append_time() {
         return Ok(Some(batch.max_timestamp));
     }
+    Ok(max_timestamp_among(&whole_batch(segment, position, batch)?, from, below))
+}
+
+/// Same, for a batch in memory.
+pub(crate) fn max_timestamp_among(batch: &Batch, from: Offset, below: Offset) -> Option<i64> {
     let mut newest = None;
-    let read = outlines(&whole_batch(segment, position, batch)?, INFLATED_BYTES, |record| {
+    let read = outlines(batch, INFLATED_BYTES, |record| {
         if (from.0..below.0).contains(&record.offset) {
             newest = newest.max(Some(record.timestamp));
         }
         true
     });
     // Unreadable records are the producer's affair: use the header's timestamp.
-    Ok(if read.is_ok() { newest } else { Some(batch.claimed_timestamp()) })
+    if read.is_ok() { newest } else { Some(batch.header.claimed_timestamp()) }
 }
 
 /// Reads a batch and checks it.
@@ -429,24 +468,27 @@ fn first_record(
     at_or_after: Timestamp,
     from: Offset,
 ) -> Result<Option<TimedRecord>, StorageError> {
-    let epoch = LeaderEpoch(batch.leader_epoch);
-    // Used if the records give no better answer.
-    let claimed = TimedRecord {
-        offset: Offset(batch.base_offset.max(from.0)),
-        timestamp: Timestamp(batch.claimed_timestamp()),
-        epoch,
-    };
-    let is_claimed = claimed.timestamp >= at_or_after;
     if batch.is_log_append_time() {
-        return Ok(is_claimed.then_some(claimed));
+        return Ok(claimed_record(batch, at_or_after, from));
     }
-    let mut found = None;
-    let read = outlines(&whole_batch(segment, position, batch)?, INFLATED_BYTES, |record| {
+    Ok(first_record_in(&whole_batch(segment, position, batch)?, at_or_after, from))
+}
+
+/// Same, for a batch in memory.
+pub(crate) fn first_record_in(batch: &Batch, at_or_after: Timestamp, from: Offset) -> Option<TimedRecord> {
+    let (epoch, mut found) = (LeaderEpoch(batch.header.leader_epoch), None);
+    let read = outlines(batch, INFLATED_BYTES, |record| {
         if record.timestamp >= at_or_after.0 && record.offset >= from.0 {
             found = Some(TimedRecord { offset: Offset(record.offset), timestamp: Timestamp(record.timestamp), epoch });
         }
         found.is_none()
     });
     // Unreadable records are the producer's affair: treat the batch as one record.
-    Ok(found.or_else(|| (read.is_err() && is_claimed).then_some(claimed)))
+    found.or_else(|| claimed_record(&batch.header, at_or_after, from).filter(|_| read.is_err()))
+}
+
+/// Same, by the header alone.
+fn claimed_record(batch: &BatchHeader, at_or_after: Timestamp, from: Offset) -> Option<TimedRecord> {
+    let (offset, timestamp) = (Offset(batch.base_offset.max(from.0)), Timestamp(batch.claimed_timestamp()));
+    (timestamp >= at_or_after).then_some(TimedRecord { offset, timestamp, epoch: LeaderEpoch(batch.leader_epoch) })
 }

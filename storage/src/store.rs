@@ -548,6 +548,14 @@ impl Store {
         *self.idle.lock() = idle;
     }
 
+    /// Has one of the next rounds of [`Store::maintain`] sync a log and journal its checkpoint.
+    pub fn sync_soon(&self, log: LogHandle) {
+        let mut idle = self.idle.lock();
+        if idle.iter().all(|other| other.id() != log.id()) {
+            idle.push(log);
+        }
+    }
+
     /// Starts a new trust round. Bytes written or checked two rounds ago are checked again before they are sent,
     /// because another program may have made the kernel read them from the device since. Call this every few minutes.
     pub fn begin_trust_round(&self) {

@@ -1,0 +1,106 @@
+//! Makes an object out of a log, block by block.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_protocol::records::batch::Batch;
+
+use super::{BlockInfo, Trailer};
+use crate::entry::Frame;
+use crate::error::StorageError;
+use crate::limits::BLOCK_BYTES;
+use crate::reader::{Isolation, LogReader, Slice};
+use crate::segment::max_timestamp_of;
+
+/// Reads a range of a log below its last stable offset.
+pub struct ObjectWriter {
+    reader: LogReader,
+    /// What is left to read.
+    offsets: Range<Offset>,
+    trailer: Trailer,
+    /// The first batch, with its highest timestamp.
+    first: Option<(Offset, Timestamp)>,
+}
+
+/// A finished object.
+pub struct ObjectSummary {
+    /// From its first batch to the end of its last one.
+    pub offsets: Range<Offset>,
+    /// The highest timestamp of its first batch; -1 if that has none.
+    pub oldest: Timestamp,
+    /// The highest timestamp; -1 if no record has one.
+    pub newest: Timestamp,
+    /// The length of its blocks.
+    pub block_bytes: u64,
+    /// What follows them.
+    pub trailer: Bytes,
+    /// The CRC of the trailer, which covers those of the blocks.
+    pub crc: u32,
+}
+
+impl ObjectWriter {
+    /// Begins an object.
+    pub fn new(reader: LogReader, offsets: Range<Offset>) -> Self {
+        Self { reader, offsets, trailer: Trailer::default(), first: None }
+    }
+
+    /// Reads and checks the next block, and returns it in two pieces. May wait for the disk. Fails with
+    /// [`StorageError::Interrupted`] if the log was trimmed meanwhile.
+    pub fn next_block(&mut self) -> Result<Option<[Bytes; 2]>, StorageError> {
+        let Range { start, end } = self.offsets;
+        let slice = self.reader.read(start, end, BLOCK_BYTES, true, Isolation::ReadCommitted)?;
+        if start < end && self.reader.first_offset() > start {
+            return Err(StorageError::Interrupted);
+        }
+        let Some(slice) = slice else { return Ok(None) };
+        let batches = read_past_cache(&slice)?;
+        let aborted: Bytes = slice.aborted.iter().flat_map(|aborted| aborted.encode()).collect();
+
+        let (mut rest, mut next_offset, mut newest) = (batches.clone(), slice.first, Timestamp(-1));
+        while let Ok(Batch { header, bytes }) = Batch::split_off(&mut rest) {
+            let of_batch = Timestamp(max_timestamp_of(&Frame::Batch(header, &bytes), bytes.len()).unwrap_or(-1));
+            self.first.get_or_insert((slice.first, of_batch));
+            (next_offset, newest) = (header.next_offset(), newest.max(of_batch));
+        }
+
+        let mut crc = crc32fast::Hasher::new();
+        crc.update(&batches);
+        crc.update(&aborted);
+        self.trailer.push(BlockInfo {
+            next_offset,
+            newest,
+            position: self.trailer.position(),
+            batch_bytes: u32::try_from(batches.len()).expect("a batch has a length of 31 bits"),
+            aborted: u32::try_from(slice.aborted.len()).expect("each has a batch here, or is open"),
+            crc: crc.finalize(),
+        });
+        self.offsets.start = slice.next;
+        Ok(Some([batches, aborted]))
+    }
+
+    /// Ends the object. `None` if compaction has left no batch in its range.
+    pub fn finish(self) -> Option<ObjectSummary> {
+        let (first, oldest) = self.first?;
+        let blocks = self.trailer.blocks_from(first);
+        let (trailer, crc) = self.trailer.encode();
+        Some(ObjectSummary {
+            offsets: first..blocks.last()?.next_offset,
+            oldest,
+            newest: blocks.iter().map(|block| block.newest).max()?,
+            block_bytes: self.trailer.position(),
+            trailer,
+            crc,
+        })
+    }
+}
+
+/// Reads a slice, and leaves the page cache to the records that were in it.
+fn read_past_cache(slice: &Slice) -> Result<Bytes, StorageError> {
+    if let Some(read) = slice.read_resident() {
+        return read;
+    }
+    let read = slice.read_verified();
+    slice.file().drop_from_cache(slice.position, slice.end - slice.position);
+    read
+}
