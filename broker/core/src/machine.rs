@@ -7,12 +7,15 @@
 //! 3. Publish a view that `fold` returns once its entry is committed, never earlier.
 //! 4. Send a reply or effect only when the condition in its `Until` is met. If that can no longer happen, fail the request.
 
+use std::sync::Arc;
+
 use bytes::{Bytes, BytesMut};
 use highwater_protocol::ids::{EntryId, LeaderEpoch, Monotonic, Timestamp};
 use highwater_protocol::records::batch::BatchHeader;
 
 use crate::cluster::Cluster;
 use crate::config::topic::{FlushMode, TopicConfig};
+use crate::data::manifest::Manifest;
 use crate::effect::Effect;
 use crate::txn::OpenTransaction;
 use crate::view::ReaderView;
@@ -143,6 +146,10 @@ pub trait Machine: Default + Send + 'static {
     /// Returns the transactions that are open in this log, for the leader of a term.
     fn open_transactions(&self, _term: LeaderEpoch) -> Vec<OpenTransaction> {
         Vec::new()
+    }
+    /// Returns what the bucket has of this log, as of the last folded entry. `None` for a machine that is never tiered.
+    fn manifest(&self) -> Option<Arc<Manifest>> {
+        None
     }
     /// Returns the view as of the last folded entry.
     fn view(&self) -> Self::View;

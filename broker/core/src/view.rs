@@ -28,6 +28,8 @@ pub struct View {
     pub last_stable_offset: Offset,
     /// Log start: the first offset that may be read.
     pub log_start: Offset,
+    /// The partition is being restored from a backup. Nobody may read it yet.
+    pub is_restoring: bool,
 }
 
 impl ReaderView for View {

@@ -1,13 +1,13 @@
 //! A whole node without sockets, threads or a clock: its replicas, the flush queue, and what it knows of the cluster.
 //! The broker and the simulator both run it.
 //!
-//! Each folder uses only those above it: `base`, `peer`, `cluster`, `context`, `replica`, `node`.
+//! Each folder uses only those above it: `base`, `peer`, `cluster`, `context`, `replica`, `node`, `tiering`.
 //!
 //! The caller's duties:
 //! 1. Read the clock once per input and pass it in as a [`Clock`].
 //! 2. Call [`Node::flush`] whenever an outbox asks for it, from one thread only, until it returns `None`.
 //! 3. Call [`Node::tick`] about every 50 ms, [`Node::maintain`] from a thread of its own, and [`Node::reconcile`]
-//!    whenever an outbox says that the image changed.
+//!    whenever an outbox says that the image changed. With a bucket, also call [`tiering::Tiering::run`] from a thread of its own.
 //! 4. Run the actions of an outbox only after the call that filled it has returned, because no lock is held then.
 //! 5. End the process when a call returns [`Fatal`]. The next start recovers.
 //!
@@ -27,6 +27,7 @@ pub mod peer;
 #[cfg(feature = "planted")]
 pub mod planted;
 mod replica;
+pub mod tiering;
 
 pub use crate::base::cold_reads::ColdEntries;
 pub use crate::base::fetch_waiters::{FetchWaiter, FetchWaiters};
@@ -47,7 +48,7 @@ pub use node::effects::coordinator_partition;
 pub use node::lag::Lag;
 pub use node::peer_list::NodeAddresses;
 pub use node::producer_ids::ProducerIds;
-pub use node::queues::{DroppedCounts, QueuesWithLetters, find_wanted};
+pub use node::queues::{DroppedCounts, QueuesWithLetters};
 pub use node::recover_cluster::StoppedNode;
 pub use peer::directories::Refusal;
 pub use peer::frame as peer_frame;
@@ -60,5 +61,6 @@ pub use replica::membership::Membership;
 pub use replica::partition::Partition;
 pub use replica::replies::Reply;
 pub use replica::status::RaftStatus;
+pub use replica::tiers::{Found, RemoteRange};
 pub use replica::view::Serving;
 pub use replica::{Replica, ReplicaState};

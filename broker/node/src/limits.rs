@@ -170,3 +170,44 @@ const _: () = assert!(3 * SLOWEST_HEARTBEAT_MS < FENCE_MS, "a late heartbeat mus
 pub const QUEUE_SAVE_BYTES: usize = 128 << 10;
 /// Combinations of group, topic and reason for which a node counts dropped records.
 pub const DROPPED_COUNTS: usize = 10_000;
+
+/// How often the jobs of the bucket look which partitions have work.
+pub const BUCKET_SCAN_MS: u64 = 900;
+/// Most jobs of the bucket that run at a time.
+pub const BUCKET_JOBS: usize = 16;
+/// The shortest and the longest pause after a job has failed.
+pub const BUCKET_RETRY_MS: (u64, u64) = (1000, 300_000);
+/// Failed jobs are logged at most this often.
+pub const BUCKET_LOG_MS: u64 = 60_000;
+/// Most uploads and restores above [`SMALL_UPLOAD_BYTES`] that run at a time. Each holds a block and [`PARTS_IN_FLIGHT`] parts.
+pub const LARGE_UPLOADS: usize = 2;
+/// An upload of at most so many bytes does not wait for larger ones.
+pub const SMALL_UPLOAD_BYTES: usize = 1 << 20;
+/// The length of a part. S3 needs 5 MiB or more, and some stores need the same length for all.
+pub const PART_BYTES: usize = 8 << 20;
+/// Most parts of an upload in memory.
+pub const PARTS_IN_FLIGHT: usize = 3;
+/// A piece of a backup is not uploaded again with later records once it has so many bytes.
+pub const MERGED_PIECE_BYTES: u64 = 8 << 20;
+/// A compacted partition is backed up anew once its pieces have twice its bytes, and so many more.
+pub const STALE_BACKUP_BYTES: u64 = 64 << 10;
+/// Most rows that one command of a restore adds.
+pub const ROWS_PER_COMMAND: usize = 2000;
+/// Most objects that the restore of a partition copies at a time.
+pub const OBJECTS_COPIED_AT_A_TIME: usize = 4;
+/// Most batches that the restore of a partition appends before it waits for their commit.
+pub const COPIED_BATCHES: usize = 2000;
+/// How many rows after the wanted one a read gets, to read ahead.
+pub const ROWS_AHEAD: usize = 2;
+/// The longest pause between two looks for garbage. It is a quarter of `remote.delete.delay.ms` if that is less.
+pub const SWEEP_MS: u64 = 6 * 3_600_000;
+/// The same for two tokens of `owner`.
+pub const OWNER_ROTATION_MS: u64 = 3_600_000;
+/// The longest pause between two reads of `owner`.
+pub const OWNER_CHECK_MS: u64 = 60_000;
+/// The same while the bucket fails, or is not the cluster's.
+pub const OWNER_DOUBT_MS: u64 = 10_000;
+/// Tiered segments are deleted early while the free space is below twice the floor, and a tenth of the disk up to this.
+pub const SPARE_DISK_BYTES: u64 = 2 << 30;
+/// An active segment of a tiered partition is sealed for lack of room only if it has so many bytes.
+pub const EARLY_ROLL_BYTES: u64 = 4 << 20;

@@ -357,3 +357,27 @@ pub(crate) const BUCKET_TEST_PAUSES: (Duration, Duration) = (Duration::from_secs
 pub(crate) const BUCKET_TEST_WAIT: Duration = Duration::from_secs(8);
 /// How soon a node notices new settings of the bucket.
 pub(crate) const BUCKET_SETTINGS_CHECK: Duration = Duration::from_secs(1);
+
+/// A block from the bucket stays in memory until nobody has asked for it for the first of these times, or it has been there for
+/// the second, unless it was read to its end.
+pub(crate) const REMOTE_PIN_TIME: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(60));
+/// Blocks and trailers are freed when nobody has asked for them for this long.
+pub(crate) const REMOTE_IDLE_TIME: Duration = Duration::from_secs(60);
+/// Readers wait this long for a block, and get an error from then on.
+pub(crate) const REMOTE_FAILURE_TIME: Duration = Duration::from_secs(30);
+/// The pause between two downloads of the same block.
+pub(crate) const REMOTE_RETRY: Duration = Duration::from_secs(1);
+/// How often a reader that waits for the bucket looks again, if nothing wakes it.
+pub(crate) const REMOTE_CHECK: Duration = Duration::from_millis(250);
+/// Failed reads from the bucket are logged at most this often.
+pub(crate) const REMOTE_LOG_INTERVAL: Duration = Duration::from_secs(60);
+/// How many blocks are downloaded before a reader comes to them.
+pub(crate) const REMOTE_BLOCKS_AHEAD: usize = 2;
+/// A smaller block counts as this much in the cache, which limits their number.
+pub(crate) const REMOTE_SMALLEST_BLOCK: usize = 64 << 10;
+/// With more entries in the cache, trailers go as early as blocks may.
+pub(crate) const REMOTE_TRAILERS: usize = 2000;
+/// Most entries of the cache, with the downloads that wait. Further readers wait for a place.
+pub(crate) const REMOTE_ENTRIES: usize = 50_000;
+/// Most partitions of one ListOffsets that are searched by time at once.
+pub(crate) const TIME_SEARCHES: usize = 8;

@@ -1,5 +1,7 @@
 //! Wakes the threads and tasks of a node.
 
+use std::sync::Arc;
+use std::task::Wake;
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
@@ -19,6 +21,7 @@ pub(crate) struct Notifiers {
     pub(crate) reader: Notifier,
     pub(crate) cleaner: Notifier,
     pub(crate) retention: Notifier,
+    pub(crate) tiering: Arc<Notifier>,
     pub(crate) timestamps: Notifier,
     pub(crate) heartbeats: Notifier,
     /// The controller's image has changed.
@@ -54,5 +57,11 @@ impl Notifier {
             self.changed.wait_for(&mut is_notified, at_most);
         }
         *is_notified = false;
+    }
+}
+
+impl Wake for Notifier {
+    fn wake(self: Arc<Self>) {
+        self.notify();
     }
 }

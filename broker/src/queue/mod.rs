@@ -24,6 +24,7 @@ use uuid::Uuid;
 pub(crate) use self::sessions::{ShareSession, ShareSessions};
 pub(crate) use self::take::{Found, Taken};
 use crate::base::actions::Actions;
+use crate::read::remote::Change;
 use crate::shell::Shell;
 
 /// Why a cluster has no queues, and what to do.
@@ -66,6 +67,8 @@ pub(crate) struct Queue {
     replica: Arc<Replica<DataMachine>>,
     pub(crate) id: Arc<QueueId>,
     origin: Origin,
+    /// Set if the last take has found that its records are on their way from the bucket.
+    download: Arc<Mutex<Option<Change>>>,
 }
 
 /// Ends a wait in the machine when its future is dropped.
@@ -89,7 +92,7 @@ impl Queue {
     ) -> Result<Self, QueueError> {
         let replica = shell.node.data(topic_id, partition).ok_or_else(not_leader)?;
         let id = Arc::new(QueueId { group: group.to_owned(), topic_id, partition });
-        Ok(Self { shell: Arc::clone(shell), replica, id, origin })
+        Ok(Self { shell: Arc::clone(shell), replica, id, origin, download: Arc::default() })
     }
 
     /// Returns the name of the topic.
@@ -113,6 +116,10 @@ impl Queue {
 
     /// Completes when a take may find something. Of those who wait at a queue, one is woken at a time.
     pub(crate) async fn wait(&self) -> Result<(), QueueError> {
+        let download = self.download.lock().take();
+        if let Some(change) = download {
+            change.wait().await;
+        }
         self.wait_for(true).await
     }
 
@@ -178,7 +185,7 @@ impl Queue {
         let view = self.serving()?.view;
         // After a recovery or a loss of page caches, other records have the offsets beyond the end of a term.
         let is_same_record = |term| {
-            let end = self.replica.reader().epoch_end(term, view.high_watermark);
+            let end = self.partition().epoch_end(term, view.high_watermark);
             (Offset(0)..end.map_or(view.log_start, |(_, end)| end)).contains(&offset)
         };
         let code = match claim {
@@ -212,7 +219,7 @@ impl Queue {
     }
 
     fn serving(&self) -> Result<Serving<View>, QueueError> {
-        self.replica.serving().ok_or_else(not_leader)
+        Partition::serving(self.replica.as_ref()).ok_or_else(not_leader)
     }
 
     /// Submits a request at once. The future only waits for the reply.

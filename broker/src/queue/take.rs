@@ -14,6 +14,8 @@ use highwater_storage::reader::{Isolation, Slice};
 use super::Queue;
 use crate::base::limits::{QUEUE_DECODE_BYTES, QUEUE_READS};
 use crate::base::traffic::{Direction, Volume};
+use crate::read::Records;
+use crate::read::remote::{Unread, patiently};
 
 /// Locked records.
 pub(crate) struct Taken {
@@ -68,9 +70,16 @@ impl Queue {
             };
             let end = if wanted.reads_committed { view.last_stable_offset } else { view.high_watermark };
             let end = end.max(wanted.offsets.end);
-            let slice =
-                self.shell.reads.find_wanted(&self.partition(), &wanted, end, limits.max_bytes).map_err(unreadable)?;
-            if !at_least_one && slice.as_ref().is_some_and(|slice| slice.length > limits.max_bytes) {
+            let slice = match self.shell.reads.find_wanted(&self.partition(), &wanted, end, limits.max_bytes) {
+                Ok(slice) => slice,
+                Err(Unread::Failed(code)) => return Err(unreadable(code)),
+                // The caller may have other queues, which must not wait for the bucket.
+                Err(Unread::Later(change)) => {
+                    *self.download.lock() = Some(change);
+                    return Ok(Found::Nothing);
+                }
+            };
+            if !at_least_one && slice.as_ref().is_some_and(|slice| slice.length() > limits.max_bytes) {
                 return Ok(Found::Nothing);
             }
 
@@ -101,9 +110,8 @@ impl Queue {
             QueueReply::Read(wanted) => Ok(Found::Records(wanted)),
             QueueReply::Nothing => Ok(Found::Nothing),
             QueueReply::FindStart(time) => {
-                let (queue, offsets) = (self.clone(), view.log_start..view.high_watermark);
-                let find = move || queue.shell.reads.find_timestamp(&queue.partition(), offsets, time);
-                let found = tokio::task::spawn_blocking(find).await.unwrap_or(Err(ErrorCode::KafkaStorageError));
+                let offsets = view.log_start..view.high_watermark;
+                let found = self.shell.reads.find_timestamp(&self.partition(), offsets, time).await;
                 let start = found.map_err(unreadable)?.map_or(view.last_stable_offset, |record| record.offset);
                 self.ask(Action::Begin(start)).await.map(|_| Found::Loading)
             }
@@ -115,7 +123,12 @@ impl Queue {
     pub(crate) async fn available_bytes(&self, max_bytes: usize) -> Result<usize, QueueError> {
         let Found::Records(wanted) = self.peek(usize::MAX).await? else { return Ok(0) };
         let end = wanted.offsets.end;
-        let slice = self.shell.reads.find_wanted(&self.partition(), &wanted, end, max_bytes).map_err(unreadable)?;
+        let slice = match self.shell.reads.find_wanted(&self.partition(), &wanted, end, max_bytes) {
+            Ok(Some(Records::Local(slice))) => Some(slice),
+            Ok(None) => None,
+            Ok(Some(Records::Remote(_))) | Err(Unread::Later(_)) => return Ok(max_bytes),
+            Err(Unread::Failed(code)) => return Err(unreadable(code)),
+        };
         // Waiting brings no more bytes if the window, a segment or the limit ends the read.
         let is_cut = |slice: &Slice| self.serving().is_ok_and(|serving| slice.next < serving.view.last_stable_offset);
         Ok(slice.map_or(0, |slice| if is_cut(&slice) { max_bytes } else { slice.length }))
@@ -123,11 +136,13 @@ impl Queue {
 
     /// Reads the batches of some offsets, from the first on, as far as they fit. Empty if the log no longer has any of them.
     pub(crate) async fn read(&self, offsets: RangeInclusive<i64>, max_bytes: usize) -> Result<Bytes, QueueError> {
-        let view = self.serving()?.view;
-        let offsets = Offset(*offsets.start()).max(view.log_start)
-            ..Offset(offsets.end().saturating_add(1)).min(view.high_watermark);
-        let found = self.shell.reads.find(&self.partition(), offsets, max_bytes, true, Isolation::ReadUncommitted);
-        Ok(self.batches(found.map_err(unreadable)?, view.high_watermark).await?.bytes)
+        let (partition, end) = (self.partition(), Offset(offsets.end().saturating_add(1)));
+        let found = patiently(|| {
+            let view = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?.view;
+            let offsets = Offset(*offsets.start()).max(view.log_start)..end.min(view.high_watermark);
+            self.shell.reads.find(&partition, offsets, max_bytes, true, Isolation::ReadUncommitted)
+        });
+        Ok(self.batches(found.await.map_err(unreadable)?, end).await?.bytes)
     }
 
     /// Whether the log has a user's record at an offset.
@@ -139,11 +154,11 @@ impl Queue {
     }
 
     /// Reads and verifies a slice. Without one, there is nothing below `end`.
-    async fn batches(&self, slice: Option<Slice>, end: Offset) -> Result<Batches, QueueError> {
+    async fn batches(&self, slice: Option<Records>, end: Offset) -> Result<Batches, QueueError> {
         let Some(slice) = slice else { return Ok(Batches { bytes: Bytes::new(), next: end, aborted: Vec::new() }) };
         let aborted =
-            slice.aborted.iter().map(|aborted| (aborted.producer_id, aborted.first_offset..aborted.marker)).collect();
-        let next = slice.next;
+            slice.aborted().iter().map(|aborted| (aborted.producer_id, aborted.first_offset..aborted.marker)).collect();
+        let next = slice.offsets().end;
         let bytes = self.shell.reads.bytes_later(&self.partition(), slice).await.map_err(unreadable)?;
         Ok(Batches { bytes, next, aborted })
     }

@@ -1,12 +1,14 @@
 //! The only way to the records of a replica on this node, for every entrance. It checks no rights, and charges no quotas.
 //!
 //! Invariants: bytes leave only after this process has written or verified them, and each failure of the disk is reported
-//! to the replica, which goes offline.
+//! to the replica, which goes offline. A failure of the bucket never is.
 
 mod acknowledged;
 mod ahead;
 mod leadership;
+pub(crate) mod remote;
 pub(crate) mod sessions;
+mod timestamps;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -15,16 +17,18 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use highwater_core::queue::Wanted;
 use highwater_core::view::View;
-use highwater_node::{Partition, find_wanted};
+use highwater_node::{Found, Partition};
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_protocol::ids::Offset;
 use highwater_protocol::message::fetch_response::AbortedTransaction;
 use highwater_protocol::wire::Payload;
 use highwater_storage::error::StorageError;
-use highwater_storage::reader::{Isolation, Slice, TimedRecord};
+use highwater_storage::index::aborted::AbortedTransaction as Aborted;
+use highwater_storage::reader::{Isolation, Slice};
 
 pub(crate) use self::acknowledged::wait_until_readable;
 use self::ahead::ReadAheads;
+use self::remote::{RemoteReads, RemoteSlice, Unread};
 use crate::base::actions::Actions;
 use crate::base::counters::Metrics;
 use crate::base::limits::{COLD_BYTES, SENDFILE_BYTES};
@@ -38,6 +42,41 @@ pub(crate) struct Reads {
     /// Memory for reads that have to wait for the disk.
     cold_memory: Arc<MemoryBudget>,
     ahead: ReadAheads,
+    pub(crate) remote: Arc<RemoteReads>,
+}
+
+/// Consecutive whole batches.
+pub(crate) enum Records {
+    /// On the disk, and not read yet.
+    Local(Slice),
+    /// From the bucket, in memory.
+    Remote(RemoteSlice),
+}
+
+impl Records {
+    /// The offsets of the first record and of the next read.
+    pub(crate) fn offsets(&self) -> Range<Offset> {
+        match self {
+            Self::Local(slice) => slice.first..slice.next,
+            Self::Remote(slice) => slice.batches.first..slice.batches.next,
+        }
+    }
+
+    /// Their length in bytes.
+    pub(crate) fn length(&self) -> usize {
+        match self {
+            Self::Local(slice) => slice.length,
+            Self::Remote(slice) => slice.batches.bytes.len(),
+        }
+    }
+
+    /// For a read of committed records: the aborted transactions among them, ordered by first offset.
+    pub(crate) fn aborted(&self) -> &[Aborted] {
+        match self {
+            Self::Local(slice) => &slice.aborted,
+            Self::Remote(slice) => &slice.batches.aborted,
+        }
+    }
 }
 
 /// Returns the isolation that a request names by its number.
@@ -53,20 +92,20 @@ pub(crate) fn readable(view: &View, isolation: Isolation) -> Range<Offset> {
     }
 }
 
-/// Returns the aborted transactions of a slice, as a response to Fetch lists them.
-pub(crate) fn aborted_transactions(slice: &Slice) -> Vec<AbortedTransaction> {
-    let all = slice.aborted.iter();
+/// Returns aborted transactions as a response to Fetch lists them.
+pub(crate) fn aborted_transactions(aborted: &[Aborted]) -> Vec<AbortedTransaction> {
+    let all = aborted.iter();
     all.map(|aborted| AbortedTransaction { producer_id: aborted.producer_id, first_offset: aborted.first_offset.0 })
         .collect()
 }
 
 impl Reads {
-    pub(crate) fn new(notifiers: Arc<Notifiers>, metrics: Arc<Metrics>) -> Self {
-        Self { notifiers, metrics, cold_memory: MemoryBudget::new(COLD_BYTES), ahead: ReadAheads::default() }
+    pub(crate) fn new(notifiers: Arc<Notifiers>, metrics: Arc<Metrics>, remote: Arc<RemoteReads>) -> Self {
+        Self { notifiers, metrics, cold_memory: MemoryBudget::new(COLD_BYTES), ahead: ReadAheads::default(), remote }
     }
 
     /// Finds whole batches from the start of `offsets`, which must be [`readable`]. With `at_least_one`, the first batch
-    /// may be larger than `max_bytes`. [`Self::bytes`] or [`Self::payload`] reads them.
+    /// may be larger than `max_bytes`. [`Self::bytes_later`] or [`Self::payload`] reads them. Never waits for the bucket.
     pub(crate) fn find(
         &self,
         partition: &Arc<dyn Partition>,
@@ -74,9 +113,22 @@ impl Reads {
         max_bytes: usize,
         at_least_one: bool,
         isolation: Isolation,
-    ) -> Result<Option<Slice>, ErrorCode> {
-        let found = partition.reader().read(offsets.start, offsets.end, max_bytes, at_least_one, isolation);
-        found.map_err(|error| self.report(partition, error))
+    ) -> Result<Option<Records>, Unread> {
+        self.records(partition, partition.find(offsets, max_bytes, at_least_one, isolation))
+    }
+
+    /// Like [`Self::find`], if the batches are on the disk. [`Self::bytes`] reads them.
+    pub(crate) fn find_local(
+        &self,
+        partition: &Arc<dyn Partition>,
+        offsets: Range<Offset>,
+        max_bytes: usize,
+        isolation: Isolation,
+    ) -> Option<Slice> {
+        match partition.find(offsets, max_bytes, true, isolation).map_err(|error| self.report(partition, error)) {
+            Ok(Found::Local(slice)) => Some(slice),
+            _ => None,
+        }
     }
 
     /// Finds the batches that a queue wants, or else the next one below `end`.
@@ -86,29 +138,21 @@ impl Reads {
         wanted: &Wanted,
         end: Offset,
         max_bytes: usize,
-    ) -> Result<Option<Slice>, ErrorCode> {
-        find_wanted(partition.reader(), wanted, end, max_bytes).map_err(|error| self.report(partition, error))
+    ) -> Result<Option<Records>, Unread> {
+        self.records(partition, partition.find_wanted(wanted, end, max_bytes))
     }
 
-    /// Finds the first record with this timestamp or a later one.
-    pub(crate) fn find_timestamp(
+    fn records(
         &self,
         partition: &Arc<dyn Partition>,
-        offsets: Range<Offset>,
-        timestamp: Timestamp,
-    ) -> Result<Option<TimedRecord>, ErrorCode> {
-        let found = partition.reader().find_timestamp(timestamp, offsets.start, offsets.end);
-        found.map_err(|error| self.report(partition, error))
-    }
-
-    /// Finds the first record with the highest timestamp.
-    pub(crate) fn find_max_timestamp(
-        &self,
-        partition: &Arc<dyn Partition>,
-        offsets: Range<Offset>,
-    ) -> Result<Option<TimedRecord>, ErrorCode> {
-        let found = partition.reader().max_timestamp(offsets.start, offsets.end);
-        found.map_err(|error| self.report(partition, error))
+        found: Result<Found, StorageError>,
+    ) -> Result<Option<Records>, Unread> {
+        match found.map_err(|error| Unread::Failed(self.report(partition, error)))? {
+            Found::Local(slice) => Ok(Some(Records::Local(slice))),
+            Found::Remote(range) => Ok(self.remote.read(partition.key(), &range)?.map(Records::Remote)),
+            Found::Nothing => Ok(None),
+            Found::NotYet => Err(Unread::Later(self.remote.change())),
+        }
     }
 
     /// Reads and verifies a slice. Blocks the thread while it waits for the disk.
@@ -116,8 +160,16 @@ impl Reads {
         slice.read_verified().map_err(|error| self.report(partition, error))
     }
 
-    /// Reads and verifies a slice. Another thread waits for the disk, within the memory limit.
-    pub(crate) async fn bytes_later(&self, partition: &Arc<dyn Partition>, slice: Slice) -> Result<Bytes, ErrorCode> {
+    /// Reads and verifies batches. Another thread waits for the disk, within the memory limit.
+    pub(crate) async fn bytes_later(
+        &self,
+        partition: &Arc<dyn Partition>,
+        records: Records,
+    ) -> Result<Bytes, ErrorCode> {
+        let slice = match records {
+            Records::Local(slice) => slice,
+            Records::Remote(slice) => return Ok(self.remote.deliver(slice).bytes),
+        };
         if let Some(read) = slice.read_resident() {
             return read.map_err(|error| self.report(partition, error));
         }
@@ -127,14 +179,18 @@ impl Reads {
         read.map_err(|_| ErrorCode::KafkaStorageError)?.map_err(|error| self.report(partition, error))
     }
 
-    /// Returns a slice as part of a response. A large one that is verified and in the page cache joins `slices` instead of
+    /// Returns batches as part of a response. A large slice that is verified and in the page cache joins `slices` instead of
     /// being read, and is sent by sendfile.
     pub(crate) async fn payload(
         &self,
         partition: &Arc<dyn Partition>,
-        slice: Slice,
+        records: Records,
         slices: &mut Vec<Slice>,
     ) -> Result<Payload, ErrorCode> {
+        let slice = match records {
+            Records::Local(slice) => slice,
+            Records::Remote(slice) => return Ok(Payload::Bytes(self.remote.deliver(slice).bytes)),
+        };
         let failed = |error| self.report(partition, error);
         if slice.length < SENDFILE_BYTES
             && let Some(read) = slice.read_resident()

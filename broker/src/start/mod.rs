@@ -45,6 +45,7 @@ use crate::peer::tls::PeerTls;
 use crate::peer::{PeerPort, ServingNode, connect_alone};
 use crate::queue::Queues;
 use crate::read::Reads;
+use crate::read::remote::RemoteReads;
 use crate::read::sessions::Sessions;
 use crate::registry::Schemas;
 use crate::security::{Audit, Authorizer, PasswordChecker, Resets, TokenCheckers, announce_changes};
@@ -93,12 +94,13 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
     let kafka_addresses = kafka.sockets.iter().filter_map(|socket| socket.local_addr().ok());
     let bound = kafka_addresses.chain([http_address, registry_address]).collect();
+    let buckets = Buckets::new(Arc::clone(&node));
     let shell = Arc::new(Shell {
         endpoints: endpoints::client(&config, authorities, &node, bound),
-        buckets: Buckets::new(Arc::clone(&node)),
         deliveries: Deliveries::default(),
         own_clients: OnceLock::new(),
-        reads: Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics)),
+        reads: Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics), RemoteReads::new(&node, Arc::clone(&buckets))),
+        buckets,
         node,
         notifiers,
         clocks,

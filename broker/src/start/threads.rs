@@ -3,8 +3,10 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::Waker;
 use std::time::{Duration, Instant};
 
+use highwater_node::tiering::Tiering;
 use highwater_node::{Fatal, Node, Urgency};
 use highwater_storage::error::StorageError;
 
@@ -13,7 +15,9 @@ use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::flush_pacer::FlushPacer;
 use crate::base::notifiers::Notifiers;
+use crate::bucket::Buckets;
 use crate::events;
+use crate::read::remote::RemoteReads;
 use crate::shell::Shell;
 
 /// Exit status after a fatal error.
@@ -29,6 +33,9 @@ const READER_INTERVAL: Duration = Duration::from_secs(1);
 const TIMESTAMP_INTERVAL: Duration = Duration::from_secs(1);
 /// Niceness of the thread that decompresses them: work that clients wait for comes first.
 const TIMESTAMP_NICENESS: i32 = 5;
+
+/// How often the jobs of the bucket are looked after without being woken.
+const TIERING_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Compaction sleeps in steps of this length, and checks after each whether the node is stopping.
 const THROTTLE_SLEEP: Duration = Duration::from_millis(10);
@@ -54,6 +61,8 @@ pub(crate) struct NodeThreads {
     notifiers: Arc<Notifiers>,
     clocks: Clocks,
     metrics: Arc<Metrics>,
+    buckets: Arc<Buckets>,
+    remote_reads: Arc<RemoteReads>,
     stopping: Arc<AtomicBool>,
     retention_check: Duration,
     linger: Option<Duration>,
@@ -66,6 +75,8 @@ impl NodeThreads {
             notifiers: Arc::clone(&shell.notifiers),
             clocks: shell.clocks,
             metrics: Arc::clone(&shell.metrics),
+            buckets: Arc::clone(&shell.buckets),
+            remote_reads: Arc::clone(&shell.reads.remote),
             stopping: Arc::default(),
             retention_check: shell.config.retention_check,
             linger: shell.config.linger,
@@ -93,6 +104,7 @@ impl NodeThreads {
             spawn("cleaner", Self::cleaner)?,
             spawn("heartbeats", Self::heartbeats)?,
             spawn("retention", Self::retention)?,
+            spawn("tiering", Self::tiering)?,
             spawn("timestamps", Self::timestamps)?,
         ])
     }
@@ -109,6 +121,7 @@ impl NodeThreads {
         self.notifiers.cleaner.notify();
         self.notifiers.heartbeats.notify();
         self.notifiers.retention.notify();
+        self.notifiers.tiering.notify();
         self.notifiers.timestamps.notify();
     }
 
@@ -184,7 +197,20 @@ impl NodeThreads {
                     tracing::error!(%error, "failed to delete expired segments");
                 }
             }
+            self.node.apply_local_retention(self.clocks.read(), &mut actions);
+            self.remote_reads.maintain(self.node.remote_config());
             actions.run(&self.notifiers);
+        }
+    }
+
+    /// Runs the jobs of the bucket. It reads and checks what they upload, and other threads send it.
+    fn tiering(&self) {
+        let (mut tiering, mut actions) = (Tiering::default(), Actions::default());
+        let waker = Waker::from(Arc::clone(&self.notifiers.tiering));
+        while !self.is_stopping() {
+            tiering.run(&self.node, self.buckets.current().as_ref(), self.clocks.read(), &waker, &mut actions);
+            actions.run(&self.notifiers);
+            self.notifiers.tiering.wait(TIERING_INTERVAL);
         }
     }
 

@@ -122,6 +122,7 @@ impl Watch {
         view: View,
     ) -> Result<View, Violation> {
         let before = self.views.insert((host, life, raft_id, place), view).unwrap_or(View {
+            is_restoring: false,
             high_watermark: view.log_start,
             last_stable_offset: view.log_start,
             ..view

@@ -4,6 +4,7 @@ pub mod address_limits;
 pub mod cleaner;
 pub mod describe;
 pub mod group;
+pub mod remote;
 pub mod schema;
 pub mod share;
 pub mod table;
@@ -122,8 +123,8 @@ pub fn check(def: &ConfigDef, value: &str) -> Result<(), String> {
             "Value must be a comma-separated list of IP_ADDRESS:COUNT; host names work only in the configuration of a node",
         ),
         _ if def.name == schema::CONTEXT => context_name(value).map(drop).or_else(|error| wrong(&error.message)),
-        _ if def.name == "remote.storage.enable" && value.trim().eq_ignore_ascii_case("true") => {
-            wrong("tiered storage is not supported yet")
+        _ if def.name == "remote.backup.ms" && value.trim().parse().is_ok_and(|ms: i64| ms != -1 && ms < 1000) => {
+            wrong("Value must be at least 1000, or -1 for no backups")
         }
         _ if def.name == "min.cleanable.dirty.ratio" && !(0.0..=1.0).contains(&value.parse().unwrap_or(-1.0)) => {
             wrong("Value must be between 0 and 1")
@@ -185,7 +186,12 @@ fn minimum(name: &str) -> Option<i64> {
         "group.share.max.size" | "group.share.max.share.sessions" => 1,
         "group.share.session.timeout.ms" | "group.share.heartbeat.interval.ms" => 1,
         "group.share.record.lock.duration.ms" | "group.share.delivery.count.limit" => 1,
-        "local.retention.ms" | "local.retention.bytes" => -2,
+        "local.retention.ms" | "local.retention.bytes" | "log.local.retention.ms" | "log.local.retention.bytes" => -2,
+        "remote.copy.lag.ms" | "remote.copy.lag.bytes" | "log.remote.copy.lag.ms" | "log.remote.copy.lag.bytes" => -1,
+        "remote.log.reader.threads" | "remote.fetch.max.wait.ms" | "remote.list.offsets.request.timeout.ms" => 1,
+        "remote.log.manager.copy.max.bytes.per.second" | "remote.log.manager.fetch.max.bytes.per.second" => 1,
+        "remote.delete.delay.ms" => 1000,
+        "remote.cache.bytes" => 1024 * 1024,
         _ => return None,
     })
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use highwater_protocol::records::compression::Compression;
 
+use super::remote::TieringConfig;
 use super::schema::SchemaRules;
 use super::{Settings, find, table};
 
@@ -67,6 +68,8 @@ pub struct TopicConfig {
     pub takes_dead_letters: bool,
     /// `schema.context`, and the validation of keys and values.
     pub schemas: SchemaRules,
+    /// `remote.storage.enable`, and what belongs to it.
+    pub tiering: TieringConfig,
     /// `producer.id.expiration.ms` of the broker.
     pub producer_expiration_ms: u64,
 }
@@ -116,6 +119,7 @@ impl TopicConfig {
             delays_delivery: flag("delivery.delay.enable"),
             takes_dead_letters: flag("errors.deadletterqueue.group.enable"),
             schemas: SchemaRules::from_values(value),
+            tiering: TieringConfig::from_values(value),
             producer_expiration_ms,
         }
     }
@@ -125,9 +129,9 @@ impl TopicConfig {
         self.cleanup_policy.contains("delete")
     }
 
-    /// Whether the topic is compacted. One with delayed delivery never is, even if a node starts with that default.
+    /// Whether the topic is compacted. One that is tiered or has delayed delivery never is, even with that default.
     pub fn compacts(&self) -> bool {
-        self.cleanup_policy.contains("compact") && !self.delays_delivery
+        self.cleanup_policy.contains("compact") && !self.delays_delivery && !self.tiering.is_enabled
     }
 
     /// Whether timestamps are limited more strictly than by default. The default only rejects clocks that are an hour

@@ -5,6 +5,7 @@ use std::fmt;
 
 use prost::{Message, Oneof};
 
+use super::bucket::StoredBucketChange;
 use super::image::ResourceType;
 use super::operations::{Move, NodeEntry};
 use super::registry::RegistryChange;
@@ -39,7 +40,7 @@ pub(super) struct Snapshot {
 pub(super) struct Change {
     #[prost(
         oneof = "Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29"
     )]
     pub(super) kind: Option<Kind>,
 }
@@ -112,6 +113,9 @@ pub(super) enum Kind {
     /// This needs `highwater.version` 7.
     #[prost(message, tag = "28")]
     Registry(RegistryChange),
+    /// This needs `highwater.version` 8.
+    #[prost(message, tag = "29")]
+    Bucket(StoredBucketChange),
 }
 
 #[derive(Clone, PartialEq, Message)]

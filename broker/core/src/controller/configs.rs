@@ -18,7 +18,7 @@ use super::image::{Image, ResourceType};
 use super::registry::check_level;
 use super::room::Room;
 use super::topics::{check_topic_name, duplicates};
-use super::{Rejection, Reply, error_fields};
+use super::{Rejection, Reply, error_fields, tiering};
 use crate::config::address_limits::{ADDRESS_LIMITS, address_limits};
 use crate::config::describe::{BrokerSettings, broker_value};
 use crate::config::schema::SchemaRules;
@@ -222,6 +222,10 @@ fn config_changes(
         check_protection(image, &after)?;
         check_delay(image, &after, fixed)?;
         check_validation(image, &after)?;
+        tiering::check_topic(image, now, &after, fixed)?;
+    }
+    if kind == ResourceType::Broker {
+        tiering::check_nodes(image, wanted.resource, now, &after, fixed)?;
     }
     if kind == ResourceType::Broker && now.get(DEFAULT_POLICY) != after.get(DEFAULT_POLICY) {
         check_default_policy(image, &after)?;

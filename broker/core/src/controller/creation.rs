@@ -14,7 +14,7 @@ use super::deletion::check_protection;
 use super::image::{Image, ResourceType};
 use super::placement::{Placement, check_new_partition};
 use super::topics::{check_absent, check_name, duplicates};
-use super::{Rejection, Reply, error_fields};
+use super::{Rejection, Reply, error_fields, tiering};
 use crate::config::describe::{BrokerSettings, Source, broker_value, topic_values};
 use crate::config::{Settings, check, check_topic, find, table};
 use crate::group::OFFSETS_TOPIC;
@@ -151,6 +151,7 @@ fn new_topic(
     check_protection(image, &settings)?;
     check_delay(image, &settings, fixed)?;
     check_validation(image, &settings)?;
+    tiering::check_topic(image, &Settings::new(), &settings, fixed)?;
     placement.start_topic(&[]);
     let partitions = if topic.assignments.is_empty() {
         let (count, replication_factor) = partition_and_replica_counts(image, topic, fixed, placement)?;

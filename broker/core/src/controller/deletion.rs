@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::delete_topics_response::DeletableTopicResult;
 use highwater_protocol::message::{DeleteTopicsRequest, DeleteTopicsResponse};
 use uuid::Uuid;
 
+use super::bucket::remember_deleted;
 use super::change::{Change, Kind};
 use super::image::{Image, ResourceType, Topic};
 use super::topics::is_internal;
@@ -17,7 +19,7 @@ const PROTECTION: &str = "delete.protection";
 
 /// Deletes topics. A topic that appears repeated, by name or by id, is not deleted and gets one result, because it is not
 /// clear which one was meant.
-pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest) -> (Vec<Change>, Reply) {
+pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest, now: Timestamp) -> (Vec<Change>, Reply) {
     let by_name = request.topic_names.iter().map(|name| (Some(name.as_str()), Uuid::nil()));
     let by_either = request.topics.iter().map(|topic| (topic.name.as_deref(), topic.topic_id));
     let named: Vec<(Option<&str>, Uuid)> = by_name.chain(by_either).collect();
@@ -65,6 +67,7 @@ pub(super) fn delete(image: &Image, request: &DeleteTopicsRequest) -> (Vec<Chang
             Ok(topic) => {
                 response.name = Some(topic.name.clone());
                 response.topic_id = topic.id;
+                changes.extend(remember_deleted(image, topic, now));
                 changes.push(Kind::TopicDeleted(topic.id.as_bytes().to_vec()).into());
             }
             Err(rejection) => (response.error_code, response.error_message) = error_fields(rejection),

@@ -16,6 +16,7 @@ use highwater_protocol::wire::{Reader, Writer};
 use prost::{Message, Oneof};
 use uuid::Uuid;
 
+use super::bucket::ForwardedBucketEdit;
 use super::change::{BrokerChange, CredentialChange, LogEndChange, PartitionChange, SecretChange};
 use super::image::{Broker, LogEnd, Partition, uuid_of};
 use super::operations::Operation;
@@ -45,7 +46,7 @@ pub enum ForwardError {
 struct ForwardedRequest {
     #[prost(
         oneof = "RequestKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28"
     )]
     kind: Option<RequestKind>,
 }
@@ -106,6 +107,8 @@ enum RequestKind {
     DeleteSubscription(DeletedSubscription),
     #[prost(message, tag = "27")]
     EditRegistry(Box<Edit>),
+    #[prost(message, tag = "28")]
+    EditBucket(ForwardedBucketEdit),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -329,6 +332,7 @@ pub fn encode(request: &Request) -> Vec<u8> {
             RequestKind::DeleteSubscription(DeletedSubscription { name: name.clone(), id: id.as_bytes().to_vec() })
         }
         Request::EditRegistry(edit) => RequestKind::EditRegistry(edit.clone()),
+        Request::EditBucket(edit) => RequestKind::EditBucket(ForwardedBucketEdit { edit: Some(edit.clone()) }),
         Request::Operate(operation) => RequestKind::Operate(ForwardedOperation { operation: Some(operation.clone()) }),
     };
     ForwardedRequest { kind: Some(kind) }.encode_to_vec()
@@ -416,6 +420,7 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
             Request::DeleteSubscription { name, id: uuid_of(&id) }
         }
         RequestKind::EditRegistry(edit) => Request::EditRegistry(edit),
+        RequestKind::EditBucket(forwarded) => Request::EditBucket(forwarded.edit.ok_or(ForwardError::Unknown)?),
         RequestKind::CreateSecret(change) => {
             Request::CreateSecret(ClusterSecret::from_change(&change).ok_or(ForwardError::Unknown)?)
         }

@@ -7,6 +7,7 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch};
 use rpds::RedBlackTreeMapSync;
 use uuid::Uuid;
 
+use super::bucket::BucketState;
 use super::change::{
     BrokerChange, Change, ChangedPartition, ConfigChange, FeatureChange, Kind, ListenerChange, LogEndChange,
     PartitionChange, SoleVoterChange, TopicChange,
@@ -198,6 +199,8 @@ pub struct Image {
     subscriptions: TrackedMap<String, Arc<Subscription>>,
     /// Schemas and their subjects.
     pub registry: Registry,
+    /// The owner of the bucket, and the folders of deleted topics.
+    pub bucket: BucketState,
 }
 
 impl ResourceType {
@@ -409,7 +412,11 @@ impl Image {
 
     /// Returns the settings of a topic that are in force on a broker.
     pub fn topic_config(&self, topic: &str, node_id: i32, fixed: &Settings) -> TopicConfig {
-        let own = self.settings(ResourceType::Topic, topic);
+        self.config_with(self.settings(ResourceType::Topic, topic), node_id, fixed)
+    }
+
+    /// Same, for a topic with these settings of its own.
+    pub fn config_with(&self, own: &Settings, node_id: i32, fixed: &Settings) -> TopicConfig {
         let broker = self.broker_settings(node_id, fixed);
         let value = |name: &str| {
             let described = find(table::TOPIC, name).map(|def| topic_values(def, own, &broker));
@@ -458,6 +465,7 @@ impl Image {
             }
             Some(Kind::SubscriptionDeleted(name)) => self.subscriptions.remove(&name),
             Some(Kind::Registry(change)) => self.registry.fold(change),
+            Some(Kind::Bucket(change)) => self.bucket.fold(change),
             Some(security) => Arc::make_mut(&mut self.security).fold(security),
             None => {}
         }
@@ -494,6 +502,7 @@ impl Image {
         changes.extend(self.operations.as_changes());
         changes.extend(self.subscriptions().map(|stored| Kind::Subscription(Box::new(stored.as_change())).into()));
         changes.extend(self.registry.as_changes());
+        changes.extend(self.bucket.as_changes());
         changes
     }
 
@@ -514,6 +523,7 @@ impl Image {
         let Some(topic) = self.topic_by_id(id).cloned() else { return };
         self.summary.remove_topic(&topic);
         self.names.remove_mut(&id);
+        self.bucket.forget_topic(id);
         self.topics.remove(&topic.name);
         self.remove_settings(&(ResourceType::Topic, topic.name.clone()));
     }

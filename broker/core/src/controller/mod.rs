@@ -3,6 +3,7 @@
 //! Its state is the [`Image`], which every broker reads. A request writes at most one command with all its changes, so they
 //! take effect together.
 
+pub mod bucket;
 mod change;
 mod configs;
 mod create_partitions;
@@ -26,6 +27,7 @@ mod replace_replica;
 mod room;
 pub mod security;
 pub mod subscriptions;
+mod tiering;
 mod topic_summary;
 pub mod topics;
 mod tracked_map;
@@ -46,6 +48,7 @@ use highwater_protocol::message::{
 use prost::Message;
 use uuid::Uuid;
 
+use self::bucket::BucketEdit;
 pub use self::change::has_secrets;
 use self::change::{Change, Command, Snapshot};
 use self::image::{Image, ImagePosition, LogEnd, Partition};
@@ -188,6 +191,8 @@ pub enum Request {
     },
     /// Change the schema registry.
     EditRegistry(Box<registry::Edit>),
+    /// Change what the cluster knows about its bucket.
+    EditBucket(BucketEdit),
 }
 
 impl Request {
@@ -267,7 +272,7 @@ impl Machine for ControllerMachine {
     type Reply = Reply;
     type View = Arc<Image>;
 
-    fn decide(&mut self, _: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
+    fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
         let image = &self.image;
         let placement = || Placement::of(image).avoiding(&self.full_nodes);
         let (changes, reply) = match request {
@@ -297,7 +302,7 @@ impl Machine for ControllerMachine {
             Request::CreateTransactionsTopic { id, fixed } => {
                 creation::create_coordinator_topic(image, &creation::TRANSACTIONS, id, &fixed, placement())
             }
-            Request::DeleteTopics(request) => deletion::delete(image, &request),
+            Request::DeleteTopics(request) => deletion::delete(image, &request, at.wall),
             Request::CreatePartitions(request) => create_partitions::create(image, &request, placement()),
             Request::AlterConfigs(request, fixed) => configs::alter(image, &request, &fixed),
             Request::IncrementalAlterConfigs(request, fixed) => configs::incremental_alter(image, &request, &fixed),
@@ -316,6 +321,7 @@ impl Machine for ControllerMachine {
             Request::PutSubscription(subscription) => subscriptions::put(image, &subscription),
             Request::DeleteSubscription { name, id } => subscriptions::delete(image, &name, id),
             Request::EditRegistry(edit) => registry::decide(image, &edit),
+            Request::EditBucket(edit) => bucket::decide(image, edit),
             Request::AllocateProducerIds => {
                 let first = image.next_producer_id;
                 (vec![Change::next_producer_id(first + PRODUCER_ID_BLOCK)], Reply::ProducerIds(first))

@@ -12,6 +12,7 @@ use uuid::Uuid;
 use super::change::{Change, Command, Kind};
 use super::image::{Image, LogEnd, Partition, ReplicaId};
 use super::placement::initial_partition;
+use super::tiering::check_may_start_empty;
 use super::{Rejection, Reply};
 
 /// Number of replica numbers, producer id blocks and schema ids to skip, because the lost nodes may have used them without the chosen
@@ -36,19 +37,23 @@ pub(super) fn recover_empty(image: &Image, topic_id: Uuid, index: i32, raft_id: 
         let message = "this needs highwater.version 5: upgrade all nodes, and run `highwater cluster upgrade finish`";
         return (Vec::new(), Reply::Rejected { code: ErrorCode::UnsupportedVersion, message: message.to_owned() });
     }
-    let before = match chosen(image, topic_id, index, raft_id) {
+    let allowed = image.topic_by_id(topic_id).map_or(Ok(()), |topic| check_may_start_empty(image, &topic.name));
+    let before = match allowed.and_then(|()| chosen(image, topic_id, index, raft_id)) {
         Ok(partition) => partition,
         Err((code, message)) => return (Vec::new(), Reply::Rejected { code, message }),
     };
 
-    let reported = before.log_ends.iter().map(|end| end.known_term);
+    let reported =
+        before.log_ends.iter().map(|end| end.known_term).chain([image.bucket.beginning(topic_id, index).term]);
     let known = reported.chain(before.sole_voter.map(|alone| alone.term)).fold(before.recovered_in_term, u64::max);
     let term = known + SKIPPED_TERMS;
 
     let mut next_replica = image.next_replica;
     let nothing = LogEnd { raft_id, known_term: known, last: EntryId::default() };
     let partition = Partition { recovered_in_term: term, ..before.with_sole_voter(&nothing, term, &mut next_replica) };
-    (vec![partition.changed(topic_id), Kind::NextReplica(next_replica).into()], Reply::Accepted)
+    let mut changes = vec![partition.changed(topic_id), Kind::NextReplica(next_replica).into()];
+    changes.extend(image.bucket.begin_empty(topic_id, index));
+    (changes, Reply::Accepted)
 }
 
 /// A replica that is still joining may be chosen, too: it can have the log of an earlier data directory of its node.

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use highwater_protocol::ids::Offset;
 use prost::Message;
 
+use super::manifest::{Row, Tier};
 use crate::config::topic::FlushMode;
 use crate::txn::partition::SavedTransaction;
 
@@ -17,6 +18,14 @@ pub(super) struct Command {
     /// In force from this entry on: 0 is fsync, 1 is os.
     #[prost(int32, optional, tag = "3")]
     pub(super) flush_mode: Option<i32>,
+    /// This and all below need `highwater.version` 8.
+    #[prost(message, optional, tag = "4")]
+    pub(super) tier: Option<Tier>,
+    /// Drops all rows.
+    #[prost(bool, tag = "5")]
+    pub(super) untiers: bool,
+    #[prost(bool, tag = "6")]
+    pub(super) ends_restore: bool,
 }
 
 /// A snapshot.
@@ -33,6 +42,14 @@ pub(super) struct Snapshot {
     pub(super) flush_mode: i32,
     #[prost(message, repeated, tag = "5")]
     pub(super) transactions: Vec<SavedTransaction>,
+    #[prost(message, repeated, tag = "6")]
+    pub(super) rows: Vec<Row>,
+    #[prost(int64, tag = "7")]
+    pub(super) tiered_to: i64,
+    #[prost(int64, optional, tag = "8")]
+    pub(super) restored_to: Option<i64>,
+    #[prost(bool, tag = "9")]
+    pub(super) is_restoring: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]

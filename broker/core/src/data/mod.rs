@@ -1,11 +1,14 @@
 //! The data machine: the state of one partition of a user topic.
 //!
-//! Its state is the next offset, the log start, the last batches of every idempotent producer, and the open transactions.
+//! Its state is the next offset, the log start, the last batches of every idempotent producer, the open transactions, and the
+//! [`manifest`] of its objects in the bucket.
 //! The leader also runs the [queues](crate::queue) of the partition, as soft state.
 
 mod admit;
 mod command;
+pub mod manifest;
 mod producers;
+mod remote;
 mod transactional;
 
 use std::sync::Arc;
@@ -19,9 +22,12 @@ use prost::Message;
 
 use self::admit::ProducedBatch;
 use self::command::{Command, Snapshot};
+use self::manifest::Manifest;
 pub use self::producers::Producer;
 use self::producers::Producers;
+pub use self::remote::RemoteRequest;
 use crate::config::topic::FlushMode;
+use crate::controller::bucket::Beginning;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::queue::{QueueReply, QueueRequest, Queues};
 use crate::txn::partition::Transactions;
@@ -124,6 +130,8 @@ pub enum Request {
     UpdateConfig,
     /// Use a group's queue of this partition.
     Queue(QueueRequest),
+    /// A request of a job that began in this term.
+    Remote(LeaderEpoch, RemoteRequest),
 }
 
 /// The answer to a request.
@@ -153,12 +161,14 @@ pub enum Reply {
     Producers(Vec<Producer>),
     /// The partition uses the new settings.
     ConfigUpdated,
-    /// The coordinator's answer was noted.
+    /// The coordinator's answer, or a job's request, was noted.
     Noted,
     /// The transaction has ended here.
     MarkerWritten,
     /// The answer of a queue.
     Queue(QueueReply),
+    /// The committed manifest.
+    Manifest(Arc<Manifest>),
 }
 
 /// The machine.
@@ -169,6 +179,9 @@ pub struct DataMachine {
     producers: Producers,
     transactions: Transactions,
     flush_mode: FlushMode,
+    manifest: Arc<Manifest>,
+    /// Only a restore writes to the log, from its first entry until its command.
+    is_restoring: bool,
     verifications: Verifications<ProducedBatch>,
     queues: Queues,
     next_expiry: Option<Monotonic>,
@@ -183,6 +196,15 @@ impl Machine for DataMachine {
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
         match request {
+            Request::Produce { .. } | Request::DeleteRecords { .. } if self.is_restoring => {
+                let message = "the partition is being restored from a backup: try again".to_owned();
+                let reply = Reply::Rejected { code: ErrorCode::NotLeaderOrFollower, message, records: Vec::new() };
+                out.replies.push((token, Until::Appended(Wait::LastFolded), reply));
+            }
+            // The transaction has no records here, and a marker would take the offset of a restored one.
+            Request::WriteMarker(_) if self.is_restoring => {
+                out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::MarkerWritten));
+            }
             Request::Produce { batch, header, acks, bad_timestamps, bad_schema, transaction } => {
                 self.produce(
                     at,
@@ -228,6 +250,7 @@ impl Machine for DataMachine {
                 out.replies.push((token, Until::Committed(wait), Reply::ConfigUpdated));
             }
             Request::Queue(request) => self.queues.decide(at, self.view(), request, token, out),
+            Request::Remote(term, request) => self.decide_remote(at, term, request, token, out),
         }
         self.wake_queues(at, out);
     }
@@ -277,6 +300,7 @@ impl Machine for DataMachine {
 
     fn fold(&mut self, at: EntryId, entry: Entry<'_>) -> Option<View> {
         match entry {
+            Entry::Batch(header, _) if self.is_restoring => self.next_offset = header.next_offset(),
             Entry::Batch(header, bytes) => {
                 self.next_offset = header.next_offset();
                 self.producers.fold(at, header);
@@ -287,7 +311,7 @@ impl Machine for DataMachine {
                     self.transactions.fold_batch(header);
                 }
             }
-            Entry::Command(bytes) => self.fold_command(bytes),
+            Entry::Command(bytes) => self.fold_command(at, bytes),
             Entry::Other => return None,
         }
         Some(self.view())
@@ -301,11 +325,16 @@ impl Machine for DataMachine {
         self.transactions.all_open(term, self.next_offset)
     }
 
+    fn manifest(&self) -> Option<Arc<Manifest>> {
+        Some(Arc::clone(&self.manifest))
+    }
+
     fn view(&self) -> View {
         View {
             high_watermark: self.next_offset,
             last_stable_offset: self.transactions.last_stable_offset(self.log_start, self.next_offset),
             log_start: self.log_start,
+            is_restoring: self.is_restoring,
         }
     }
 
@@ -316,6 +345,10 @@ impl Machine for DataMachine {
             producers: self.producers.save(),
             flush_mode: command::number(self.flush_mode),
             transactions: self.transactions.save(),
+            rows: self.manifest.rows().iter().cloned().collect(),
+            tiered_to: self.manifest.tiered_to.0,
+            restored_to: self.manifest.restored_to.map(|end| end.0),
+            is_restoring: self.is_restoring,
         };
         snapshot.encode(out).expect("writing to a vector cannot fail");
     }
@@ -323,7 +356,14 @@ impl Machine for DataMachine {
     fn load(bytes: &[u8]) -> Result<Self, CorruptSnapshot> {
         let snapshot =
             Snapshot::decode(bytes).map_err(|error| CorruptSnapshot { machine: "data", reason: error.to_string() })?;
+        let mut manifest = Manifest::default();
+        manifest.log_start = Offset(snapshot.log_start);
+        manifest.tiered_to = Offset(snapshot.tiered_to);
+        manifest.restored_to = snapshot.restored_to.map(Offset);
+        manifest.extend(snapshot.rows.into_iter());
         Ok(Self {
+            manifest: Arc::new(manifest),
+            is_restoring: snapshot.is_restoring,
             next_offset: Offset(snapshot.next_offset),
             log_start: Offset(snapshot.log_start),
             producers: Producers::load(snapshot.producers),
@@ -338,6 +378,12 @@ impl Machine for DataMachine {
 }
 
 impl DataMachine {
+    /// Returns the snapshot with which the log of a restored partition begins.
+    pub fn first_snapshot(beginning: &Beginning) -> Vec<u8> {
+        let &Beginning { log_start, next_offset, .. } = beginning;
+        Snapshot { next_offset, log_start, is_restoring: true, ..Snapshot::default() }.encode_to_vec()
+    }
+
     /// Wakes those who wait at a queue, if the decision appends a batch.
     fn wake_queues(&mut self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
         if !self.queues.is_empty() && matches!(out.append, Some(Append::Batch(_))) {
@@ -381,10 +427,21 @@ impl DataMachine {
         }
     }
 
-    fn fold_command(&mut self, bytes: &[u8]) {
+    fn fold_command(&mut self, at: EntryId, bytes: &[u8]) {
         let command = Command::decode(bytes).expect("our own command decodes once its CRC is checked");
         if let Some(log_start) = command.log_start {
             self.log_start = self.log_start.max(Offset(log_start));
+            Arc::make_mut(&mut self.manifest).move_log_start(self.log_start);
+        }
+        if let Some(tier) = command.tier.filter(|tier| self.manifest.is_continued_by(tier)) {
+            Arc::make_mut(&mut self.manifest).add(tier, at.index);
+        }
+        if command.untiers {
+            Arc::make_mut(&mut self.manifest).clear();
+        }
+        if command.ends_restore {
+            self.is_restoring = false;
+            Arc::make_mut(&mut self.manifest).restored_to = Some(self.next_offset);
         }
         if let Some(mode) = command.flush_mode {
             self.flush_mode = command::flush_mode(mode);

@@ -377,7 +377,7 @@ impl Machine for GroupMachine {
 
     fn view(&self) -> View {
         let last_stable_offset = self.transactions.last_stable_offset(LOG_START, self.next_offset);
-        View { high_watermark: self.next_offset, last_stable_offset, log_start: LOG_START }
+        View { high_watermark: self.next_offset, last_stable_offset, log_start: LOG_START, is_restoring: false }
     }
 
     fn save(&self, out: &mut Vec<u8>) {

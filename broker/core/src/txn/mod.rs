@@ -170,7 +170,12 @@ impl Machine for TxnMachine {
     }
 
     fn view(&self) -> View {
-        View { high_watermark: self.next_offset, last_stable_offset: self.next_offset, log_start: Offset(0) }
+        View {
+            high_watermark: self.next_offset,
+            last_stable_offset: self.next_offset,
+            log_start: Offset(0),
+            is_restoring: false,
+        }
     }
 
     fn save(&self, out: &mut Vec<u8>) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use highwater_core::cluster::Cluster;
 use highwater_core::controller::ControllerMachine;
+use highwater_core::controller::bucket::Beginning;
 use highwater_core::controller::image::{Image, Partition as Assigned, Topic};
 use highwater_core::data::{self, DataMachine};
 use highwater_core::group::{self, GroupMachine, OFFSETS_TOPIC};
@@ -34,7 +35,9 @@ use crate::node::Node;
 use crate::node::changed_topics::ChangedTopics;
 use crate::node::kept_logs::{has_records, may_be_last_copy};
 use crate::peer::frame::Hibernate;
-use crate::replica::open::{Environment, StartState, build_replica, catch_panic, first_snapshot, new_log};
+use crate::replica::open::{
+    Environment, StartState, build_replica, catch_panic, first_snapshot, first_snapshot_at, new_log,
+};
 use crate::replica::page_cache_loss;
 use crate::replica::partition::Partition;
 use crate::replica::raft_step::RaftReplica;
@@ -369,7 +372,8 @@ impl Hosting {
             for partition in &topic.partitions {
                 let Some(raft_id) = partition.raft_id_on(node_id) else { continue };
                 let key = ReplicaKey { topic: topic.name.clone(), topic_id: topic.id, partition: partition.index };
-                let assignment = Assignment { node, key, raft_id, partition, environment: environment.clone() };
+                let (beginning, environment) = (image.bucket.beginning(topic.id, partition.index), environment.clone());
+                let assignment = Assignment { node, key, raft_id, partition, beginning, environment };
                 let left = match &*topic.name {
                     OFFSETS_TOPIC => self.update_replica::<GroupMachine>(assignment, clock, outbox),
                     TRANSACTIONS_TOPIC => self.update_replica::<TxnMachine>(assignment, clock, outbox),
@@ -442,7 +446,10 @@ impl Hosting {
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> Result<(), NodeError> {
-        let Assignment { node, key, raft_id, partition, environment } = assignment;
+        let Assignment { node, key, raft_id, partition, beginning, environment } = assignment;
+        if found.hard_state.term < beginning.term {
+            found.hard_state = HardState { term: beginning.term, vote: 0, ..found.hard_state };
+        }
         let alone = partition.sole_voter.filter(|alone| alone.raft_id == raft_id);
         let mut lacks_entries = alone.is_some() && found.damage.is_some();
         if let Some(alone) = alone.filter(|alone| found.hard_state.term < alone.term) {
@@ -619,6 +626,7 @@ struct Assignment<'a> {
     key: ReplicaKey,
     raft_id: u64,
     partition: &'a Assigned,
+    beginning: Beginning,
     environment: Environment,
 }
 
@@ -666,9 +674,8 @@ fn create_missing_logs(node: &Node, new: &[Assignment<'_>], found: &RecoveredLog
     if is_first && !found.lost.is_empty() {
         return CreatedLogs::new();
     }
-    let all = new
-        .iter()
-        .map(|assignment| (log_name(assignment.key.partition_id()), first_snapshot(&assignment.partition.founders)));
+    let first = |assignment: &Assignment<'_>| first_snapshot_at(&assignment.partition.founders, &assignment.beginning);
+    let all = new.iter().map(|assignment| (log_name(assignment.key.partition_id()), first(assignment)));
     node.store.create_logs(&all.filter(|(name, _)| !found.logs.contains_key(name)).collect())
 }
 

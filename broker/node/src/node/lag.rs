@@ -33,10 +33,18 @@ impl Node {
         // Without transactions, the first batch is enough.
         let batches = if self.image().topic(TRANSACTIONS_TOPIC).is_some() { EXACT_BATCHES } else { 1 };
         // The reader of the records reports read errors.
-        let unread = partition.reader().unread(from, view.high_watermark, batches).ok();
-        let time = unread.and_then(|unread| unread.since);
+        let local = from.max(partition.reader().first_offset());
+        let unread = partition.reader().unread(local, view.high_watermark, batches).ok();
+        let mut time = unread.and_then(|unread| unread.since);
+        // Nothing waits for the bucket here. Each of its offsets counts as a record, and the row tells the time.
+        if from < local
+            && let Some(manifest) = partition.manifest()
+        {
+            time = manifest.rows_from(from).next().map(|row| row.timestamp_near(from)).or(time);
+        }
+        let offsets = view.high_watermark.0.saturating_sub(from.0).max(0);
         Some(Lag {
-            records: unread.map_or(view.high_watermark.0.saturating_sub(from.0).max(0), |unread| unread.records),
+            records: unread.map_or(offsets, |unread| offsets.min(local.0 - from.0 + unread.records)),
             // Clients without a clock send -1 or 0.
             since: time.map(|time| time.0).filter(|time| *time > 0),
         })
@@ -49,7 +57,7 @@ impl Node {
         if let Some(term) = position.term {
             let partition = self.partition(topic, position.partition)?;
             let view = partition.committed()?;
-            let end = partition.reader().epoch_end(LeaderEpoch(term), view.high_watermark);
+            let end = partition.epoch_end(LeaderEpoch(term), view.high_watermark);
             offset = offset.min(end.map_or(view.log_start, |(_, end)| end).0);
         }
         self.lag(topic, position.partition, offset)

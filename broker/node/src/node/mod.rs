@@ -13,6 +13,7 @@ pub(crate) mod hosting;
 pub(crate) mod kept_logs;
 pub(crate) mod lag;
 pub(crate) mod leader_transfer;
+pub(crate) mod local_retention;
 pub(crate) mod maintenance;
 pub(crate) mod peer_input;
 pub(crate) mod peer_list;
@@ -21,6 +22,7 @@ pub(crate) mod producer_ids;
 pub(crate) mod queues;
 pub(crate) mod quorum;
 pub(crate) mod recover_cluster;
+pub(crate) mod remote_status;
 pub(crate) mod retention;
 pub(crate) mod transfer;
 pub(crate) mod trim;
@@ -65,6 +67,7 @@ use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
 use crate::node::queues::NodeQueues;
 use crate::node::recover_cluster::finish_rejoin;
+use crate::node::remote_status::RemoteStatuses;
 use crate::peer::queue::PeerQueue;
 use crate::replica::Replica;
 use crate::replica::partition::Partition;
@@ -98,6 +101,7 @@ pub struct Node {
     pub(crate) deleted_topics: DeletedTopics,
     pub(crate) progress_saves: ProgressSaves,
     pub(crate) queues: NodeQueues,
+    pub(crate) remote: RemoteStatuses,
 }
 
 /// Work that waits in the context holds replicas or the context itself. Nobody does it any more, and it would keep them alive.
@@ -159,6 +163,7 @@ impl Node {
             deleted_topics: DeletedTopics::default(),
             progress_saves: ProgressSaves::default(),
             queues: NodeQueues::default(),
+            remote: RemoteStatuses::default(),
         });
         node.start_controller(clock, outbox)?;
         node.update_peers(clock.now, outbox);

@@ -1,18 +1,15 @@
 //! The node's part of queues: passes requests to a partition's leader, and carries loads and saves to the coordinators.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::sync::Arc;
 
 use highwater_core::cluster::Cluster;
 use highwater_core::data::{self, DataMachine};
 use highwater_core::group::{self, OFFSETS_TOPIC};
 use highwater_core::queue::{
-    Action, DropReason, Fence, LogState, Origin, QueueId, QueueRequest, StoreAnswer, StoreRequest, StoreResult, Wanted,
+    Action, DropReason, Fence, LogState, Origin, QueueId, QueueRequest, StoreAnswer, StoreRequest, StoreResult,
 };
-use highwater_protocol::ids::{LeaderEpoch, Offset};
-use highwater_storage::error::StorageError;
-use highwater_storage::reader::{Isolation, LogReader, Slice};
+use highwater_protocol::ids::LeaderEpoch;
 use parking_lot::Mutex;
 use prost::Message;
 use uuid::Uuid;
@@ -26,6 +23,7 @@ use crate::peer::effects::PendingEffect;
 use crate::peer::messages::{PeerRequest, PeerResponse};
 use crate::peer::queues::{QueueMessage, QueueMessages, StoreAnswers};
 use crate::replica::Replica;
+use crate::replica::partition::Partition;
 use crate::replica::replies::{Reply, Sender};
 
 /// The number of records that have left queues without being done, by group, topic id and reason.
@@ -40,31 +38,6 @@ pub(crate) struct NodeQueues {
     cluster: Mutex<Arc<Cluster>>,
     letters: Mutex<(QueuesWithLetters, Option<Sender<QueuesWithLetters>>)>,
     dropped: Mutex<DroppedCounts>,
-}
-
-/// Finds the batches to read for a take. Returns `None` if the log has only a hole from there to `readable_end`.
-pub fn find_wanted(
-    reader: &LogReader,
-    wanted: &Wanted,
-    readable_end: Offset,
-    max_bytes: usize,
-) -> Result<Option<Slice>, StorageError> {
-    let isolation = if wanted.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-    let batch_at = |offset| reader.read(offset, readable_end, 0, true, isolation);
-    let Range { start, end } = wanted.offsets;
-    let Some(slice) = reader.read(start, end, max_bytes, true, isolation)? else {
-        // Compaction has removed these offsets, and perhaps millions after them.
-        return batch_at(start);
-    };
-    if slice.next >= end || slice.length >= max_bytes {
-        return Ok(Some(slice));
-    }
-
-    // The last wanted offsets may be in a batch that reaches further.
-    match batch_at(slice.next)?.filter(|next| next.first < end && next.next > end) {
-        Some(last) => reader.read(start, last.next, max_bytes, true, isolation),
-        None => Ok(Some(slice)),
-    }
 }
 
 impl Node {
@@ -246,7 +219,8 @@ impl Node {
         let mut epoch_end = view.high_watermark;
         if let Some(StoreResult::Loaded(loaded)) = &answer.result {
             // If the log has no epoch that old, all its records are newer than the queue's state.
-            let end = replica.reader().epoch_end(LeaderEpoch(loaded.queue.epoch), view.high_watermark);
+            let end =
+                (replica.as_ref() as &dyn Partition).epoch_end(LeaderEpoch(loaded.queue.epoch), view.high_watermark);
             epoch_end = end.map_or(view.log_start, |(_, end)| end);
         }
         let action = Action::Stored(fence, answer, LogState { view, epoch_end });

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use highwater_core::data;
-use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_core::data::manifest::{Manifest, Row};
+use highwater_protocol::ids::{Index, Offset, Timestamp};
 use highwater_storage::error::StorageError;
 use highwater_storage::log::SegmentInfo;
 
@@ -20,7 +21,7 @@ impl Node {
     pub fn apply_retention(&self, clock: Clock, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
         let mut free = self.store.check_space().free;
         for replica in self.hosting.all_data() {
-            let Some(serving) = replica.serving() else { continue };
+            let Some(serving) = replica.serving().filter(|serving| !serving.view.is_restoring) else { continue };
             if let Err(error) = self.apply_retention_to(&replica, serving.view.log_start, &mut free, clock, outbox) {
                 tracing::warn!(replica = %replica.key(), %error, "could not read the age of the segments; keeping them");
             }
@@ -44,21 +45,27 @@ impl Node {
                 *free -= NEW_SEGMENT_BYTES;
             }
         };
-        if !config.deletes() {
-            roll(false);
-            return Ok(());
-        }
-        let oldest_kept = match config.retention_ms {
-            0.. => Timestamp(clock.wall.0.saturating_sub(config.retention_ms)),
+        let oldest_kept = |retention_ms: i64| match retention_ms {
+            0.. => Timestamp(clock.wall.0.saturating_sub(retention_ms)),
             // Records never expire.
             _ => Timestamp(i64::MIN),
         };
-        let segments = log.ages(oldest_kept)?;
-        let newest = segments.last().and_then(|active| active.max_timestamp);
-        roll(newest.is_some_and(|newest| newest < oldest_kept));
-        // The segment that was just sealed may have received more records meanwhile.
-        let segments = log.ages(oldest_kept)?;
-        let start = retained_from(&segments, config.retention_ms, config.retention_bytes, clock.wall);
+        let has_expired = |retention_ms| -> Result<bool, StorageError> {
+            let newest = log.ages(oldest_kept(retention_ms))?.last().and_then(|active| active.max_timestamp);
+            Ok(newest.is_some_and(|newest| newest < oldest_kept(retention_ms)))
+        };
+        let is_for_bucket = config.tiering.uploads() && has_expired(config.tiering.local_retention_ms)?;
+        roll(is_for_bucket || config.deletes() && has_expired(config.retention_ms)?);
+
+        // A leader that lacks the first files has lost them, unless the bucket has them.
+        let first_offset = replica.reader().first_offset();
+        let manifest = replica.manifest().unwrap_or_default();
+        let mut start = manifest.rows().is_empty().then_some(first_offset);
+        if config.deletes() {
+            // The segment that was just sealed may have received more records meanwhile.
+            let segments = with_rows(&manifest, log.ages(oldest_kept(config.retention_ms))?);
+            start = start.max(retained_from(&segments, config.retention_ms, config.retention_bytes, clock.wall));
+        }
         if let Some(log_start) = start.filter(|start| *start > log_start) {
             drop(replica.submit(data::Request::AdvanceLogStart { log_start }, clock, outbox));
         }
@@ -75,6 +82,31 @@ impl Node {
         }
         Ok(first?)
     }
+}
+
+/// Returns the whole log as segments, with each byte once: the rows, and then the files that have none (tiering rule 10).
+fn with_rows(manifest: &Manifest, local: Vec<SegmentInfo>) -> Vec<SegmentInfo> {
+    let as_segment = |row: &Row| SegmentInfo {
+        base_offset: row.offsets().start,
+        next_offset: row.offsets().end,
+        first_index: Index(row.index),
+        bytes: row.bytes(),
+        max_timestamp: Some(row.age()),
+        sealed: true,
+    };
+    let untiered_part = |segment: SegmentInfo| {
+        let (tiered, all) =
+            (manifest.tiered_to.0 - segment.base_offset.0, segment.next_offset.0 - segment.base_offset.0);
+        match tiered {
+            ..=0 => Some(segment),
+            _ if tiered >= all => None,
+            _ => Some(SegmentInfo {
+                bytes: (segment.bytes as f64 * (1.0 - tiered as f64 / all as f64)) as u64,
+                ..segment
+            }),
+        }
+    };
+    manifest.rows().iter().map(as_segment).chain(local.into_iter().filter_map(untiered_part)).collect()
 }
 
 /// The first offset that retention keeps. It deletes whole sealed segments, oldest first; -1 means no limit, as in
@@ -100,8 +132,6 @@ fn retained_from(segments: &[SegmentInfo], retention_ms: i64, retention_bytes: i
 
 #[cfg(test)]
 mod tests {
-    use highwater_protocol::ids::Index;
-
     use super::*;
 
     fn segment(number: i64, bytes: u64, newest: Option<i64>, sealed: bool) -> SegmentInfo {

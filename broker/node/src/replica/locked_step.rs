@@ -466,6 +466,11 @@ impl<M: Machine> Replica<M> {
             return;
         }
 
+        // Files are trimmed by a view or by the commit index, and whoever misses them then has to find the reason here.
+        if std::mem::take(&mut inner.has_new_commands) {
+            *self.manifest.write() = inner.machine.manifest();
+        }
+
         // The view comes before everything that announces it. A client that learns the leader, wakes up or gets a reply
         // must find at least this view.
         let CommittedViews { newest, readable_bytes, stable_bytes } = inner.take_committed_views();
@@ -678,6 +683,7 @@ impl<M: Machine> Inner<M> {
         self.rebuild_machine(last.index)?;
         self.folded = last;
         self.has_truncated = true;
+        self.has_new_commands = true;
 
         // Other entries will commit at these indexes, and must not bring old snapshots and views into force
         // (safety rules 9 and 10).
@@ -728,6 +734,7 @@ impl<M: Machine> Inner<M> {
         let (view, is_roll) = match parse_trusted(&entry.frame).expect("an appended frame decodes") {
             Frame::Batch(header, bytes) => (self.machine.fold(entry.id, Entry::Batch(&header, bytes)), false),
             Frame::Internal { kind: FrameKind::Command, payload, .. } => {
+                self.has_new_commands = true;
                 (self.machine.fold(entry.id, Entry::Command(payload)), false)
             }
             Frame::Internal { kind, .. } => (self.machine.fold(entry.id, Entry::Other), kind == FrameKind::Roll),

@@ -25,6 +25,7 @@ pub(crate) mod read_index;
 pub(crate) mod rebuild;
 pub(crate) mod replies;
 pub(crate) mod status;
+pub(crate) mod tiers;
 pub(crate) mod unpersisted_readies;
 pub(crate) mod unstable_bytes;
 pub(crate) mod view;
@@ -35,6 +36,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
+use highwater_core::data::manifest::Manifest;
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Machine, Outcome};
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset};
@@ -42,7 +44,7 @@ use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{self, Change, LogId};
 use highwater_storage::log::{LogHandle, Snapshot};
 use highwater_storage::reader::LogReader;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use raft::eraftpb::HardState;
 use raft::{RawNode, StateRole};
 
@@ -106,6 +108,8 @@ pub struct Replica<M: Machine> {
     /// Acknowledged records that were only in the page cache are lost, as the start found.
     has_lost: bool,
     pub(crate) published: PublishedView<M::View>,
+    /// The machine's manifest, for readers without the lock.
+    manifest: RwLock<Option<Arc<Manifest>>>,
     /// See [`Self::acknowledged_end`].
     acknowledged_end: AtomicI64,
     waiters: FetchWaiters,
@@ -151,6 +155,8 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) membership_ready: u64,
     /// Snapshots of rolls that are not applied yet.
     pub(crate) rolls: VecDeque<Snapshot>,
+    /// Commands were folded or removed since the manifest was last published.
+    pub(crate) has_new_commands: bool,
     pub(crate) config: Arc<TopicConfig>,
     pub(crate) cluster: Arc<Cluster>,
     /// The term in which the machine was last told that it leads.
@@ -186,6 +192,7 @@ impl<M: Machine> Replica<M> {
         let log = raw.store().log.handle();
         let reader = raw.store().log.reader();
         let views = views.into_iter().map(|(index, view)| PendingView { index, view, bytes: 0 }).collect();
+        let manifest = RwLock::new(machine.manifest());
         let mut inner = Inner {
             raw,
             machine,
@@ -208,6 +215,7 @@ impl<M: Machine> Replica<M> {
             membership_index: Index(0),
             membership_ready: 0,
             rolls: VecDeque::new(),
+            has_new_commands: false,
             config,
             cluster,
             elected_in: None,
@@ -227,6 +235,7 @@ impl<M: Machine> Replica<M> {
             is_controller: shows_image,
             has_lost: page_cache == PageCache::Lost,
             published: PublishedView::empty(),
+            manifest,
             acknowledged_end: AtomicI64::new(0),
             waiters: FetchWaiters::default(),
             context: Arc::clone(context),
@@ -287,6 +296,11 @@ impl<M: Machine> Replica<M> {
     /// Reads the log without the replica's lock.
     pub fn reader(&self) -> &LogReader {
         &self.reader
+    }
+
+    /// What the bucket has, as of the last folded entry. `None` for a machine that is never tiered.
+    pub fn manifest(&self) -> Option<Arc<Manifest>> {
+        self.manifest.read().clone()
     }
 
     /// Handles a read error. Damaged or unreadable bytes take this replica offline. If the process lacks file
@@ -388,11 +402,12 @@ impl<M: Machine> Replica<M> {
         self.with_lock(|inner| act(inner.raw.mut_store()))
     }
 
-    /// Deletes the segments below a committed log start, except those that another replica still lacks.
-    pub(crate) fn trim(self: &Arc<Self>, log_start: Offset) -> Result<(), StorageError> {
+    /// Deletes the segments below a committed log start or row, except those that another replica still lacks.
+    pub(crate) fn trim(self: &Arc<Self>, below: Offset) -> Result<(), StorageError> {
+        let _freed_after_unlock = self.reader.hold_files(below);
         self.with_lock(|inner| {
             let held_by_all = inner.held_by_all(&self.context.heartbeats);
-            inner.raw.mut_store().trim(log_start, held_by_all)
+            inner.raw.mut_store().trim(below, held_by_all)
         })
     }
 

@@ -7,6 +7,8 @@ use std::sync::{Arc, Weak};
 use bytes::Bytes;
 use highwater_core::cluster::Cluster;
 use highwater_core::config::topic::TopicConfig;
+use highwater_core::controller::bucket::Beginning;
+use highwater_core::data::DataMachine;
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::{EntryId, Index, Offset};
 use highwater_storage::journal::record::HardState;
@@ -42,6 +44,19 @@ pub(crate) fn first_snapshot(founders: &[u64]) -> Snapshot {
         next_offset: Offset(0),
         membership: Membership::of_voters(founders).to_bytes(),
         machine: Bytes::new(),
+    }
+}
+
+/// The same for a partition, which may begin where its backup ends.
+pub(crate) fn first_snapshot_at(founders: &[u64], beginning: &Beginning) -> Snapshot {
+    let first = first_snapshot(founders);
+    if !beginning.is_restored() {
+        return first;
+    }
+    Snapshot {
+        next_offset: Offset(beginning.next_offset),
+        machine: DataMachine::first_snapshot(beginning).into(),
+        ..first
     }
 }
 

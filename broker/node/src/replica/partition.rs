@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use highwater_core::config::topic::TopicConfig;
+use highwater_core::data::manifest::Manifest;
 use highwater_core::machine::Machine;
 use highwater_core::txn::OpenTransaction;
 use highwater_core::view::View;
@@ -26,11 +27,11 @@ pub trait Partition: Send + Sync {
     fn key(&self) -> &ReplicaKey;
     /// The log's id.
     fn log_id(&self) -> LogId;
-    /// The published view, or `None` if this replica does not serve.
+    /// The published view, or `None` if this replica does not serve, or is being restored.
     fn serving(&self) -> Option<Serving<View>>;
     /// Whether this replica leads and is not transferring its leadership.
     fn takes_requests(self: Arc<Self>) -> bool;
-    /// The newest view that is known to be committed, whichever node leads.
+    /// The newest view that is known to be committed, whichever node leads. `None` while it is being restored.
     fn committed(&self) -> Option<View>;
     /// See [`Replica::acknowledged_end`].
     fn acknowledged_end(&self) -> Offset;
@@ -38,8 +39,10 @@ pub trait Partition: Send + Sync {
     fn nearly_caught_up_nodes(self: Arc<Self>) -> Vec<i32>;
     /// The transactions that are open in this partition.
     fn open_transactions(self: Arc<Self>) -> Vec<OpenTransaction>;
-    /// Reads the log without the replica's lock.
+    /// Reads the files on the disk without the replica's lock. `find` reads wherever the records are.
     fn reader(&self) -> &LogReader;
+    /// See [`Replica::manifest`].
+    fn manifest(&self) -> Option<Arc<Manifest>>;
     /// The fetches that wait at this replica.
     fn waiters(&self) -> &FetchWaiters;
     /// The state of this replica, for operators.
@@ -71,7 +74,7 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
     }
 
     fn serving(&self) -> Option<Serving<View>> {
-        self.serving()
+        self.serving().filter(|serving| !serving.view.is_restoring)
     }
 
     fn takes_requests(self: Arc<Self>) -> bool {
@@ -83,7 +86,7 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
             let folded = self.inner.lock().machine.view().last_stable_offset;
             return self.committed().map(|view| View { last_stable_offset: folded.min(view.high_watermark), ..view });
         }
-        self.committed()
+        self.committed().filter(|view| !view.is_restoring)
     }
 
     fn acknowledged_end(&self) -> Offset {
@@ -100,6 +103,10 @@ impl<M: Machine<View = View>> Partition for Replica<M> {
 
     fn reader(&self) -> &LogReader {
         self.reader()
+    }
+
+    fn manifest(&self) -> Option<Arc<Manifest>> {
+        self.manifest()
     }
 
     fn waiters(&self) -> &FetchWaiters {

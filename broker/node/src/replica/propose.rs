@@ -96,7 +96,7 @@ impl<M: Machine> Replica<M> {
             let limit = u64::try_from(inner.config.retention_bytes);
             let is_too_large = limit.is_ok_and(|limit| log.active_segment_bytes() >= limit);
             let is_trimmed = log_start >= log.next_offset();
-            let is_due = is_trimmed || inner.config.deletes() && (expired || is_too_large);
+            let is_due = is_trimmed || expired || inner.config.deletes() && is_too_large;
             if is_due && log.active_segment_has_records() {
                 replica.roll(inner, outbox)
             } else {

@@ -1,12 +1,15 @@
 //! ListOffsets (key 2), versions 0 to 11: finds the first offset for a timestamp, or one of the special offsets: -1
 //! latest, -2 earliest, -3 highest timestamp (since version 7), -4 earliest on the broker's own disk (8), -5 last
-//! tiered (9), -6 earliest not yet tiered (11). There is no tiered storage here, so -4 is the earliest, and -5 and -6
-//! have no offset.
+//! tiered (9), -6 earliest not yet tiered (11).
 //!
 //! As in Kafka, the replica id -2 asks any replica, not only the leader, for its own log, committed or not.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
 
+use futures_util::{StreamExt, stream};
+use highwater_node::Partition;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{Offset, Timestamp};
@@ -20,7 +23,8 @@ use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::by_topic::by_topic;
-use crate::read;
+use crate::base::limits::TIME_SEARCHES;
+use crate::read::{self, Reads};
 use crate::security::access::Resource;
 
 const LATEST: i64 = -1;
@@ -39,6 +43,15 @@ struct FoundOffset {
     epoch: i32,
 }
 
+const NOTHING: FoundOffset = FoundOffset { offset: -1, timestamp: -1, epoch: -1 };
+
+/// The answer for a partition, or the search that finds it.
+enum Lookup {
+    Known(FoundOffset),
+    /// By a timestamp, or without one for the highest.
+    Search(Arc<dyn Partition>, Range<Offset>, Option<Timestamp>),
+}
+
 pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest, _: &mut Actions) -> Answer {
     let owned_context = context.clone();
     let image = context.shell.image();
@@ -47,38 +60,65 @@ pub(crate) fn handle(context: &RequestContext, request: ListOffsetsRequest, _: &
         rights.partition(Operation::Describe, topic, Uuid::nil(), partition.partition_index).ok()
     };
     let partitions: Vec<_> = requested_partitions(&request).filter_map(partition).collect();
-    if request.replica_id == DEBUGGING {
-        return context.respond(&answer(context, &request));
-    }
     context.respond_later(async move {
-        // With too low an end, a consumer would start again from the beginning.
-        owned_context.shell.reads.confirm_leadership(&partitions).await;
-        // Searching for a timestamp reads batches, perhaps from the disk.
-        let found = tokio::task::spawn_blocking(move || answer(&owned_context, &request)).await;
-        found.unwrap_or_default()
+        let reads = &owned_context.shell.reads;
+        if request.replica_id != DEBUGGING {
+            // With too low an end, a consumer would start again from the beginning.
+            reads.confirm_leadership(&partitions).await;
+        }
+        let searches: Vec<_> =
+            lookups(&owned_context, &request).into_iter().map(|lookup| search(reads, lookup)).collect();
+        let found: Vec<_> = stream::iter(searches).buffered(TIME_SEARCHES).collect().await;
+        answer(owned_context.version, &request, found)
     })
 }
 
-fn answer(context: &RequestContext, request: &ListOffsetsRequest) -> ListOffsetsResponse {
+/// Returns a lookup for each requested partition.
+fn lookups(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<Result<Lookup, ErrorCode>> {
     let image = context.shell.image();
     let rights = context.rights(&image);
     let mut times: BTreeMap<(&str, i32), usize> = BTreeMap::new();
     for (topic, partition) in requested_partitions(request) {
         *times.entry((topic, partition.partition_index)).or_default() += 1;
     }
-    let all = requested_partitions(request).map(|(topic, partition)| {
-        let index = partition.partition_index;
+    let lookup = |(topic, partition): (&str, &ListOffsetsPartition)| {
+        rights.require(Operation::Describe, Resource::Topic(topic))?;
         // It is unclear which of the two counts.
-        let found = if let Err(code) = rights.require(Operation::Describe, Resource::Topic(topic)) {
-            Err(code)
-        } else if times.get(&(topic, index)).is_some_and(|times| *times > 1) {
+        if times.get(&(topic, partition.partition_index)).is_some_and(|times| *times > 1) {
             Err(ErrorCode::InvalidRequest)
         } else if request.replica_id == DEBUGGING {
-            replica_offset(&rights, topic, partition)
+            replica_offset(&rights, topic, partition).map(Lookup::Known)
         } else {
             leader_offset(&rights, topic, partition, read::isolation(request.isolation_level))
-        };
-        (topic.to_owned(), Uuid::nil(), index, response(context.version, index, found))
+        }
+    };
+    requested_partitions(request).map(lookup).collect()
+}
+
+async fn search(reads: &Reads, lookup: Result<Lookup, ErrorCode>) -> Result<FoundOffset, ErrorCode> {
+    let found = match lookup? {
+        Lookup::Known(found) => return Ok(found),
+        Lookup::Search(partition, offsets, Some(timestamp)) => {
+            reads.find_timestamp(&partition, offsets, timestamp).await?
+        }
+        Lookup::Search(partition, offsets, None) => reads.find_max_timestamp(&partition, offsets).await?,
+    };
+    let timed = |TimedRecord { offset, timestamp, epoch }| FoundOffset {
+        offset: offset.0,
+        timestamp: timestamp.0,
+        epoch: epoch.0,
+    };
+    Ok(found.map_or(NOTHING, timed))
+}
+
+fn answer(
+    version: i16,
+    request: &ListOffsetsRequest,
+    found: Vec<Result<FoundOffset, ErrorCode>>,
+) -> ListOffsetsResponse {
+    let all = requested_partitions(request).zip(found).map(|((topic, partition), found)| {
+        let index = partition.partition_index;
+        (topic.to_owned(), Uuid::nil(), index, response(version, index, found))
     });
     let topics = by_topic(all).into_iter().map(|(name, _, partitions)| ListOffsetsTopicResponse {
         name,
@@ -109,7 +149,10 @@ fn replica_offset(rights: &Rights<'_>, topic: &str, wanted: &ListOffsetsPartitio
     let reader = partition.reader();
     let offset = match wanted.timestamp {
         LATEST => reader.next_offset(),
-        EARLIEST | EARLIEST_LOCAL => reader.first_offset(),
+        EARLIEST => {
+            partition.manifest().filter(|one| !one.rows().is_empty()).map_or(reader.first_offset(), |one| one.log_start)
+        }
+        EARLIEST_LOCAL => reader.first_offset(),
         _ => return Err(ErrorCode::UnsupportedVersion),
     };
     let newest = Offset(offset.0.saturating_sub(1).max(0));
@@ -121,7 +164,7 @@ fn leader_offset(
     topic: &str,
     wanted: &ListOffsetsPartition,
     isolation: Isolation,
-) -> Result<FoundOffset, ErrorCode> {
+) -> Result<Lookup, ErrorCode> {
     let context = rights.context;
     let partition = rights.partition(Operation::Describe, topic, Uuid::nil(), wanted.partition_index)?;
     let serving = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?;
@@ -132,31 +175,28 @@ fn leader_offset(
     if epoch > serving.epoch.0 {
         return Err(ErrorCode::UnknownLeaderEpoch);
     }
-    let reader = partition.reader();
-    let (reads, offsets) = (&context.shell.reads, read::readable(&serving.view, isolation));
-    let at = |offset: Offset| FoundOffset {
-        offset: offset.0,
-        timestamp: -1,
-        epoch: reader.epoch_of(offset).unwrap_or(serving.epoch).0,
-    };
-    let nothing = FoundOffset { offset: -1, timestamp: -1, epoch: -1 };
-    let timed = |found: Option<TimedRecord>| match found {
-        None => nothing,
-        Some(TimedRecord { offset, timestamp, epoch }) => {
-            FoundOffset { offset: offset.0, timestamp: timestamp.0, epoch: epoch.0 }
-        }
-    };
     if context.version < first_version(wanted.timestamp) {
         return Err(ErrorCode::UnsupportedVersion);
     }
-    match wanted.timestamp {
-        LATEST => Ok(FoundOffset { epoch: serving.epoch.0, ..at(offsets.end) }),
-        EARLIEST | EARLIEST_LOCAL => Ok(at(offsets.start)),
-        LATEST_TIERED | EARLIEST_PENDING_UPLOAD => Ok(nothing),
-        MAX_TIMESTAMP => reads.find_max_timestamp(&partition, offsets).map(timed),
-        timestamp if timestamp < 0 => Err(ErrorCode::UnsupportedVersion),
-        timestamp => reads.find_timestamp(&partition, offsets, Timestamp(timestamp)).map(timed),
-    }
+
+    let offsets = read::readable(&serving.view, isolation);
+    let at = |offset: Offset| FoundOffset {
+        offset: offset.0,
+        timestamp: -1,
+        epoch: partition.epoch_of(offset).unwrap_or(serving.epoch).0,
+    };
+    let tiered_to = || partition.manifest().filter(|one| !one.rows().is_empty()).map(|one| one.tiered_to);
+    Ok(Lookup::Known(match wanted.timestamp {
+        LATEST => FoundOffset { offset: offsets.end.0, timestamp: -1, epoch: serving.epoch.0 },
+        EARLIEST => at(offsets.start),
+        EARLIEST_LOCAL => at(offsets.start.max(partition.reader().first_offset())),
+        LATEST_TIERED => tiered_to().map_or(NOTHING, |end| at(Offset(end.0 - 1))),
+        EARLIEST_PENDING_UPLOAD if !rights.image.is_tiered(topic) => NOTHING,
+        EARLIEST_PENDING_UPLOAD => at(tiered_to().unwrap_or_default().max(offsets.start)),
+        MAX_TIMESTAMP => return Ok(Lookup::Search(partition, offsets, None)),
+        timestamp if timestamp < 0 => return Err(ErrorCode::UnsupportedVersion),
+        timestamp => return Ok(Lookup::Search(partition, offsets, Some(Timestamp(timestamp)))),
+    }))
 }
 
 fn response(version: i16, partition_index: i32, found: Result<FoundOffset, ErrorCode>) -> ListOffsetsPartitionResponse {

@@ -70,7 +70,7 @@ fn end(
         return Ok(None);
     }
     let end = serving.view.high_watermark;
-    let found = partition.reader().epoch_end(LeaderEpoch(wanted.leader_epoch), end);
+    let found = partition.epoch_end(LeaderEpoch(wanted.leader_epoch), end);
     Ok(match found {
         Some((epoch, offset)) => Some((epoch.0, offset.0.min(end.0))),
         None if wanted.leader_epoch == -1 => None,

@@ -28,6 +28,7 @@ use highwater_storage::reader::Isolation;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
+use uuid::Uuid;
 
 use super::find_topic;
 use crate::base::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
@@ -39,12 +40,13 @@ use crate::read;
 
 pub(super) const PARAMETERS: &[&str] = &["isolation", "ticket"];
 
-/// The newest version of Fetch that names topics, and a version of ListOffsets of the same age.
+/// The newest version of Fetch that names topics, and the first of ListOffsets that knows tiers.
 const FETCH: i16 = 12;
-const LIST_OFFSETS: i16 = 6;
+const LIST_OFFSETS: i16 = 8;
 /// Special timestamps in ListOffsets.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
+const EARLIEST_LOCAL: i64 = -4;
 
 /// A partition that the caller may read.
 #[derive(Clone)]
@@ -275,19 +277,43 @@ impl Reader {
             answers.extend(topic.partitions.into_iter().map(|one| ((topic.topic.clone(), one.partition_index), one)));
         }
         let has_records = answers.values().any(|data| !records(data).is_empty());
+        let local_starts =
+            if has_records { BTreeMap::new() } else { self.local_starts(leader, wanted, &answers).await };
+        let is_in_bucket = |one: &TopicPartition, from| {
+            local_starts.get(&(one.topic.id, one.index)).is_some_and(|start| from < *start)
+        };
         let chunk = |(one, from): &(TopicPartition, i64)| {
             let data = answers.remove(&(one.topic.name.clone(), one.index));
             let data = data.ok_or_else(|| one.error(ErrorCode::UnknownServerError))?;
             one.check(data.error_code)?;
             let end = if self.reads_committed { data.last_stable_offset } else { data.high_watermark };
-            if has_records && records(&data).is_empty() {
-                // Others may have filled the response.
+            if records(&data).is_empty() && (has_records || is_in_bucket(one, *from)) {
+                // Others may have filled the response, or the block has not arrived yet.
                 return Ok(Chunk { batches: Vec::new(), offsets: *from..*from, bytes: 0, end });
             }
             let batches = Batch::all(records(&data)).map_err(|_| one.error(ErrorCode::CorruptMessage))?;
             Ok(Chunk::new(batches, data.aborted_transactions.unwrap_or_default(), *from, end))
         };
         wanted.iter().map(chunk).collect()
+    }
+
+    /// Returns the first offset on the leader's disk for the partitions that have answered without the records they have. That
+    /// tells a slow bucket from a hole that compaction has left.
+    async fn local_starts(
+        &self,
+        leader: i32,
+        wanted: &[(TopicPartition, i64)],
+        answers: &BTreeMap<(String, i32), PartitionData>,
+    ) -> BTreeMap<(Uuid, i32), i64> {
+        let is_behind = |(one, from): &&(TopicPartition, i64)| {
+            answers.get(&(one.topic.name.clone(), one.index)).is_some_and(|data| *from < data.last_stable_offset)
+        };
+        let behind: Vec<_> = wanted.iter().filter(is_behind).map(|(one, _)| one.clone()).collect();
+        if behind.is_empty() || !self.caller.shell.image().has_tiering() {
+            return BTreeMap::new();
+        }
+        let starts = self.list_offsets(leader, &behind, EARLIEST_LOCAL).await.into_iter();
+        behind.iter().zip(starts).map(|(one, start)| ((one.topic.id, one.index), start.unwrap_or(i64::MAX))).collect()
     }
 
     /// Fetches from one partition. Tries again for some time while its leader is missing.
@@ -327,7 +353,7 @@ impl Reader {
         let (replica, log) = self.replica(one)?;
         let Position::Time(time) = position else { return Some(Located::new(position, log, None)) };
         let offsets = Offset(log.start)..Offset(log.end);
-        let found = self.caller.shell.reads.find_timestamp(&replica, offsets, Timestamp(time)).ok()?;
+        let found = self.caller.shell.reads.find_local_timestamp(&replica, offsets, Timestamp(time))?;
         Some(Located::new(position, log, found.map(|record| record.offset.0)))
     }
 
@@ -341,11 +367,12 @@ impl Reader {
 
         let reads = &self.caller.shell.reads;
         let (from, below) = (Offset(offsets.start), Offset(offsets.end.min(log.end)));
-        let slice = reads.find(&replica, from..below, HTTP_CHUNK_BYTES, true, self.isolation()).ok()??;
+        // Only the leader downloads a block, however many nodes are asked to search.
+        let slice = reads.find_local(&replica, from..below, HTTP_CHUNK_BYTES, self.isolation())?;
         let mut bytes = reads.bytes(&replica, &slice).ok()?;
         self.keep_to_quota(bytes.len()).await;
         let batches = std::iter::from_fn(|| Batch::split_off(&mut bytes).ok()).collect();
-        Some(Chunk::new(batches, read::aborted_transactions(&slice), from.0, log.end))
+        Some(Chunk::new(batches, read::aborted_transactions(&slice.aborted), from.0, log.end))
     }
 
     /// Returns the end of what may be read in this node's replica.

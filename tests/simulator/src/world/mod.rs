@@ -425,6 +425,7 @@ impl World {
                 self.inside(RETENTION_US, host, ProcessEvent::Retain);
                 // If the disk fails, the partition goes offline.
                 self.with(host, |node, clock, effects| drop(node.apply_retention(clock, effects)));
+                self.with(host, |node, clock, effects| node.apply_local_retention(clock, effects));
                 if !self.is_scheduled {
                     self.consume_again(host)?;
                     self.compact(host);

@@ -12,7 +12,7 @@ use highwater_core::queue::{
     Verdict,
 };
 use highwater_core::{controller, data};
-use highwater_node::{Node, coordinator_partition, find_wanted};
+use highwater_node::{Found, Node, coordinator_partition};
 use highwater_protocol::ids::Offset;
 use highwater_protocol::message::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
@@ -147,7 +147,12 @@ impl World {
         };
 
         let end = if wanted.reads_committed { serving.view.last_stable_offset } else { serving.view.high_watermark };
-        let slice = find_wanted(partition.reader(), &wanted, end, READ_BYTES);
+        let slice = match partition.find_wanted(&wanted, end, READ_BYTES) {
+            Ok(Found::Local(slice)) => Ok(Some(slice)),
+            Ok(Found::Nothing) => Ok(None),
+            Ok(Found::Remote(_) | Found::NotYet) => return Ok(Peeked::Unavailable),
+            Err(error) => Err(error),
+        };
         let batches = match slice.and_then(|slice| slice.map(|slice| Ok((slice.read_verified()?, slice))).transpose()) {
             Ok(Some((bytes, slice))) => {
                 let aborted = slice.aborted.iter().map(|one| (one.producer_id, one.first_offset..one.marker)).collect();
@@ -235,7 +240,7 @@ impl World {
             Action::Settle(lock.holder, verdicts.iter().map(settlement).collect())
         } else {
             // A receipt counts only if the log still has the record of its term.
-            let same_below = partition.reader().epoch_end(lock.term, serving.view.high_watermark);
+            let same_below = partition.epoch_end(lock.term, serving.view.high_watermark);
             verdicts.retain(|(job, _)| same_below.is_some_and(|(_, end)| job.offset < end.0));
             let claim = |(job, verdict): &(Job, Verdict)| (Offset(job.offset), Claim::Locked(lock, verdict.clone()));
             Action::SettleEach(verdicts.iter().map(claim).collect())

@@ -5,8 +5,11 @@
 
 mod follower;
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
+use futures_util::future::select;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::view::View;
 use highwater_node::{FetchWaiter, Leader, Partition};
@@ -26,8 +29,9 @@ use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
 use crate::base::limits::NEW_LEADER_WAIT;
 use crate::base::traffic::{Direction, Volume};
+use crate::read::remote::{Change, Unread};
 use crate::read::sessions::{self, PartitionRequest, SessionRequest, is_urgent};
-use crate::read::{self, Reads, wait_until_readable};
+use crate::read::{self, Reads, Records, wait_until_readable};
 use crate::security::access::Resource;
 use crate::shell::Shell;
 
@@ -79,13 +83,13 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
     let mut limits = FetchOptions::of(shell, &request, context.version);
     limits.max_bytes = limits.max_bytes.min(max_bytes);
     limits.min_bytes = limits.min_bytes.min(limits.max_bytes);
-    let deadline = tokio::time::Instant::now() + limits.max_wait;
+    let started = tokio::time::Instant::now();
     let mut found = FetchResult::read(&rights, &session_request.partitions, &limits);
     if !found.unflushed.is_empty() {
         wait_until_readable(&found.unflushed).await;
         found = FetchResult::read(&context.rights(&shell.image()), &session_request.partitions, &limits);
     }
-    while !found.is_sufficient(&limits) && tokio::time::Instant::now() < deadline {
+    while !found.is_sufficient(&limits) && tokio::time::Instant::now() < started + found.max_wait(shell, &limits) {
         let here = found.bytes;
         let waiter = FetchWaiter::new(limits.min_bytes - here, limits.isolation == Isolation::ReadCommitted);
         for wanted in &session_request.partitions {
@@ -97,9 +101,19 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
         found = FetchResult::read(&rights, &session_request.partitions, &limits);
         if found.bytes == here && !found.is_sufficient(&limits) {
             // Whether woken or timed out, return what there is now, and what the client may still read.
-            drop(tokio::time::timeout_at(deadline, waiter.arrived()).await);
+            let (deadline, download) = (started + found.max_wait(shell, &limits), found.download.take());
+            let has_download = download.is_some();
+            match download {
+                Some(change) => {
+                    drop(tokio::time::timeout_at(deadline, select(pin!(waiter.arrived()), pin!(change.wait()))).await)
+                }
+                None => drop(tokio::time::timeout_at(deadline, waiter.arrived()).await),
+            }
             found = FetchResult::read(&context.rights(&shell.image()), &session_request.partitions, &limits);
-            break;
+            // It may have been another block that arrived.
+            if !has_download {
+                break;
+            }
         }
     }
     if found.confirm_out_of_range(&rights, &limits).await {
@@ -123,7 +137,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
 struct FetchOptions {
     min_bytes: usize,
     max_bytes: usize,
-    max_wait: std::time::Duration,
+    max_wait: Duration,
     isolation: Isolation,
     /// Whether topics are named by id.
     by_id: bool,
@@ -140,7 +154,7 @@ impl FetchOptions {
         Self {
             min_bytes: size(request.min_bytes).min(max_bytes),
             max_bytes,
-            max_wait: std::time::Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
+            max_wait: Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
             isolation: read::isolation(request.isolation_level),
             by_id: version >= BY_ID,
             is_follower: request.replica_id >= 0 || request.replica_state.replica_id >= 0,
@@ -152,7 +166,7 @@ impl FetchOptions {
 /// The bytes to send for a partition.
 struct PartitionSlice {
     partition: Arc<dyn Partition>,
-    slice: Slice,
+    records: Records,
     /// The offset up to which the consumer may read.
     below: Offset,
 }
@@ -160,7 +174,7 @@ struct PartitionSlice {
 impl PartitionSlice {
     /// Whether there are more records that did not fit.
     fn has_more(&self) -> bool {
-        self.slice.next < self.below
+        self.records.offsets().end < self.below
     }
 }
 
@@ -172,15 +186,17 @@ struct FetchResult {
     is_urgent: bool,
     /// Partitions that were read to their end, but have acknowledged later records.
     unflushed: Vec<Arc<dyn Partition>>,
+    /// Set if a partition waits for the bucket.
+    download: Option<Change>,
 }
 
 impl FetchResult {
     fn read(rights: &Rights<'_>, wanted: &[PartitionRequest], limits: &FetchOptions) -> Self {
-        let mut found = Self { partitions: Vec::new(), bytes: 0, is_urgent: false, unflushed: Vec::new() };
+        let mut found =
+            Self { partitions: Vec::new(), bytes: 0, is_urgent: false, unflushed: Vec::new(), download: None };
         for wanted in wanted {
-            let left = limits.max_bytes.saturating_sub(found.bytes);
-            let (data, range) = read_partition(rights, wanted, limits, left, found.bytes == 0, &mut found.unflushed);
-            found.bytes += range.as_ref().map_or(0, |range| range.slice.length);
+            let (data, range) = read_partition(rights, wanted, limits, &mut found);
+            found.bytes += range.as_ref().map_or(0, |range| range.records.length());
             found.is_urgent |= is_urgent(&data) || range.as_ref().is_some_and(PartitionSlice::has_more);
             found.partitions.push((wanted.clone(), data, range));
         }
@@ -188,12 +204,22 @@ impl FetchResult {
     }
 
     fn count_traffic(&self, shell: &Shell) {
-        for PartitionSlice { partition, slice, .. } in self.partitions.iter().filter_map(|(_, _, range)| range.as_ref())
+        for PartitionSlice { partition, records, .. } in
+            self.partitions.iter().filter_map(|(_, _, range)| range.as_ref())
         {
-            let (bytes, records) = (slice.length as u64, slice.next.0.abs_diff(slice.first.0));
+            let (bytes, offsets) = (records.length() as u64, records.offsets());
+            let records = offsets.end.0.abs_diff(offsets.start.0);
             let volume = Volume { topic_id: partition.key().topic_id, bytes, records };
             shell.metrics.traffic.count(&shell.node, Direction::Out, volume);
         }
+    }
+
+    /// Returns how long the fetch may take. If it has no records at all, it waits a little for the bucket in any case.
+    fn max_wait(&self, shell: &Shell, limits: &FetchOptions) -> Duration {
+        if self.download.is_none() || self.bytes > 0 {
+            return limits.max_wait;
+        }
+        limits.max_wait.max(Duration::from_millis(shell.reads.remote.config().fetch_wait_ms))
     }
 
     /// Whether the response can be sent without waiting for more records.
@@ -236,9 +262,11 @@ impl FetchResult {
         let mut partitions = Vec::new();
         let mut slices = Vec::new();
         for (wanted, mut data, range) in self.partitions {
-            if let Some(PartitionSlice { partition, slice, below }) = range {
-                reads.read_ahead(partition.as_ref(), &slice, below, self.bytes);
-                match reads.payload(&partition, slice, &mut slices).await {
+            if let Some(PartitionSlice { partition, records, below }) = range {
+                if let Records::Local(slice) = &records {
+                    reads.read_ahead(partition.as_ref(), slice, below, self.bytes);
+                }
+                match reads.payload(&partition, records, &mut slices).await {
                     Ok(records) => data.records = Some(records),
                     Err(code) => data.error_code = code.number(),
                 }
@@ -253,9 +281,7 @@ fn read_partition(
     rights: &Rights<'_>,
     wanted: &PartitionRequest,
     limits: &FetchOptions,
-    left: usize,
-    is_first: bool,
-    unflushed: &mut Vec<Arc<dyn Partition>>,
+    found: &mut FetchResult,
 ) -> (PartitionData, Option<PartitionSlice>) {
     let empty = PartitionData {
         partition_index: wanted.partition,
@@ -275,15 +301,21 @@ fn read_partition(
     };
     let aborted_transactions = (limits.isolation == Isolation::ReadCommitted).then(Vec::new);
     let mut data = PartitionData { aborted_transactions, ..empty.clone() };
-    let read = find_records(rights, &partition, wanted, limits, left, is_first, &mut data);
-    let is_at_end = read.as_ref().is_ok_and(|read| read.as_ref().is_none_or(|(below, slice)| slice.next >= *below));
-    if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
-        unflushed.push(Arc::clone(&partition));
-    }
-    match read {
-        Ok(read) => (data, read.map(|(below, slice)| PartitionSlice { partition, slice, below })),
+    let left = limits.max_bytes.saturating_sub(found.bytes);
+    match find_records(rights, &partition, wanted, limits, left, found.bytes == 0, &mut data) {
+        Ok(read) => {
+            let is_at_end = read.as_ref().is_none_or(|(below, records)| records.offsets().end >= *below);
+            if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
+                found.unflushed.push(Arc::clone(&partition));
+            }
+            (data, read.map(|(below, records)| PartitionSlice { partition, records, below }))
+        }
+        Err(Unread::Later(change)) => {
+            found.download.get_or_insert(change);
+            (data, None)
+        }
         // An error response contains no offsets, so that no consumer uses them.
-        Err(code) => (PartitionData { error_code: code.number(), ..empty }, None),
+        Err(Unread::Failed(code)) => (PartitionData { error_code: code.number(), ..empty }, None),
     }
 }
 
@@ -297,13 +329,13 @@ fn find_records(
     left: usize,
     is_first: bool,
     data: &mut PartitionData,
-) -> Result<Option<(Offset, Slice)>, ErrorCode> {
+) -> Result<Option<(Offset, Records)>, Unread> {
     let shell = &rights.context.shell;
     let ReadableView { view, epoch, is_led } = readable_view(shell, partition, limits)?;
     if wanted.current_leader_epoch >= 0 {
         match wanted.current_leader_epoch.cmp(&epoch.0) {
-            std::cmp::Ordering::Less => return Err(ErrorCode::FencedLeaderEpoch),
-            std::cmp::Ordering::Greater => return Err(ErrorCode::UnknownLeaderEpoch),
+            std::cmp::Ordering::Less => return Err(ErrorCode::FencedLeaderEpoch.into()),
+            std::cmp::Ordering::Greater => return Err(ErrorCode::UnknownLeaderEpoch.into()),
             std::cmp::Ordering::Equal => {}
         }
     }
@@ -322,15 +354,15 @@ fn find_records(
         // This sends the consumer to the leader, which decides (KIP-392). The end of this follower's log proves
         // nothing.
         if !is_led {
-            return Err(ErrorCode::OffsetOutOfRange);
+            return Err(ErrorCode::OffsetOutOfRange.into());
         }
     }
-    if let Some(diverging) = diverging_epoch(partition.as_ref(), epoch, &view, wanted)? {
+    if let Some(diverging) = diverging_epoch(partition, epoch, &view, wanted)? {
         data.diverging_epoch = diverging;
         return Ok(None);
     }
     if from < view.log_start || from > view.high_watermark {
-        return Err(ErrorCode::OffsetOutOfRange);
+        return Err(ErrorCode::OffsetOutOfRange.into());
     }
 
     if is_led && let Some(node_id) = preferred_replica(shell, rights.image, partition, limits) {
@@ -343,13 +375,13 @@ fn find_records(
     if max_bytes == 0 && !is_first {
         return Ok(None);
     }
-    let Some(slice) = shell.reads.find(partition, from..below, max_bytes, is_first, limits.isolation)? else {
+    let Some(records) = shell.reads.find(partition, from..below, max_bytes, is_first, limits.isolation)? else {
         return Ok(None);
     };
     if limits.isolation == Isolation::ReadCommitted {
-        data.aborted_transactions = Some(read::aborted_transactions(&slice));
+        data.aborted_transactions = Some(read::aborted_transactions(records.aborted()));
     }
-    Ok(Some((below, slice)))
+    Ok(Some((below, records)))
 }
 
 /// Finds a requested partition on this node.
@@ -371,7 +403,7 @@ fn find_partition(
 /// Returns where the log diverges from what a consumer has read (KIP-320), if the last epoch that it read ended before
 /// the offset that it requests. An unknown epoch counts as ended at the log start.
 fn diverging_epoch(
-    partition: &dyn Partition,
+    partition: &Arc<dyn Partition>,
     epoch: LeaderEpoch,
     view: &View,
     wanted: &PartitionRequest,
@@ -382,7 +414,7 @@ fn diverging_epoch(
     if wanted.last_fetched_epoch > epoch.0 {
         return Err(ErrorCode::OffsetOutOfRange);
     }
-    let end = partition.reader().epoch_end(LeaderEpoch(wanted.last_fetched_epoch), view.high_watermark);
+    let end = partition.epoch_end(LeaderEpoch(wanted.last_fetched_epoch), view.high_watermark);
     let (epoch, end) = end.map_or((wanted.last_fetched_epoch, view.log_start), |(epoch, end)| (epoch.0, end));
     let has_parted = epoch < wanted.last_fetched_epoch || end.0 < wanted.offset;
     Ok(has_parted.then_some(EpochEndOffset { epoch, end_offset: end.0 }))

@@ -1,0 +1,292 @@
+//! What the controller knows about the bucket: who owns the cluster's folder, which folders of deleted topics are left, and
+//! where restored partitions begin. The list of a partition's objects is not here, but in its data machine.
+
+use std::sync::Arc;
+
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Timestamp;
+use prost::{Message, Oneof};
+use rpds::RedBlackTreeMapSync;
+use uuid::Uuid;
+
+use super::change::{Change, Kind};
+use super::image::{Image, ResourceType, Topic, uuid_of};
+use super::tiering::check_level;
+use super::{Rejection, Reply};
+use crate::config::Settings;
+
+/// How many tokens count as the cluster's own. A write of `owner` may arrive late.
+const KNOWN_TOKENS: usize = 4;
+/// Most deleted topics whose folders wait to be emptied. The folders of further ones stay in the bucket.
+pub const MAX_DELETED_TOPICS: usize = 100_000;
+
+/// The state.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct BucketState {
+    /// What the object `owner` should hold, once the cluster has a bucket.
+    pub owner: Option<Owner>,
+    /// The clusters that this one was restored from. Rows may name objects in their folders.
+    pub origins: Vec<Uuid>,
+    /// The deleted topics whose folders have not been emptied, by id.
+    pub deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
+    beginnings: RedBlackTreeMapSync<Uuid, Arc<Vec<Beginning>>>,
+}
+
+/// The tokens that tell this cluster from a copy of its disks.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Owner {
+    /// The bucket in which `owner` was created.
+    #[prost(string, tag = "1")]
+    pub url: String,
+    /// The last tokens, the newest last.
+    #[prost(fixed64, repeated, tag = "2")]
+    pub tokens: Vec<u64>,
+    /// `owner` may be created if it is missing.
+    #[prost(bool, tag = "3")]
+    pub is_new: bool,
+    /// `owner` is to be written whatever it holds, also in the folders of the origins.
+    #[prost(bool, tag = "4")]
+    pub takes_over: bool,
+}
+
+/// A deleted topic, with what a restore needs.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct DeletedTopic {
+    /// Its id.
+    #[prost(bytes = "vec", tag = "1")]
+    pub id: Vec<u8>,
+    /// Its name.
+    #[prost(string, tag = "2")]
+    pub name: String,
+    /// The number of its partitions.
+    #[prost(uint32, tag = "3")]
+    pub partitions: u32,
+    /// Its replication factor.
+    #[prost(uint32, tag = "4")]
+    pub replicas: u32,
+    /// Its own settings.
+    #[prost(btree_map = "string, string", tag = "5")]
+    pub settings: Settings,
+    /// When it was deleted. The delay does not count from this, because clocks may be wrong.
+    #[prost(int64, tag = "6")]
+    pub deleted_at: i64,
+    /// How often the delay was started again.
+    #[prost(uint32, tag = "7")]
+    pub revision: u32,
+}
+
+/// The state in which all replicas of a restored partition begin. The default is that of a new partition.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct Beginning {
+    /// The log start.
+    #[prost(int64, tag = "1")]
+    pub log_start: i64,
+    /// The offset of the first record on the disk.
+    #[prost(int64, tag = "2")]
+    pub next_offset: i64,
+    /// The term before the first election.
+    #[prost(uint64, tag = "3")]
+    pub term: u64,
+}
+
+/// The beginnings of a topic's partitions.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Beginnings {
+    /// The topic's id.
+    #[prost(bytes = "vec", tag = "1")]
+    pub topic_id: Vec<u8>,
+    /// In the order of the partitions.
+    #[prost(message, repeated, tag = "2")]
+    pub partitions: Vec<Beginning>,
+}
+
+/// The ids of clusters.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Origins {
+    /// The ids.
+    #[prost(bytes = "vec", repeated, tag = "1")]
+    pub cluster_ids: Vec<Vec<u8>>,
+}
+
+/// A request.
+#[derive(Clone, PartialEq, Eq, Oneof)]
+pub enum BucketEdit {
+    /// Begin to use a bucket, with a first token. Rejected while topics are tiered in another one.
+    #[prost(message, tag = "1")]
+    Claim(Owner),
+    /// Add a token, if the first of these two is the newest.
+    #[prost(message, tag = "2")]
+    Rotate(Rotation),
+    /// Add this token, and have it written whatever `owner` holds.
+    #[prost(fixed64, tag = "3")]
+    TakeOver(u64),
+    /// Start the delay of the deleted topic with this id again.
+    #[prost(bytes, tag = "4")]
+    Keep(Vec<u8>),
+    /// Forget the deleted topic with this id, because its folder is empty.
+    #[prost(bytes, tag = "5")]
+    Emptied(Vec<u8>),
+}
+
+/// The token that `owner` holds, and the next one.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct Rotation {
+    /// The token that was found.
+    #[prost(fixed64, tag = "1")]
+    pub from: u64,
+    /// The next token.
+    #[prost(fixed64, tag = "2")]
+    pub to: u64,
+}
+
+/// A request, as it is forwarded.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct ForwardedBucketEdit {
+    #[prost(oneof = "BucketEdit", tags = "1, 2, 3, 4, 5")]
+    pub(super) edit: Option<BucketEdit>,
+}
+
+/// A change in the controller's log.
+#[derive(Clone, PartialEq, Oneof)]
+pub(super) enum BucketChange {
+    #[prost(message, tag = "1")]
+    Owner(Owner),
+    #[prost(message, tag = "2")]
+    Origins(Origins),
+    #[prost(message, tag = "3")]
+    Deleted(DeletedTopic),
+    #[prost(bytes, tag = "4")]
+    Emptied(Vec<u8>),
+    #[prost(message, tag = "5")]
+    Beginnings(Beginnings),
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct StoredBucketChange {
+    #[prost(oneof = "BucketChange", tags = "1, 2, 3, 4, 5")]
+    change: Option<BucketChange>,
+}
+
+impl From<BucketChange> for Change {
+    fn from(change: BucketChange) -> Self {
+        Kind::Bucket(StoredBucketChange { change: Some(change) }).into()
+    }
+}
+
+impl Beginning {
+    /// Whether the partition comes from a backup.
+    pub fn is_restored(&self) -> bool {
+        self.term > 0
+    }
+}
+
+impl BucketState {
+    /// Returns where a partition begins.
+    pub fn beginning(&self, topic_id: Uuid, partition: i32) -> Beginning {
+        let of_topic = self.beginnings.get(&topic_id).zip(usize::try_from(partition).ok());
+        of_topic.and_then(|(all, place)| all.get(place).copied()).unwrap_or_default()
+    }
+
+    /// Returns the change that lets a restored partition begin like a new one from now on.
+    pub(super) fn begin_empty(&self, topic_id: Uuid, partition: i32) -> Option<Change> {
+        let mut partitions = self.beginnings.get(&topic_id)?.to_vec();
+        *partitions.get_mut(usize::try_from(partition).ok()?)? = Beginning::default();
+        Some(BucketChange::Beginnings(Beginnings { topic_id: topic_id.as_bytes().to_vec(), partitions }).into())
+    }
+
+    pub(super) fn fold(&mut self, stored: StoredBucketChange) {
+        match stored.change {
+            Some(BucketChange::Owner(owner)) => self.owner = Some(owner),
+            Some(BucketChange::Origins(origins)) => {
+                self.origins = origins.cluster_ids.iter().map(|id| uuid_of(id)).collect();
+            }
+            Some(BucketChange::Deleted(topic)) => self.deleted.insert_mut(uuid_of(&topic.id), Arc::new(topic)),
+            Some(BucketChange::Emptied(id)) => drop(self.deleted.remove_mut(&uuid_of(&id))),
+            Some(BucketChange::Beginnings(Beginnings { topic_id, partitions })) => {
+                self.beginnings.insert_mut(uuid_of(&topic_id), Arc::new(partitions));
+            }
+            None => {}
+        }
+    }
+
+    pub(super) fn forget_topic(&mut self, topic_id: Uuid) {
+        self.beginnings.remove_mut(&topic_id);
+    }
+
+    pub(super) fn as_changes(&self) -> impl Iterator<Item = Change> {
+        let cluster_ids = self.origins.iter().map(|id| id.as_bytes().to_vec()).collect();
+        let origins = (!self.origins.is_empty()).then_some(BucketChange::Origins(Origins { cluster_ids }));
+        let deleted = self.deleted.values().map(|topic| BucketChange::Deleted(DeletedTopic::clone(topic)));
+        let beginnings = self.beginnings.iter().map(|(topic_id, partitions)| {
+            BucketChange::Beginnings(Beginnings {
+                topic_id: topic_id.as_bytes().to_vec(),
+                partitions: partitions.to_vec(),
+            })
+        });
+        let owner = self.owner.clone().map(BucketChange::Owner);
+        owner.into_iter().chain(origins).chain(deleted).chain(beginnings).map(Change::from)
+    }
+}
+
+impl Owner {
+    fn with_token(&self, token: u64, takes_over: bool) -> Self {
+        let kept = &self.tokens[self.tokens.len().saturating_sub(KNOWN_TOKENS - 1)..];
+        Self { url: self.url.clone(), tokens: [kept, &[token]].concat(), is_new: false, takes_over }
+    }
+}
+
+/// Returns the change that remembers a topic that is being deleted. Only such a change ever lets a folder be emptied: an
+/// image that lacks a topic may be old (tiering rule 7).
+pub(super) fn remember_deleted(image: &Image, topic: &Topic, now: Timestamp) -> Option<Change> {
+    let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
+    (image.bucket.owner.is_some() && image.bucket.deleted.size() < MAX_DELETED_TOPICS).then(|| {
+        Change::from(BucketChange::Deleted(DeletedTopic {
+            id: topic.id.as_bytes().to_vec(),
+            name: topic.name.clone(),
+            partitions: count(topic.partitions.len()),
+            replicas: count(topic.partitions.first().map_or(1, |first| first.replicas.len())),
+            settings: image.settings(ResourceType::Topic, &topic.name).clone(),
+            deleted_at: now.0,
+            revision: 0,
+        }))
+    })
+}
+
+pub(super) fn decide(image: &Image, edit: BucketEdit) -> (Vec<Change>, Reply) {
+    match check_level(image).and_then(|()| change_of(image, edit)) {
+        Ok(change) => (vec![change.into()], Reply::Accepted),
+        Err((code, message)) => (Vec::new(), Reply::Rejected { code, message }),
+    }
+}
+
+fn change_of(image: &Image, edit: BucketEdit) -> Result<BucketChange, Rejection> {
+    let owner = image.bucket.owner.as_ref();
+    let outdated = || (ErrorCode::InvalidUpdateVersion, "the owner of the bucket has changed meanwhile".to_owned());
+    Ok(match edit {
+        BucketEdit::Claim(claim) if image.may_claim(&claim.url) => {
+            BucketChange::Owner(Owner { is_new: true, takes_over: false, ..claim })
+        }
+        BucketEdit::Claim(_) => return Err(outdated()),
+        BucketEdit::Rotate(Rotation { from, to }) => {
+            let owner = owner.filter(|owner| owner.tokens.last() == Some(&from)).ok_or_else(outdated)?;
+            BucketChange::Owner(owner.with_token(to, false))
+        }
+        BucketEdit::TakeOver(token) => BucketChange::Owner(owner.cloned().unwrap_or_default().with_token(token, true)),
+        BucketEdit::Keep(id) => {
+            let gone = "the objects of that topic were deleted, because remote.delete.delay.ms has passed";
+            let topic = image.bucket.deleted.get(&uuid_of(&id)).ok_or((ErrorCode::UnknownTopicId, gone.to_owned()))?;
+            BucketChange::Deleted(DeletedTopic {
+                revision: topic.revision.wrapping_add(1),
+                ..DeletedTopic::clone(topic)
+            })
+        }
+        BucketEdit::Emptied(id) => BucketChange::Emptied(id),
+    })
+}
+
+impl Image {
+    /// Whether the cluster may create `owner` in a bucket: it has had none, or another one in which no topic is tiered.
+    pub fn may_claim(&self, url: &str) -> bool {
+        self.bucket.owner.as_ref().is_none_or(|owner| owner.url != url && self.tiered_topics().next().is_none())
+    }
+}

@@ -1,0 +1,124 @@
+//! The rules for the settings of tiered storage.
+
+use highwater_protocol::error_code::ErrorCode;
+
+use super::Rejection;
+use super::image::{Image, ResourceType};
+use crate::config::Settings;
+use crate::config::remote::{BUCKET, ENABLE, is_true};
+
+const DELETE_ON_DISABLE: &str = "remote.log.delete.on.disable";
+
+impl Image {
+    /// Whether a topic has `remote.storage.enable=true`.
+    pub fn is_tiered(&self, topic: &str) -> bool {
+        has(self.settings(ResourceType::Topic, topic), ENABLE)
+    }
+
+    /// Returns the names of all such topics.
+    pub fn tiered_topics(&self) -> impl Iterator<Item = &str> {
+        self.configured_resources(ResourceType::Topic).filter(|name| self.is_tiered(name))
+    }
+}
+
+pub(super) fn check_level(image: &Image) -> Result<(), Rejection> {
+    if image.has_tiering() {
+        return Ok(());
+    }
+    let what = "upgrade all nodes, then run `highwater cluster upgrade finish`";
+    Err((ErrorCode::UnsupportedVersion, format!("tiered storage and backups need highwater.version 8: {what}")))
+}
+
+/// Checks the settings that a topic gets in place of those that it has `now`.
+pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed: &Settings) -> Result<(), Rejection> {
+    let invalid = |message: String| Err((ErrorCode::InvalidConfig, message));
+    if !has(after, ENABLE) {
+        if has(now, ENABLE) && !has(after, DELETE_ON_DISABLE) {
+            return invalid(format!(
+                "switching {ENABLE} off deletes the records that only the bucket has. To keep them and stop uploads, set \
+                 remote.log.copy.disable=true instead. To delete them, also set {DELETE_ON_DISABLE}=true"
+            ));
+        }
+        return Ok(());
+    }
+
+    if !has(now, ENABLE) {
+        check_level(image)?;
+        if image.broker_settings(-1, fixed).get(BUCKET).is_none_or(|url| url.trim().is_empty()) {
+            return invalid(format!("{ENABLE}=true needs a bucket: set {BUCKET} to s3://NAME/PREFIX or file:///PATH"));
+        }
+    }
+    let config = image.config_with(after, -1, fixed);
+    if config.cleanup_policy.contains("compact") {
+        return invalid(format!(
+            "a compacted topic cannot be tiered: {ENABLE}=true needs cleanup.policy=delete. Backups cover compacted topics, too"
+        ));
+    }
+    let limits = [
+        ("retention.ms", config.retention_ms, config.tiering.local_retention_ms),
+        ("retention.bytes", config.retention_bytes, config.tiering.local_retention_bytes),
+    ];
+    for (name, total, local) in limits {
+        if after.contains_key(&format!("local.{name}")) && total >= 0 && !(0..=total).contains(&local) {
+            return invalid(format!(
+                "local.{name} ({local}) must not be more than {name} ({total}), which covers disk and bucket together: raise \
+                 {name}, or set local.{name} to -2"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Checks the settings that one node, or with an empty name all nodes, get in place of those that they have `now`.
+pub(super) fn check_nodes(
+    image: &Image,
+    resource: &str,
+    now: &Settings,
+    after: &Settings,
+    fixed: &Settings,
+) -> Result<(), Rejection> {
+    let invalid = |message: String| Err((ErrorCode::InvalidRequest, message));
+    for name in [BUCKET, "remote.region", "remote.backup.ms"] {
+        if after.get(name).is_some_and(|value| now.get(name) != Some(value)) {
+            if !resource.is_empty() {
+                return invalid(format!("{name} is a setting of the whole cluster, not of node {resource}"));
+            }
+            check_level(image)?;
+        }
+    }
+    if now.get(BUCKET) == after.get(BUCKET) {
+        return Ok(());
+    }
+
+    let is_s3 = |url: &String| url.trim().to_ascii_lowercase().starts_with("s3");
+    if after.get(BUCKET).is_some_and(|url| !is_s3(url)) {
+        return invalid(format!(
+            "{BUCKET} must be s3://NAME/PREFIX here; a folder can only be set in the configuration of each node"
+        ));
+    }
+    // A cluster that has lost its setting may get it back.
+    let in_force = |settings: &Settings| settings.get(BUCKET).or(fixed.get(BUCKET)).cloned();
+    let is_back = image.bucket.owner.as_ref().is_some_and(|owner| in_force(after).as_ref() == Some(&owner.url));
+    match image.tiered_topics().next() {
+        Some(topic) if !is_back && in_force(now).is_some() && in_force(now) != in_force(after) => {
+            invalid(format!("{BUCKET} cannot change, because topic {topic} has records there ({ENABLE}=true)"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Rejects that a tiered partition starts empty, after which its objects would be deleted.
+pub(super) fn check_may_start_empty(image: &Image, topic: &str) -> Result<(), Rejection> {
+    if !image.is_tiered(topic) {
+        return Ok(());
+    }
+    let message = format!(
+        "topic {topic} is tiered, and an empty partition would lose its records in the bucket. Get them back with `highwater \
+         restore --topic {topic} --as NEW`. To give them up, first set {ENABLE}=false and {DELETE_ON_DISABLE}=true"
+    );
+    Err((ErrorCode::PolicyViolation, message))
+}
+
+fn has(settings: &Settings, flag: &str) -> bool {
+    settings.get(flag).is_some_and(|value| is_true(value))
+}

@@ -1,0 +1,244 @@
+//! The manifest: which objects in the bucket hold the records of a partition.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use highwater_protocol::ids::{Index, LeaderEpoch, Offset, Timestamp};
+use prost::Message;
+use uuid::Uuid;
+
+/// Most rows of a partition. Each snapshot has them all.
+pub const MAX_ROWS: usize = 100_000;
+
+/// The rows of a partition, oldest first.
+///
+/// Invariant: rows do not overlap, and end above `log_start` and at or below `tiered_to`. An offset between those two
+/// without a row has no record.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Manifest {
+    /// The log start.
+    pub log_start: Offset,
+    /// The offset at which the next upload continues, unless the log start is higher. 0 if nothing is tiered.
+    pub tiered_to: Offset,
+    /// The offset with which a restore ended. The terms of the lost cluster end there at the latest.
+    pub restored_to: Option<Offset>,
+    rows: VecDeque<Row>,
+    /// The length of all objects.
+    bytes: u64,
+}
+
+/// An object. Fields may be added, but never changed or removed.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Row {
+    /// The offset at which it begins. Its first batch may begin later.
+    #[prost(int64, tag = "1")]
+    pub base_offset: i64,
+    /// The offset after its last batch.
+    #[prost(int64, tag = "2")]
+    pub next_offset: i64,
+    /// The random part of its key.
+    #[prost(fixed64, tag = "3")]
+    pub name: u64,
+    /// The id of the cluster whose folder has it, after a restore. Empty for the cluster that has the row.
+    #[prost(bytes = "vec", tag = "4")]
+    pub origin: Vec<u8>,
+    /// The length of its blocks, which the trailer follows.
+    #[prost(uint64, tag = "5")]
+    pub block_bytes: u64,
+    /// The length of the trailer.
+    #[prost(uint32, tag = "6")]
+    pub trailer_bytes: u32,
+    /// The CRC of the trailer.
+    #[prost(fixed32, tag = "7")]
+    pub crc: u32,
+    /// The timestamp of its first batch; -1 if that has none.
+    #[prost(sint64, tag = "8")]
+    pub oldest: i64,
+    /// The highest timestamp of its records; -1 if none has one.
+    #[prost(sint64, tag = "9")]
+    pub newest: i64,
+    /// When it was uploaded, by the leader's clock.
+    #[prost(int64, tag = "10")]
+    pub uploaded_at: i64,
+    /// Its terms. The first one is in force at `base_offset`.
+    #[prost(message, repeated, tag = "11")]
+    pub terms: Vec<TermStart>,
+    /// The entry that added the row.
+    #[prost(uint64, tag = "12")]
+    pub index: u64,
+}
+
+/// The first offset of a term.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct TermStart {
+    /// The term.
+    #[prost(int32, tag = "1")]
+    pub term: i32,
+    /// The offset.
+    #[prost(int64, tag = "2")]
+    pub offset: i64,
+}
+
+/// The command that adds rows. It counts only if it continues the manifest, so of two uploads of the same records one does.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Tier {
+    /// `tiered_to` before it.
+    #[prost(int64, tag = "1")]
+    pub from: i64,
+    /// `tiered_to` after it.
+    #[prost(int64, tag = "2")]
+    pub to: i64,
+    /// The objects in between.
+    #[prost(message, repeated, tag = "3")]
+    pub rows: Vec<Row>,
+}
+
+impl Row {
+    /// Its offsets.
+    pub fn offsets(&self) -> Range<Offset> {
+        Offset(self.base_offset)..Offset(self.next_offset)
+    }
+
+    /// The length of the object.
+    pub fn bytes(&self) -> u64 {
+        self.trailer().end
+    }
+
+    /// Where the trailer is in the object.
+    pub fn trailer(&self) -> Range<u64> {
+        self.block_bytes..self.block_bytes.saturating_add(u64::from(self.trailer_bytes))
+    }
+
+    /// The time from which retention counts: that of the newest record, or of the upload if none has one.
+    pub fn age(&self) -> Timestamp {
+        Timestamp(if self.newest >= 0 { self.newest } else { self.uploaded_at })
+    }
+
+    /// The cluster whose folder has the object, unless it is the one that has the row.
+    pub fn origin(&self) -> Option<Uuid> {
+        Uuid::from_slice(&self.origin).ok()
+    }
+
+    /// Estimates the timestamp of a record, as if records had come at an even rate.
+    pub fn timestamp_near(&self, offset: Offset) -> Timestamp {
+        if self.oldest < 0 {
+            return Timestamp(self.newest);
+        }
+        let part = (offset.0 - self.base_offset).max(0) as f64 / (self.next_offset - self.base_offset) as f64;
+        Timestamp(self.oldest.saturating_add(((self.newest - self.oldest) as f64 * part) as i64))
+    }
+}
+
+impl Manifest {
+    /// Returns the rows from the one that has an offset on, or from the next one if none has it.
+    pub fn rows_from(&self, offset: Offset) -> impl DoubleEndedIterator<Item = &Row> + Clone {
+        self.rows.range(self.rows.partition_point(|row| row.next_offset <= offset.0)..)
+    }
+
+    /// Returns all rows.
+    pub fn rows(&self) -> &VecDeque<Row> {
+        &self.rows
+    }
+
+    /// The length of all objects.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// The first offset that is neither deleted nor tiered.
+    pub fn untiered_from(&self) -> Offset {
+        self.tiered_to.max(self.log_start)
+    }
+
+    /// Returns the end of the rows that the entries up to an index have added.
+    pub fn end_as_of(&self, index: Index) -> Option<Offset> {
+        let added = self.rows.partition_point(|row| row.index <= index.0);
+        Some(self.rows[added.checked_sub(1)?].offsets().end)
+    }
+
+    /// Returns the term of a record in the bucket.
+    pub fn epoch_of(&self, offset: Offset) -> Option<LeaderEpoch> {
+        let terms = &self.rows_from(offset).next()?.terms;
+        terms.iter().rfind(|start| start.offset <= offset.0).or(terms.first()).map(|start| LeaderEpoch(start.term))
+    }
+
+    /// Returns the newest term up to `epoch` and the offset at which it ends, for an epoch older than all on the disk.
+    pub fn epoch_end(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
+        let later = self.rows.partition_point(|row| row.terms.first().is_some_and(|first| first.term <= epoch.0));
+        let Some(row) = later.checked_sub(1).map(|place| &self.rows[place]) else {
+            return self.restored_to.map(|end| (epoch, end.max(self.log_start)));
+        };
+        let (known, following) = row.terms.split_at(row.terms.partition_point(|start| start.term <= epoch.0));
+        let next_row = self.rows.get(later).map_or(self.tiered_to.0, |next| next.base_offset);
+        Some((LeaderEpoch(known.last()?.term), Offset(following.first().map_or(next_row, |next| next.offset))))
+    }
+
+    /// Whether a command continues this manifest.
+    pub(super) fn is_continued_by(&self, tier: &Tier) -> bool {
+        tier.from == self.tiered_to.0 && tier.to > tier.from
+    }
+
+    /// Adds the rows of a command that an entry holds.
+    pub(super) fn add(&mut self, tier: Tier, index: Index) {
+        self.tiered_to = Offset(tier.to);
+        self.extend(tier.rows.into_iter().map(|row| Row { index: index.0, ..row }));
+    }
+
+    pub(super) fn extend(&mut self, rows: impl Iterator<Item = Row>) {
+        for row in rows.filter(|row| row.next_offset > self.log_start.0) {
+            self.bytes += row.bytes();
+            self.rows.push_back(row);
+        }
+    }
+
+    /// Drops the rows below a new log start. Their objects become garbage.
+    pub(super) fn move_log_start(&mut self, log_start: Offset) {
+        self.log_start = log_start;
+        while let Some(row) = self.rows.pop_front_if(|row| row.next_offset <= log_start.0) {
+            self.bytes -= row.bytes();
+        }
+    }
+
+    /// Drops all rows.
+    pub(super) fn clear(&mut self) {
+        *self = Self { log_start: self.log_start, restored_to: self.restored_to, ..Self::default() };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn manifest() -> Manifest {
+        let row = |base_offset, next_offset, terms: &[(i32, i64)]| Row {
+            base_offset,
+            next_offset,
+            block_bytes: 100,
+            terms: terms.iter().map(|&(term, offset)| TermStart { term, offset }).collect(),
+            ..Row::default()
+        };
+        let mut manifest = Manifest::default();
+        manifest.add(Tier { from: 0, to: 10, rows: vec![row(0, 10, &[(2, 0), (3, 4)])] }, Index(7));
+        manifest.add(Tier { from: 10, to: 30, rows: vec![row(10, 20, &[(3, 10)]), row(20, 28, &[(6, 20)])] }, Index(9));
+        manifest
+    }
+
+    #[test]
+    fn terms_end_where_the_next_one_begins_in_any_row() {
+        let manifest = manifest();
+        let ends = [1, 2, 3, 5, 6].map(|term| manifest.epoch_end(LeaderEpoch(term)).map(|(term, end)| (term.0, end.0)));
+        assert_eq!(ends, [None, Some((2, 4)), Some((3, 20)), Some((3, 20)), Some((6, 30))]);
+        let terms = [3, 4, 19, 20, 28].map(|offset| manifest.epoch_of(Offset(offset)).map(|term| term.0));
+        assert_eq!(terms, [Some(2), Some(3), Some(3), Some(6), None]);
+    }
+
+    #[test]
+    fn a_row_stays_until_all_of_it_is_below_the_log_start() {
+        let mut manifest = manifest();
+        assert_eq!([6, 7, 9].map(|index| manifest.end_as_of(Index(index))), [None, Some(Offset(10)), Some(Offset(28))]);
+        manifest.move_log_start(Offset(19));
+        assert_eq!((manifest.rows().len(), manifest.bytes()), (2, 200));
+        manifest.move_log_start(Offset(20));
+        assert_eq!((manifest.rows().len(), manifest.bytes()), (1, 100));
+    }
+}

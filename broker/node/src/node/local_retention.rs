@@ -1,0 +1,124 @@
+//! Local retention: each replica of a tiered partition deletes the files that the bucket has.
+
+use std::sync::Arc;
+
+use highwater_core::data::DataMachine;
+use highwater_core::data::manifest::Manifest;
+use highwater_protocol::ids::{Offset, Timestamp};
+
+use crate::base::clock::Clock;
+use crate::base::outbox::Outbox;
+use crate::limits::{EARLY_ROLL_BYTES, NEW_SEGMENT_BYTES, ROLL_FREE_BYTES, SPARE_DISK_BYTES};
+use crate::node::Node;
+use crate::node::remote_status::Ownership;
+use crate::replica::Replica;
+
+/// A file that the bucket has.
+struct TieredSegment {
+    next_offset: Offset,
+    bytes: u64,
+    /// The highest age of it and the files before it, which have to go first.
+    age: Timestamp,
+    is_expired: bool,
+}
+
+impl Node {
+    /// Deletes the files beyond `local.retention.ms` and `local.retention.bytes`, and the oldest others while the disk is
+    /// nearly full. Call it about once a second.
+    pub fn apply_local_retention(&self, clock: Clock, outbox: &mut dyn Outbox) {
+        // In a folder that is not the cluster's, this node could not read them again (tiering rule 8).
+        if self.bucket_status().ownership != Ownership::Ours {
+            return;
+        }
+        let mut replicas = self.hosting.all_data();
+        replicas.retain(|replica| replica.config().tiering.is_enabled);
+
+        let mut missing = self.missing_spare_bytes();
+        let mut files = Vec::new();
+        for (place, replica) in replicas.iter().enumerate() {
+            files.extend(tiered_segments(replica, clock.wall).into_iter().map(|segment| (place, segment)));
+        }
+        files.sort_by_key(|(_, segment)| (!segment.is_expired, segment.age, segment.next_offset));
+        let mut below = vec![None; replicas.len()];
+        for (place, segment) in files {
+            if segment.is_expired || missing > 0 {
+                missing = missing.saturating_sub(segment.bytes);
+                below[place] = Some(segment.next_offset);
+            }
+        }
+        for (replica, below) in replicas.iter().zip(below) {
+            below.into_iter().for_each(|below| self.trim_tiered(replica, below, outbox));
+        }
+        self.roll_for_room(&replicas, missing > 0, outbox);
+    }
+
+    /// Returns how many bytes have to be freed, so that the disk stays well above its floor for the next seconds.
+    pub(crate) fn missing_spare_bytes(&self) -> u64 {
+        let space = self.store.check_space();
+        let spare = space.floor.saturating_add((space.total / 10).min(SPARE_DISK_BYTES));
+        space.floor.saturating_add(spare).saturating_sub(space.usable())
+    }
+
+    /// Whether another node with a replica of this partition has a full disk.
+    pub(crate) fn has_full_replica(&self, replica: &Replica<DataMachine>) -> bool {
+        let (image, key) = (self.image(), replica.key());
+        image.partition(key.topic_id, key.partition).is_some_and(|one| one.nodes().any(|node_id| self.is_full(node_id)))
+    }
+
+    /// A row counts once it is committed and this replica cannot lose it with its page cache (tiering rule 3).
+    fn trim_tiered(&self, replica: &Arc<Replica<DataMachine>>, below: Offset, outbox: &mut dyn Outbox) {
+        let (Some(committed), Some(log)) = (replica.published_index(), self.store.handle(replica.log_id())) else {
+            return;
+        };
+        let durable = committed.min(log.checkpointed_index());
+        let safe = replica.manifest().and_then(|manifest| manifest.end_as_of(durable));
+        if safe < Some(below) {
+            self.store.sync_soon(log);
+            outbox.notify_maintenance();
+        }
+        if let Some(Err(error)) = safe.map(|safe| replica.trim(below.min(safe))) {
+            tracing::debug!(replica = %replica.key(), %error, "failed to delete tiered segments");
+        }
+    }
+
+    /// Seals active segments while a disk is short of room, because only sealed ones can be uploaded and deleted.
+    fn roll_for_room(&self, replicas: &[Arc<Replica<DataMachine>>], is_short: bool, outbox: &mut dyn Outbox) {
+        let mut free = self.store.check_space().free;
+        for replica in replicas {
+            let (Some(serving), Some(manifest)) = (replica.serving(), replica.manifest()) else { continue };
+            // While earlier segments wait for their upload, one more would not help.
+            let is_next = replica.reader().segments().last().is_some_and(|active| {
+                active.bytes >= EARLY_ROLL_BYTES && active.base_offset <= manifest.untiered_from()
+            });
+            let is_due = is_next && replica.config().tiering.uploads() && (is_short || self.has_full_replica(replica));
+            if is_due && free >= ROLL_FREE_BYTES && replica.roll_expired(serving.view.log_start, true, outbox) {
+                free -= NEW_SEGMENT_BYTES;
+            }
+        }
+    }
+}
+
+/// Returns the files of a replica that have rows, oldest first.
+fn tiered_segments(replica: &Arc<Replica<DataMachine>>, now: Timestamp) -> Vec<TieredSegment> {
+    let (manifest, config) = (replica.manifest().unwrap_or_default(), replica.config().tiering);
+    let segments = replica.reader().segments();
+    let mut left: u64 = segments.iter().map(|segment| segment.bytes).sum();
+    let mut tiered: Vec<TieredSegment> = Vec::new();
+    for segment in segments.iter().take_while(|segment| segment.sealed && segment.next_offset <= manifest.tiered_to) {
+        let Some(age) = age_below(&manifest, segment.next_offset) else { break };
+        let before = tiered.last();
+        let age = before.map_or(age, |before| age.max(before.age));
+        left -= segment.bytes;
+        let too_old = config.local_retention_ms >= 0 && now.0.saturating_sub(age.0) > config.local_retention_ms;
+        let too_many = u64::try_from(config.local_retention_bytes).is_ok_and(|limit| left >= limit);
+        let is_expired = (too_old || too_many) && before.is_none_or(|before| before.is_expired);
+        tiered.push(TieredSegment { next_offset: segment.next_offset, bytes: segment.bytes, age, is_expired });
+    }
+    tiered
+}
+
+/// Returns the age of the last records below an offset. A timestamp in the future does not keep them on the disk.
+fn age_below(manifest: &Manifest, end: Offset) -> Option<Timestamp> {
+    let row = manifest.rows_from(Offset(end.0 - 1)).next()?;
+    Some(row.age().min(Timestamp(row.uploaded_at)))
+}

@@ -1,0 +1,120 @@
+//! What the jobs of the bucket have found, for retention and for operators.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use highwater_core::config::remote::RemoteConfig;
+use highwater_core::data::DataMachine;
+use highwater_protocol::ids::{Offset, Timestamp};
+use parking_lot::Mutex;
+use uuid::Uuid;
+
+use crate::base::ids::PartitionId;
+use crate::node::Node;
+use crate::replica::Replica;
+
+/// Whose the cluster's folder in the bucket is, by its object `owner`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Ownership {
+    /// This node has no bucket, or has not read `owner` yet.
+    #[default]
+    Unknown,
+    /// This cluster's. Only then does the node change objects, and delete files that have a row.
+    Ours,
+    /// `owner` is missing: this is another bucket, or a folder that is not mounted or not shared.
+    Missing,
+    /// Another cluster has written it.
+    Foreign {
+        /// This cluster's own id if the other runs on a copy of its disks; `None` if `owner` is damaged.
+        cluster_id: Option<Uuid>,
+    },
+}
+
+/// The bucket, as a node last saw it.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct BucketStatus {
+    /// What `owner` held when it was last read.
+    pub ownership: Ownership,
+    /// Why the last look at it has failed.
+    pub failure: Option<String>,
+    /// The clusters that this one was restored from, and has not taken over.
+    pub foreign_origins: Vec<Uuid>,
+}
+
+/// A partition's records on the disk and in the bucket.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct RemoteStatus {
+    /// The length of its segments.
+    pub local_bytes: u64,
+    /// The first offset on the disk, but not below the log start.
+    pub local_start: Offset,
+    /// The length of the objects that have a row.
+    pub remote_bytes: u64,
+    /// The number of rows.
+    pub objects: usize,
+    /// The offset after the last tiered record.
+    pub tiered_to: Option<Offset>,
+    /// The length of the sealed segments that are yet to be uploaded.
+    pub waiting_bytes: u64,
+    /// Since when a segment has been ready without any being uploaded. This and all below only on the leader.
+    pub waiting_since: Option<Timestamp>,
+    /// All records that were committed before then are in the bucket, except those of open transactions.
+    pub backed_up_at: Option<Timestamp>,
+    /// Since when the jobs know that this replica leads.
+    pub led_since: Option<Timestamp>,
+    /// Why the last job has failed.
+    pub failure: Option<String>,
+    /// It is being restored, and serves nobody.
+    pub is_restoring: bool,
+}
+
+/// The part of [`RemoteStatus`] that only the jobs of a leader know.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct JobStatus {
+    pub(crate) waiting_since: Option<Timestamp>,
+    pub(crate) backed_up_at: Option<Timestamp>,
+    pub(crate) led_since: Option<Timestamp>,
+    pub(crate) failure: Option<String>,
+}
+
+/// Written by the jobs.
+#[derive(Default)]
+pub(crate) struct RemoteStatuses {
+    pub(crate) bucket: Mutex<BucketStatus>,
+    pub(crate) led: Mutex<BTreeMap<PartitionId, JobStatus>>,
+}
+
+impl Node {
+    /// Returns the settings in force for the bucket.
+    pub fn remote_config(&self) -> RemoteConfig {
+        RemoteConfig::of(&self.image().broker_settings(self.identity.node_id, self.static_config()))
+    }
+
+    /// Returns what this node last saw of the bucket.
+    pub fn bucket_status(&self) -> BucketStatus {
+        self.remote.bucket.lock().clone()
+    }
+
+    /// Returns where the records of a replica are. Asks neither disk nor bucket.
+    pub fn remote_status(&self, replica: &Arc<Replica<DataMachine>>) -> RemoteStatus {
+        let (manifest, segments) = (replica.manifest().unwrap_or_default(), replica.reader().segments());
+        let is_tiered = replica.config().tiering.is_enabled;
+        let waiting =
+            segments.iter().filter(|one| is_tiered && one.sealed && one.next_offset > manifest.untiered_from());
+        let JobStatus { waiting_since, backed_up_at, led_since, failure } =
+            self.remote.led.lock().get(&replica.key().partition_id()).cloned().unwrap_or_default();
+        RemoteStatus {
+            local_bytes: segments.iter().map(|segment| segment.bytes).sum(),
+            local_start: replica.reader().first_offset().max(manifest.log_start),
+            remote_bytes: manifest.bytes(),
+            objects: manifest.rows().len(),
+            tiered_to: (!manifest.rows().is_empty()).then_some(manifest.tiered_to),
+            waiting_bytes: waiting.map(|segment| segment.bytes).sum(),
+            waiting_since,
+            backed_up_at,
+            led_since,
+            failure,
+            is_restoring: replica.committed().is_some_and(|view| view.is_restoring),
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! Chooses between disk and bucket. Every reader of a partition comes through here.
+//!
+//! Invariant: a read never passes over an offset that has a record in either of them (tiering rule 5). Rows are taken as
+//! they are folded, because even an uncommitted one names an object with committed records.
+
+use std::ops::Range;
+
+use highwater_core::data::manifest::Row;
+use highwater_core::queue::Wanted;
+use highwater_protocol::ids::{LeaderEpoch, Offset};
+use highwater_storage::error::StorageError;
+use highwater_storage::object::{Block, BlockSlice};
+use highwater_storage::reader::{Isolation, Slice};
+
+use crate::limits::ROWS_AHEAD;
+use crate::replica::partition::Partition;
+
+/// Where the next batches of a read are.
+pub enum Found {
+    /// On the disk.
+    Local(Slice),
+    /// In the bucket.
+    Remote(RemoteRange),
+    /// No batch has any of the offsets, or the first one is too large.
+    Nothing,
+    /// This replica cannot tell before it has committed or folded more entries.
+    NotYet,
+}
+
+/// A read that needs a block of an object.
+pub struct RemoteRange {
+    /// The row of that object, and the next few.
+    pub rows: Vec<Row>,
+    /// The wanted offsets.
+    pub offsets: Range<Offset>,
+    /// If compaction has removed all of them, the next batch is returned, unless it begins here or later.
+    readable_end: Offset,
+    max_bytes: usize,
+    at_least_one: bool,
+    isolation: Isolation,
+}
+
+impl RemoteRange {
+    /// Takes the batches out of the first block that the trailer of the first row lists for the offsets.
+    pub fn slice(&self, block: &Block) -> Option<BlockSlice> {
+        let slice = block.slice(self.offsets.clone(), self.max_bytes, self.isolation)?;
+        (slice.first < self.readable_end && (self.at_least_one || slice.bytes.len() <= self.max_bytes)).then_some(slice)
+    }
+}
+
+impl dyn Partition {
+    /// Finds whole batches from the start of `offsets`, which a view must have allowed. With `at_least_one`, the first batch
+    /// may be larger than `max_bytes`.
+    pub fn find(
+        &self,
+        offsets: Range<Offset>,
+        max_bytes: usize,
+        at_least_one: bool,
+        isolation: Isolation,
+    ) -> Result<Found, StorageError> {
+        let (reader, Range { start: mut from, end }) = (self.reader(), offsets);
+        while from < end {
+            let local_start = reader.first_offset();
+            if from >= local_start {
+                let slice = reader.read(from, end, max_bytes, at_least_one, isolation)?;
+                // The segment may have been trimmed just now, and then the read has begun in a later one.
+                if slice.as_ref().is_some_and(|slice| slice.first <= from) || reader.first_offset() <= from {
+                    return Ok(slice.map_or(Found::Nothing, Found::Local));
+                }
+                continue;
+            }
+
+            // The manifest is read last, so it explains every file that this replica has trimmed.
+            let (leads, manifest) = (self.serving().is_some(), self.manifest().unwrap_or_default());
+            let mut rows = manifest.rows_from(from).peekable();
+            if from < manifest.log_start {
+                return Ok(Found::NotYet);
+            } else if rows.peek().is_some_and(|row| row.offsets().start < local_start) {
+                let rows = rows.take(1 + ROWS_AHEAD).cloned().collect();
+                let (offsets, readable_end) = (from..end, end);
+                return Ok(Found::Remote(RemoteRange {
+                    rows,
+                    offsets,
+                    readable_end,
+                    max_bytes,
+                    at_least_one,
+                    isolation,
+                }));
+            } else if from < manifest.tiered_to {
+                from = manifest.tiered_to.min(local_start);
+            } else if leads {
+                // A leader has all entries, so these records are lost, as after `partition recover`.
+                from = local_start;
+            } else {
+                // It has got its files by a transfer, and the rows of earlier ones are yet to come.
+                return Ok(Found::NotYet);
+            }
+        }
+        Ok(Found::Nothing)
+    }
+
+    /// Finds the batches to read for a take from a queue. [`Found::Nothing`] means a hole from there to `readable_end`.
+    pub fn find_wanted(&self, wanted: &Wanted, readable_end: Offset, max_bytes: usize) -> Result<Found, StorageError> {
+        let isolation = if wanted.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
+        let batch_at = |offset| self.find(offset..readable_end, 0, true, isolation);
+        let Range { start, end } = wanted.offsets;
+        let slice = match self.find(start..end, max_bytes, true, isolation)? {
+            Found::Local(slice) if slice.next < end && slice.length < max_bytes => slice,
+            Found::Remote(range) => return Ok(Found::Remote(RemoteRange { readable_end, ..range })),
+            // Compaction has removed these offsets, and perhaps millions after them.
+            Found::Nothing => return batch_at(start),
+            found => return Ok(found),
+        };
+
+        // The last wanted offsets may be in a batch that reaches further.
+        match batch_at(slice.next)? {
+            Found::Local(last) if last.first < end && last.next > end => {
+                self.find(start..last.next, max_bytes, true, isolation)
+            }
+            _ => Ok(Found::Local(slice)),
+        }
+    }
+
+    /// Returns the newest term up to `epoch`, and the offset at which the next term begins; `end` for the last one.
+    pub fn epoch_end(&self, epoch: LeaderEpoch, end: Offset) -> Option<(LeaderEpoch, Offset)> {
+        self.reader().epoch_end(epoch, end).or_else(|| self.manifest()?.epoch_end(epoch))
+    }
+
+    /// Returns the term of the record at an offset.
+    pub fn epoch_of(&self, offset: Offset) -> Option<LeaderEpoch> {
+        self.reader().epoch_of(offset).or_else(|| self.manifest()?.epoch_of(offset))
+    }
+}

@@ -1,0 +1,134 @@
+//! The keys of objects, and the small objects that list others. Fields may be added, but never changed or removed.
+
+use bytes::{BufMut, Bytes};
+use highwater_core::data::manifest::Row;
+use highwater_protocol::ids::LeaderEpoch;
+use prost::Message;
+use uuid::Uuid;
+
+use crate::base::bucket::{Bucket, BucketError, Listed};
+
+const VERSION: u8 = 1;
+const MANIFEST: &str = "manifest-";
+
+/// The folder of a partition.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct Folder {
+    /// The cluster that writes there.
+    pub cluster_id: Uuid,
+    /// The topic.
+    pub topic_id: Uuid,
+    /// The partition.
+    pub partition: i32,
+}
+
+/// What the bucket has of a partition. Only a restore, and the next leader's backup, read it.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct SavedManifest {
+    /// The log start.
+    #[prost(int64, tag = "1")]
+    pub log_start: i64,
+    /// The offset up to which the bucket has the log.
+    #[prost(int64, tag = "2")]
+    pub next_offset: i64,
+    /// The term of the leader that wrote it.
+    #[prost(int32, tag = "3")]
+    pub term: i32,
+    /// When it was written.
+    #[prost(int64, tag = "4")]
+    pub saved_at: i64,
+    /// The committed rows.
+    #[prost(message, repeated, tag = "5")]
+    pub rows: Vec<Row>,
+    /// What follows them.
+    #[prost(message, required, tag = "6")]
+    pub backup: Backup,
+}
+
+/// The pieces of a backup: objects without a row in the partition's machine.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Backup {
+    /// The first offset that they cover.
+    #[prost(int64, tag = "1")]
+    pub from: i64,
+    /// The offset after the last one.
+    #[prost(int64, tag = "2")]
+    pub to: i64,
+    /// The CRC of the batch before `to`. It tells a new leader whether its log is the one that was backed up.
+    #[prost(fixed32, optional, tag = "3")]
+    pub last_crc: Option<u32>,
+    /// The objects, in order.
+    #[prost(message, repeated, tag = "4")]
+    pub pieces: Vec<Row>,
+}
+
+impl Folder {
+    /// Its key, without a `/` at the end.
+    pub fn key(&self) -> String {
+        format!("{}/{}/{}", self.cluster_id, self.topic_id, self.partition)
+    }
+
+    /// Returns the key of a row's object, which may be in the folder of the same partition in an earlier cluster.
+    pub fn key_of(&self, row: &Row) -> String {
+        let folder = self.of_cluster(row.origin().unwrap_or(self.cluster_id));
+        format!("{}/{:020}-{:016x}", folder.key(), row.base_offset, row.name)
+    }
+
+    pub(super) fn of_cluster(self, cluster_id: Uuid) -> Self {
+        Self { cluster_id, ..self }
+    }
+
+    pub(super) fn manifest_key(&self, term: LeaderEpoch) -> String {
+        format!("{}/{MANIFEST}{:010}", self.key(), term.0)
+    }
+
+    pub(super) fn plan_key(&self) -> String {
+        format!("{}/restore", self.key())
+    }
+}
+
+impl SavedManifest {
+    /// Reads the manifest of the highest term among the objects of a folder.
+    pub async fn newest(bucket: &dyn Bucket, listed: &[Listed]) -> Result<Option<Self>, BucketError> {
+        let newest = listed.iter().filter_map(|one| Some((manifest_term(&one.key)?, &one.key))).max();
+        let Some((_, key)) = newest else { return Ok(None) };
+        unseal(key, bucket.get(key, None).await?).map(Some)
+    }
+
+    /// Returns all objects that it names, in order.
+    pub fn objects(&self) -> impl Iterator<Item = &Row> {
+        self.rows.iter().chain(&self.backup.pieces)
+    }
+}
+
+/// Returns the term of a manifest by its key.
+pub(super) fn manifest_term(key: &str) -> Option<LeaderEpoch> {
+    key.rsplit('/').next()?.strip_prefix(MANIFEST)?.parse().ok().map(LeaderEpoch)
+}
+
+/// Returns the key of an object that belongs to a whole cluster.
+pub fn cluster_key(cluster_id: Uuid, name: &str) -> String {
+    format!("{cluster_id}/{name}")
+}
+
+/// Returns the bytes of a small object: a version, the message, and the CRC of both.
+pub fn seal(message: &impl Message) -> Bytes {
+    let mut bytes = Vec::with_capacity(message.encoded_len() + 5);
+    bytes.put_u8(VERSION);
+    message.encode(&mut bytes).expect("writing to a vector cannot fail");
+    bytes.put_u32(crc32fast::hash(&bytes));
+    bytes.into()
+}
+
+/// Reads what [`seal`] has made.
+pub fn unseal<M: Message + Default>(key: &str, bytes: Bytes) -> Result<M, BucketError> {
+    let damaged = || BucketError::Damaged(format!("the object {key} has a wrong length or CRC"));
+    let (checked, crc) = bytes.split_last_chunk().ok_or_else(damaged)?;
+    let is_intact = crc32fast::hash(checked) == u32::from_be_bytes(*crc);
+    match checked.split_first().filter(|_| is_intact).ok_or_else(damaged)? {
+        (&VERSION, message) => M::decode(message).map_err(|_| damaged()),
+        (version, _) => {
+            Err(BucketError::Failed(format!("the object {key} has format version {version}: use a newer release")))
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! What a job has: the node, the bucket, the time, and a way to submit requests.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::task::Poll;
+
+use futures_channel::oneshot;
+use highwater_core::config::remote::RemoteConfig;
+use highwater_core::controller;
+use highwater_core::controller::bucket::BucketEdit;
+use highwater_protocol::ids::Monotonic;
+use uuid::Uuid;
+
+use crate::base::bucket::{Bucket, BucketError};
+use crate::base::clock::Clock;
+use crate::base::outbox::Outbox;
+use crate::error::Rejection;
+use crate::limits::{BUCKET_LOG_MS, BUCKET_RETRY_MS, LARGE_UPLOADS};
+use crate::node::Node;
+
+/// Why a job has ended early.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum JobError {
+    #[error(transparent)]
+    Bucket(#[from] BucketError),
+    /// An operator should know.
+    #[error("{0}")]
+    Stuck(String),
+    /// The leader, the log or the owner has changed meanwhile. The next job starts from there.
+    #[error("interrupted")]
+    Interrupted,
+}
+
+impl From<Rejection> for JobError {
+    fn from(rejection: Rejection) -> Self {
+        match rejection {
+            Rejection::NotLeader { .. } | Rejection::Closing => Self::Interrupted,
+            rejection => Self::Stuck(rejection.to_string()),
+        }
+    }
+}
+
+/// Work that needs the outbox, which a future cannot hold.
+type Call = Box<dyn FnOnce(&Node, Clock, &mut dyn Outbox)>;
+
+/// What all jobs of a node share.
+pub(super) struct Shared {
+    pub(super) clock: Cell<Clock>,
+    pub(super) config: Cell<RemoteConfig>,
+    /// A job has failed, so `owner` is read early: that tells whether the whole bucket does.
+    pub(super) doubts_bucket: Cell<bool>,
+    /// Counts the times that the bucket has come back. Back-offs from before that are void.
+    pub(super) recoveries: Cell<u64>,
+    calls: RefCell<Vec<Call>>,
+    large_uploads: Cell<usize>,
+    next_log: Cell<Monotonic>,
+}
+
+impl Shared {
+    pub(super) fn new(config: RemoteConfig) -> Self {
+        Self {
+            clock: Cell::default(),
+            config: Cell::new(config),
+            doubts_bucket: Cell::default(),
+            recoveries: Cell::default(),
+            calls: RefCell::default(),
+            large_uploads: Cell::default(),
+            next_log: Cell::default(),
+        }
+    }
+}
+
+/// The surroundings of a job.
+#[derive(Clone)]
+pub(super) struct Job {
+    pub(super) node: Arc<Node>,
+    pub(super) bucket: Arc<dyn Bucket>,
+    pub(super) shared: Rc<Shared>,
+}
+
+/// The right to hold the parts of an upload in memory. Dropping it lets the next one begin.
+pub(super) struct UploadSlot<'a>(&'a Shared);
+
+impl Drop for UploadSlot<'_> {
+    fn drop(&mut self) {
+        self.0.large_uploads.update(|count| count - 1);
+    }
+}
+
+impl Job {
+    pub(super) fn clock(&self) -> Clock {
+        self.shared.clock.get()
+    }
+
+    pub(super) fn config(&self) -> RemoteConfig {
+        self.shared.config.get()
+    }
+
+    pub(super) fn cluster_id(&self) -> Uuid {
+        self.node.identity.cluster_id
+    }
+
+    pub(super) fn random(&self) -> u64 {
+        (self.node.random.lock())()
+    }
+
+    /// Runs `act` with an outbox, once all jobs have taken their step.
+    pub(super) async fn call<T: 'static>(&self, act: impl FnOnce(&Node, Clock, &mut dyn Outbox) -> T + 'static) -> T {
+        let (sender, result) = oneshot::channel();
+        let call = move |node: &Node, clock, outbox: &mut dyn Outbox| drop(sender.send(act(node, clock, outbox)));
+        self.shared.calls.borrow_mut().push(Box::new(call));
+        result.await.expect("calls are dropped only together with their jobs")
+    }
+
+    pub(super) fn run_calls(&self, clock: Clock, outbox: &mut dyn Outbox) {
+        self.shared.calls.take().into_iter().for_each(|call| call(&self.node, clock, outbox));
+    }
+
+    /// Submits a request to the controller, which has to lead on this node.
+    pub(super) async fn edit_bucket(&self, edit: BucketEdit) -> Result<(), JobError> {
+        let request = controller::Request::EditBucket(edit);
+        match self.call(|node, clock, outbox| node.controller().submit(request, clock, outbox)).await.await? {
+            controller::Reply::Accepted => Ok(()),
+            _ => Err(JobError::Interrupted),
+        }
+    }
+
+    /// Waits until fewer than [`LARGE_UPLOADS`] run. All jobs are polled again after each step of one of them.
+    pub(super) async fn upload_slot(&self) -> UploadSlot<'_> {
+        let running = &self.shared.large_uploads;
+        std::future::poll_fn(|_| if running.get() < LARGE_UPLOADS { Poll::Ready(()) } else { Poll::Pending }).await;
+        running.update(|count| count + 1);
+        UploadSlot(&self.shared)
+    }
+
+    /// Logs a failure, but only now and then: a thousand partitions may have the same.
+    pub(super) fn log_failure(&self, of: &dyn std::fmt::Display, error: &JobError) {
+        let now = self.clock().now;
+        if self.shared.next_log.get() <= now {
+            self.shared.next_log.set(now.after_ms(BUCKET_LOG_MS));
+            tracing::warn!(%of, %error, "work on the bucket failed; it will be tried again");
+        }
+    }
+}
+
+/// Returns how long to wait after so many failures in a row.
+pub(super) fn back_off_ms(failures: u32) -> u64 {
+    let (least, most) = BUCKET_RETRY_MS;
+    (least << failures.saturating_sub(1).min(16)).min(most)
+}

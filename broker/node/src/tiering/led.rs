@@ -1,0 +1,186 @@
+//! A partition that this node leads: what its next job has to do, and in which order.
+
+use std::sync::Arc;
+
+use highwater_core::controller;
+use highwater_core::data::manifest::Manifest;
+use highwater_core::data::{self, DataMachine, RemoteRequest};
+use highwater_core::view::View;
+use highwater_protocol::ids::{LeaderEpoch, Monotonic};
+
+use super::backup::Backups;
+use super::files::Folder;
+use super::job::{Job, JobError, back_off_ms};
+use super::sweep::Sweeps;
+use super::{restore, upload};
+use crate::base::ids::PartitionId;
+use crate::node::remote_status::JobStatus;
+use crate::replica::Replica;
+
+/// A replica in a term in which it leads.
+pub(super) struct Leadership {
+    pub(super) replica: Arc<Replica<DataMachine>>,
+    pub(super) term: LeaderEpoch,
+    pub(super) folder: Folder,
+}
+
+/// The state of a partition's jobs. It is dropped when the term ends.
+pub(super) struct LedPartition {
+    leader: Leadership,
+    backups: Backups,
+    sweeps: Sweeps,
+    status: JobStatus,
+    /// The jobs in a row that have failed.
+    failures: u32,
+    /// The end of the back-off, unless the count of the bucket's recoveries changes.
+    retry: (Monotonic, u64),
+}
+
+impl Leadership {
+    /// Returns the committed view, unless the term is over.
+    pub(super) fn view(&self) -> Result<View, JobError> {
+        let serving = self.replica.serving().filter(|serving| serving.epoch == self.term);
+        serving.map(|serving| serving.view).ok_or(JobError::Interrupted)
+    }
+
+    /// Returns the manifest as it is folded.
+    pub(super) fn manifest(&self) -> Arc<Manifest> {
+        self.replica.manifest().unwrap_or_default()
+    }
+
+    /// Returns the committed manifest, once a majority has confirmed that this replica still leads.
+    pub(super) async fn confirmed_manifest(&self, job: &Job) -> Result<Arc<Manifest>, JobError> {
+        match self.submit(job, vec![RemoteRequest::Manifest]).await? {
+            Some(data::Reply::Manifest(manifest)) => Ok(manifest),
+            other => unreachable!("unexpected reply to a request for the manifest: {other:?}"),
+        }
+    }
+
+    /// Submits requests in order, and waits until all are committed. Returns the last reply.
+    pub(super) async fn submit(
+        &self,
+        job: &Job,
+        requests: Vec<RemoteRequest>,
+    ) -> Result<Option<data::Reply>, JobError> {
+        let (replica, term) = (Arc::clone(&self.replica), self.term);
+        let submitted = job.call(move |_, clock, outbox| {
+            let submit = |request| replica.submit(data::Request::Remote(term, request), clock, outbox);
+            requests.into_iter().map(submit).collect::<Vec<_>>()
+        });
+        let mut last = None;
+        for reply in submitted.await {
+            last = match reply.await? {
+                data::Reply::Rejected { message, .. } => return self.view().and(Err(JobError::Stuck(message))),
+                reply => Some(reply),
+            };
+        }
+        Ok(last)
+    }
+}
+
+impl LedPartition {
+    pub(super) fn new(job: &Job, replica: Arc<Replica<DataMachine>>, term: LeaderEpoch) -> Self {
+        let (topic_id, partition) = replica.key().partition_id();
+        Self {
+            leader: Leadership { replica, term, folder: Folder { cluster_id: job.cluster_id(), topic_id, partition } },
+            backups: Backups::default(),
+            sweeps: Sweeps::new(job),
+            status: JobStatus { led_since: Some(job.clock().wall), ..JobStatus::default() },
+            failures: 0,
+            retry: (Monotonic(0), 0),
+        }
+    }
+
+    pub(super) fn id(&self) -> PartitionId {
+        self.leader.replica.key().partition_id()
+    }
+
+    pub(super) fn is_current(&self) -> bool {
+        self.leader.view().is_ok()
+    }
+
+    /// Publishes the status. Returns whether a job should run. Asks neither disk nor bucket.
+    pub(super) fn look(&mut self, job: &Job) -> bool {
+        let (leader, clock) = (&self.leader, job.clock());
+        let Ok(view) = leader.view() else { return false };
+        let has_segment = !view.is_restoring && upload::ready_offsets(job, leader, &view).is_some();
+        let has_backup = !view.is_restoring && self.backups.look(job, leader, &view);
+
+        self.status.waiting_since = has_segment.then(|| self.status.waiting_since.unwrap_or(clock.wall));
+        self.status.backed_up_at = self.backups.backed_up_at;
+        let failure = self.status.failure.clone().or_else(|| self.sweeps.failure.clone());
+        job.node.remote.led.lock().insert(self.id(), JobStatus { failure, ..self.status.clone() });
+
+        let has_work = view.is_restoring
+            || has_segment
+            || has_backup
+            || must_untier(leader)
+            || self.sweeps.is_due(job, &self.backups)
+            || self.status.failure.is_some();
+        has_work && (self.retry.0 <= clock.now || self.retry.1 != job.shared.recoveries.get())
+    }
+
+    pub(super) async fn run(mut self, job: &Job) -> Self {
+        let done = self.work(job).await;
+        self.failures = if done.is_ok() { 0 } else { self.failures + 1 };
+        let pause_ms = match done {
+            Ok(()) => {
+                self.status.failure = None;
+                0
+            }
+            Err(JobError::Interrupted) => back_off_ms(1),
+            Err(error) => {
+                job.log_failure(self.leader.replica.key(), &error);
+                job.shared.doubts_bucket.set(true);
+                self.status.failure = Some(error.to_string());
+                back_off_ms(self.failures)
+            }
+        };
+        self.retry = (job.clock().now.after_ms(pause_ms), job.shared.recoveries.get());
+        self
+    }
+
+    /// Uploads at most one object, so that partitions take turns.
+    async fn work(&mut self, job: &Job) -> Result<(), JobError> {
+        let (leader, view) = (&self.leader, self.leader.view()?);
+        if view.is_restoring {
+            return restore::carry_out(job, leader).await;
+        }
+        if must_untier(leader) {
+            untier(job, leader).await?;
+        }
+
+        self.backups.load(job, leader).await?;
+        if let Some(offsets) = upload::ready_offsets(job, leader, &view) {
+            upload::tier(job, leader, offsets).await?;
+            self.status.waiting_since = None;
+        } else {
+            self.backups.upload_piece(job, leader).await?;
+        }
+        self.backups.save_manifest(job, leader).await?;
+
+        // A bucket that rejects deletions still gets uploads, so this has its own back-off.
+        if self.sweeps.is_due(job, &self.backups) {
+            self.sweeps.run(job, leader, &mut self.backups).await;
+        }
+        Ok(())
+    }
+}
+
+/// Whether tiering was switched off, and rows are left.
+fn must_untier(leader: &Leadership) -> bool {
+    leader.manifest().tiered_to.0 > 0 && leader.replica.config().tiering.drops_rows()
+}
+
+/// Drops the rows, unless the settings that say so are old: this node may be cut off from the controller (tiering rule 7).
+async fn untier(job: &Job, leader: &Leadership) -> Result<(), JobError> {
+    job.call(|node, clock, outbox| node.ask_controller(controller::Request::no_change(), clock, outbox)).await.await?;
+    let node = &job.node;
+    let is_current = node.image_includes(node.told_index());
+    let config = node.image().topic_config(&leader.replica.key().topic, node.identity.node_id, node.static_config());
+    if !is_current || !config.tiering.drops_rows() {
+        return Err(JobError::Interrupted);
+    }
+    let log_start = leader.replica.reader().first_offset();
+    leader.submit(job, vec![RemoteRequest::Untier { log_start }]).await.map(drop)
+}

@@ -1,0 +1,185 @@
+//! The jobs that fill the bucket and keep it in order: uploads, backups, restores, and the deletion of garbage.
+//!
+//! A job is a future that waits only for the bucket and for replicas, and one thread polls them all. A partition has at most one
+//! job at a time, on its leader. Readers never come here. `docs/internals/tiering.md` has the rules that comments cite.
+//!
+//! Invariant: no failure of the bucket reaches a replica.
+
+mod backup;
+mod deleted_topics;
+mod files;
+mod job;
+mod led;
+mod owner;
+mod plan;
+mod restore;
+mod sweep;
+mod upload;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::pin::Pin;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+
+use highwater_protocol::ids::Monotonic;
+
+use self::deleted_topics::DeletedTopics;
+pub use self::files::{Folder, SavedManifest, cluster_key, seal, unseal};
+use self::job::{Job, Shared};
+use self::led::LedPartition;
+use self::owner::OwnerChecks;
+pub use self::owner::{OwnerFile, read_owner};
+pub use self::plan::RestorePlan;
+use crate::base::bucket::Bucket;
+use crate::base::clock::Clock;
+use crate::base::ids::PartitionId;
+use crate::base::outbox::Outbox;
+use crate::limits::{BUCKET_JOBS, BUCKET_SCAN_MS};
+use crate::node::Node;
+pub use crate::node::remote_status::{BucketStatus, Ownership, RemoteStatus};
+
+/// All jobs of a node. It stays on one thread.
+#[derive(Default)]
+pub struct Tiering {
+    /// What the jobs use, and the state that they have built for it. Another bucket starts everything again.
+    jobs: Option<Jobs>,
+}
+
+struct Jobs {
+    job: Job,
+    running: Vec<Pin<Box<dyn Future<Output = Finished>>>>,
+    /// Each state is `None` while its job has it.
+    owner: Option<OwnerChecks>,
+    deleted: Option<DeletedTopics>,
+    led: BTreeMap<PartitionId, Option<LedPartition>>,
+    /// The partitions that have work, in turn.
+    due: VecDeque<PartitionId>,
+    next_scan: Monotonic,
+}
+
+/// The state that a job gives back.
+enum Finished {
+    Owner(OwnerChecks),
+    Deleted(DeletedTopics),
+    Partition(Box<LedPartition>),
+}
+
+impl Tiering {
+    /// Starts the jobs that are due, and lets all take a step. Call it when `waker` is woken, and at least once a second. May wait
+    /// for the disk.
+    pub fn run(
+        &mut self,
+        node: &Arc<Node>,
+        bucket: Option<&Arc<dyn Bucket>>,
+        clock: Clock,
+        waker: &Waker,
+        outbox: &mut dyn Outbox,
+    ) {
+        let bucket = bucket.filter(|_| node.is_ready() && node.image().has_tiering());
+        if self.jobs.as_ref().is_some_and(|jobs| bucket.is_none_or(|bucket| !Arc::ptr_eq(bucket, &jobs.job.bucket))) {
+            self.jobs = None;
+            *node.remote.bucket.lock() = BucketStatus::default();
+            node.remote.led.lock().clear();
+        }
+        let Some(bucket) = bucket else { return };
+        let jobs = self.jobs.get_or_insert_with(|| Jobs::new(node, bucket));
+
+        jobs.job.shared.clock.set(clock);
+        if jobs.next_scan <= clock.now {
+            jobs.next_scan = clock.now.after_ms(BUCKET_SCAN_MS);
+            jobs.job.shared.config.set(node.remote_config());
+            jobs.scan();
+        }
+        jobs.start_due();
+        if jobs.poll(waker) {
+            waker.wake_by_ref();
+        }
+        jobs.job.run_calls(clock, outbox);
+    }
+}
+
+impl Jobs {
+    fn new(node: &Arc<Node>, bucket: &Arc<dyn Bucket>) -> Self {
+        let shared = Rc::new(Shared::new(node.remote_config()));
+        Self {
+            job: Job { node: Arc::clone(node), bucket: Arc::clone(bucket), shared },
+            running: Vec::new(),
+            owner: Some(OwnerChecks::default()),
+            deleted: Some(DeletedTopics::default()),
+            led: BTreeMap::new(),
+            due: VecDeque::new(),
+            next_scan: Monotonic(0),
+        }
+    }
+
+    /// Follows the leaderships of this node, and finds the partitions that have work.
+    fn scan(&mut self) {
+        let job = &self.job;
+        self.led.retain(|_, led| led.as_ref().is_none_or(LedPartition::is_current));
+        job.node.remote.led.lock().retain(|id, _| self.led.contains_key(id));
+        for replica in job.node.hosting.all_data() {
+            let Some(serving) = replica.serving() else { continue };
+            let id = replica.key().partition_id();
+            self.led.entry(id).or_insert_with(|| Some(LedPartition::new(job, replica, serving.epoch)));
+        }
+
+        // Those that wait keep their turn.
+        let waiting: BTreeSet<PartitionId> = self.due.iter().copied().collect();
+        for (id, led) in &mut self.led {
+            if led.as_mut().is_some_and(|led| led.look(job)) && !waiting.contains(id) {
+                self.due.push_back(*id);
+            }
+        }
+    }
+
+    fn start_due(&mut self) {
+        let job = &self.job;
+        if let Some(checks) = self.owner.take_if(|checks| checks.is_due(job)) {
+            let job = job.clone();
+            self.running.push(Box::pin(async move { Finished::Owner(checks.run(&job).await) }));
+        }
+        // While the bucket fails, one request at a time finds out when it is back.
+        let status = job.node.bucket_status();
+        if status.ownership != Ownership::Ours || status.failure.is_some() {
+            return;
+        }
+
+        if let Some(deleted) = self.deleted.take_if(|deleted| deleted.is_due(job)) {
+            let job = job.clone();
+            self.running.push(Box::pin(async move { Finished::Deleted(deleted.run(&job).await) }));
+        }
+        while self.running.len() < BUCKET_JOBS
+            && let Some(id) = self.due.pop_front()
+        {
+            let Some(led) = self.led.get_mut(&id).and_then(Option::take) else { continue };
+            let job = job.clone();
+            self.running.push(Box::pin(async move { Finished::Partition(Box::new(led.run(&job).await)) }));
+        }
+    }
+
+    /// Returns whether a job has ended.
+    fn poll(&mut self, waker: &Waker) -> bool {
+        let (mut context, mut finished) = (Context::from_waker(waker), Vec::new());
+        self.running.retain_mut(|running| match running.as_mut().poll(&mut context) {
+            Poll::Ready(state) => {
+                finished.push(state);
+                false
+            }
+            Poll::Pending => true,
+        });
+
+        let has_ended = !finished.is_empty();
+        for state in finished {
+            match state {
+                Finished::Owner(checks) => self.owner = Some(checks),
+                Finished::Deleted(deleted) => self.deleted = Some(deleted),
+                Finished::Partition(mut led) => {
+                    self.due.extend(led.look(&self.job).then(|| led.id()));
+                    self.led.insert(led.id(), Some(*led));
+                }
+            }
+        }
+        has_ended
+    }
+}

@@ -1,0 +1,209 @@
+//! The object `owner`, which tells whether the cluster's folder in the bucket is still this cluster's (tiering rule 8).
+//!
+//! The controller's leader commits a new token from time to time, and then writes it. A cluster that runs on a copy of the
+//! disks, or that a restore has taken over, finds a token that it does not know. A node whose folder is not shared finds none.
+
+use highwater_core::controller::bucket::{BucketEdit, Owner, Rotation};
+use highwater_protocol::ids::Monotonic;
+use prost::Message;
+use uuid::Uuid;
+
+use super::files::{cluster_key, seal, unseal};
+use super::job::{Job, JobError, back_off_ms};
+use crate::base::bucket::{Bucket, BucketError};
+use crate::limits::{OWNER_CHECK_MS, OWNER_DOUBT_MS, OWNER_ROTATION_MS};
+use crate::node::remote_status::{BucketStatus, Ownership};
+
+const OWNER: &str = "owner";
+
+/// What `owner` holds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct OwnerFile {
+    /// The cluster that wrote it.
+    pub cluster_id: Uuid,
+    /// That cluster's token at the time.
+    pub token: u64,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct SavedOwner {
+    #[prost(bytes = "vec", tag = "1")]
+    cluster_id: Vec<u8>,
+    #[prost(fixed64, tag = "2")]
+    token: u64,
+}
+
+/// Reads `owner` in the folder of a cluster.
+pub async fn read_owner(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<Option<OwnerFile>, BucketError> {
+    let key = cluster_key(cluster_id, OWNER);
+    let SavedOwner { cluster_id, token } = match bucket.get(&key, None).await {
+        Ok(bytes) => unseal(&key, bytes)?,
+        Err(BucketError::NotFound(_)) => return Ok(None),
+        Err(error) => return Err(error),
+    };
+    Ok(Some(OwnerFile { cluster_id: Uuid::from_slice(&cluster_id).unwrap_or_default(), token }))
+}
+
+/// The state of the job that reads `owner` on each node, and writes it on the controller's leader.
+#[derive(Default)]
+pub(super) struct OwnerChecks {
+    checked_at: Monotonic,
+    pause_ms: u64,
+    /// The checks in a row that have not found the folder to be ours.
+    doubts: u32,
+    /// What the image said at the last check.
+    seen: (Option<Owner>, Vec<Uuid>),
+    /// The newest token, and since when this node has seen it written while it led the controller.
+    written: Option<(u64, Monotonic)>,
+}
+
+impl OwnerChecks {
+    pub(super) fn is_due(&self, job: &Job) -> bool {
+        let (bucket, now) = (&job.node.image().bucket, job.clock().now);
+        let pause_ms = if job.shared.doubts_bucket.get() { self.pause_ms.min(back_off_ms(1)) } else { self.pause_ms };
+        self.checked_at.after_ms(pause_ms) <= now || (&self.seen.0, &self.seen.1) != (&bucket.owner, &bucket.origins)
+    }
+
+    pub(super) async fn run(mut self, job: &Job) -> Self {
+        let image = job.node.image();
+        self.seen = (image.bucket.owner.clone(), image.bucket.origins.clone());
+        job.shared.doubts_bucket.set(false);
+
+        let before = job.node.bucket_status();
+        let status = match self.check(job).await {
+            Ok(status) => status,
+            Err(JobError::Interrupted) => before.clone(),
+            Err(error) => {
+                job.log_failure(&job.bucket.url(), &error);
+                BucketStatus { failure: Some(error.to_string()), ..before.clone() }
+            }
+        };
+
+        let is_fine = status.ownership == Ownership::Ours && status.failure.is_none();
+        if is_fine && self.doubts > 0 {
+            job.shared.recoveries.update(|count| count + 1);
+        }
+        self.doubts = if is_fine { 0 } else { self.doubts + 1 };
+        self.checked_at = job.clock().now;
+        self.pause_ms = OWNER_CHECK_MS.min(rotation_ms(job) / 2);
+        if !is_fine {
+            self.pause_ms = back_off_ms(self.doubts).min(OWNER_DOUBT_MS);
+        }
+        // The first doubt may come from an image that is a moment behind.
+        if self.doubts == 3 && status.failure.is_none() {
+            log_foreign(job, status.ownership);
+        }
+        *job.node.remote.bucket.lock() = status;
+        self
+    }
+
+    async fn check(&mut self, job: &Job) -> Result<BucketStatus, JobError> {
+        let mut found = read(job, job.cluster_id()).await?;
+        if job.node.controller().serving().is_some() {
+            found = self.lead(job, found).await?;
+        } else {
+            self.written = None;
+        }
+
+        let mut foreign_origins = Vec::new();
+        for origin in job.node.image().bucket.origins.clone() {
+            let is_ours = read(job, origin).await?.is_some_and(|file| file.cluster_id == job.cluster_id());
+            foreign_origins.extend((!is_ours).then_some(origin));
+        }
+        Ok(BucketStatus { ownership: ownership(job, found), failure: None, foreign_origins })
+    }
+
+    /// Takes the next step of the controller's leader. Returns what `owner` holds afterwards.
+    async fn lead(&mut self, job: &Job, found: Option<OwnerFile>) -> Result<Option<OwnerFile>, JobError> {
+        let image = job.node.image();
+        let Some(owner) = image.bucket.owner.as_ref().filter(|_| found.is_some() || !image.may_claim(job.bucket.url()))
+        else {
+            let claim = Owner { url: job.bucket.url().to_owned(), tokens: vec![job.random()], ..Owner::default() };
+            job.edit_bucket(BucketEdit::Claim(claim)).await?;
+            return Err(JobError::Interrupted);
+        };
+        let may_create = found.is_none() && owner.is_new;
+        let Some(&token) = owner.tokens.last().filter(|_| owner.takes_over || may_create || is_ours(job, found)) else {
+            return Ok(found);
+        };
+
+        let file = OwnerFile { cluster_id: job.cluster_id(), token };
+        let origins = image.bucket.origins.iter().copied().filter(|_| owner.takes_over);
+        for cluster_id in origins.chain((found != Some(file)).then_some(file.cluster_id)) {
+            let saved = SavedOwner { cluster_id: file.cluster_id.as_bytes().to_vec(), token };
+            job.bucket.put(&cluster_key(cluster_id, OWNER), seal(&saved)).await?;
+        }
+
+        // A leader waits a whole period first. So the cluster that was running wins against a copy that has just started.
+        let now = job.clock().now;
+        let (_, since) = *self.written.insert(self.written.filter(|(last, _)| *last == token).unwrap_or((token, now)));
+        if owner.is_new || owner.takes_over || since.after_ms(rotation_ms(job)) <= now {
+            job.edit_bucket(BucketEdit::Rotate(Rotation { from: token, to: job.random() })).await?;
+        }
+        Ok(Some(file))
+    }
+}
+
+/// Reads `owner` again, before a step that cannot be undone.
+pub(super) async fn confirm_owner(job: &Job) -> Result<(), JobError> {
+    if is_ours(job, read(job, job.cluster_id()).await?) {
+        return Ok(());
+    }
+    job.shared.doubts_bucket.set(true);
+    Err(JobError::Interrupted)
+}
+
+/// Returns this cluster, and those that it was restored from and has taken over.
+pub(super) async fn owned_clusters(job: &Job) -> Result<Vec<Uuid>, JobError> {
+    confirm_owner(job).await?;
+    let mut owned = vec![job.cluster_id()];
+    for origin in job.node.image().bucket.origins.clone() {
+        let is_ours = read(job, origin).await?.is_some_and(|file| file.cluster_id == job.cluster_id());
+        owned.extend(is_ours.then_some(origin));
+    }
+    Ok(owned)
+}
+
+/// A damaged `owner` counts as that of an unknown cluster, so that it can be taken over.
+async fn read(job: &Job, cluster_id: Uuid) -> Result<Option<OwnerFile>, BucketError> {
+    match read_owner(job.bucket.as_ref(), cluster_id).await {
+        Err(BucketError::Damaged(_)) => Ok(Some(OwnerFile { cluster_id: Uuid::nil(), token: 0 })),
+        read => read,
+    }
+}
+
+fn is_ours(job: &Job, found: Option<OwnerFile>) -> bool {
+    let image = job.node.image();
+    let known = found.zip(image.bucket.owner.as_ref());
+    known.is_some_and(|(file, owner)| file.cluster_id == job.cluster_id() && owner.tokens.contains(&file.token))
+}
+
+fn ownership(job: &Job, found: Option<OwnerFile>) -> Ownership {
+    let is_claimed = job.node.image().bucket.owner.as_ref().is_some_and(|owner| !owner.is_new);
+    match found {
+        _ if is_ours(job, found) => Ownership::Ours,
+        Some(file) => Ownership::Foreign { cluster_id: Some(file.cluster_id).filter(|id| !id.is_nil()) },
+        None if is_claimed => Ownership::Missing,
+        None => Ownership::Unknown,
+    }
+}
+
+/// A copy of the cluster has to be stopped well before it could delete anything.
+fn rotation_ms(job: &Job) -> u64 {
+    OWNER_ROTATION_MS.min(job.config().delete_delay_ms / 4)
+}
+
+fn log_foreign(job: &Job, ownership: Ownership) {
+    let cause = match ownership {
+        Ownership::Unknown | Ownership::Ours => return,
+        Ownership::Missing => {
+            "its object `owner` is missing: this is another bucket, or a folder that is not mounted or shared"
+        }
+        Ownership::Foreign { .. } => "another cluster owns it: a restored one, or one on a copy of these disks",
+    };
+    tracing::warn!(
+        bucket = job.bucket.url(),
+        cause,
+        "this node uploads nothing, and deletes no tiered segment from its disk; `highwater cluster health` says what to do"
+    );
+}

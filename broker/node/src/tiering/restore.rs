@@ -1,0 +1,114 @@
+//! Carries out the plan of a restored partition, on its leader. After a failure, the next job continues from what is committed.
+
+use std::ops::Range;
+
+use bytes::BytesMut;
+use futures_util::future::try_join_all;
+use highwater_core::data::RemoteRequest;
+use highwater_core::data::manifest::{Row, Tier};
+use highwater_protocol::ids::{LeaderEpoch, Offset};
+use highwater_protocol::records::batch::stamp;
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_storage::object::{Block, ObjectError, Trailer};
+
+use super::files::Folder;
+use super::job::{Job, JobError};
+use super::led::Leadership;
+use super::plan::RestorePlan;
+use crate::base::bucket::BucketError;
+use crate::limits::{COPIED_BATCHES, OBJECTS_COPIED_AT_A_TIME, ROWS_PER_COMMAND, SMALL_UPLOAD_BYTES};
+
+pub(super) async fn carry_out(job: &Job, leader: &Leadership) -> Result<(), JobError> {
+    let folder = leader.folder;
+    let plan = RestorePlan::load(job.bucket.as_ref(), folder).await?;
+    if job.node.image().bucket.beginning(folder.topic_id, folder.partition).next_offset < plan.next_offset().0 {
+        copy_records(job, leader, &plan).await?;
+    } else {
+        add_rows(job, leader, &plan).await?;
+    }
+    leader.submit(job, vec![RemoteRequest::EndRestore { log_start: plan.log_start() }]).await?;
+    let (log_start, next_offset) = (plan.log_start().0, plan.next_offset().0);
+    tracing::debug!(replica = %leader.replica.key(), log_start, next_offset, "partition is restored");
+    Ok(())
+}
+
+/// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the other.
+async fn add_rows(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<(), JobError> {
+    let (source, end) = (plan.source(leader.folder), plan.next_offset().0);
+    let copies = source.topic_id != leader.folder.topic_id;
+    let mut from = leader.manifest().tiered_to.0;
+    let mut left = &plan.objects()[plan.objects().partition_point(|row| row.next_offset <= from)..];
+    while from < end {
+        let (some, rest) =
+            left.split_at(left.len().min(if copies { OBJECTS_COPIED_AT_A_TIME } else { ROWS_PER_COMMAND }));
+        let rows = if copies {
+            try_join_all(some.iter().map(|row| copy_object(job, source, leader.folder, row))).await?
+        } else {
+            some.to_vec()
+        };
+        let to = rest.first().map_or(end, |next| next.base_offset);
+        leader.submit(job, vec![RemoteRequest::Tier(Tier { from, to, rows })]).await?;
+        (from, left) = (to, rest);
+    }
+    Ok(())
+}
+
+async fn copy_object(job: &Job, source: Folder, target: Folder, row: &Row) -> Result<Row, JobError> {
+    let own = Row { origin: Vec::new(), ..row.clone() };
+    job.bucket.copy(&source.key_of(row), &target.key_of(&own)).await?;
+    trailer(job, &target.key_of(&own), &own).await?;
+    Ok(own)
+}
+
+/// Appends the committed records at their old offsets. Empty batches take the place of all others.
+async fn copy_records(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<(), JobError> {
+    let _slot = if plan.bytes() <= SMALL_UPLOAD_BYTES as u64 { None } else { Some(job.upload_slot().await) };
+    let mut next = leader.view()?.high_watermark;
+    for row in &plan.objects()[plan.objects().partition_point(|row| row.next_offset <= next.0)..] {
+        let key = plan.source(leader.folder).key_of(row);
+        for info in trailer(job, &key, row).await?.blocks_from(next) {
+            let bytes = job.bucket.get(&key, Some(info.range())).await?;
+            let block = Block::decode(bytes, info).map_err(|error| damaged(&key, &error))?;
+            let mut requests = Vec::new();
+            for batch in block.committed_batches(next) {
+                requests.extend(empty_batches(next..Offset(batch.header.base_offset)));
+                requests.push(RemoteRequest::Copy(BytesMut::from(&batch.bytes[..])));
+                next = batch.header.next_offset();
+                if requests.len() >= COPIED_BATCHES {
+                    append(job, leader, std::mem::take(&mut requests)).await?;
+                }
+            }
+            append(job, leader, requests).await?;
+        }
+    }
+    append(job, leader, empty_batches(next..plan.next_offset())).await
+}
+
+async fn append(job: &Job, leader: &Leadership, requests: Vec<RemoteRequest>) -> Result<(), JobError> {
+    if let Some(reason) = job.node.why_no_room(leader.replica.key()) {
+        return Err(JobError::Stuck(reason));
+    }
+    leader.submit(job, requests).await.map(drop)
+}
+
+fn empty_batches(Range { mut start, end }: Range<Offset>) -> Vec<RemoteRequest> {
+    let mut requests = Vec::new();
+    while start < end {
+        let offsets = i32::try_from(end.0 - start.0).unwrap_or(i32::MAX);
+        let mut batch = BatchBuilder::empty(offsets);
+        stamp(&mut batch, start, LeaderEpoch::default());
+        requests.push(RemoteRequest::Copy(batch));
+        start.0 += i64::from(offsets);
+    }
+    requests
+}
+
+async fn trailer(job: &Job, key: &str, row: &Row) -> Result<Trailer, BucketError> {
+    Trailer::decode(&job.bucket.get(key, Some(row.trailer())).await?, row.crc).map_err(|error| damaged(key, &error))
+}
+
+fn damaged(key: &str, error: &ObjectError) -> BucketError {
+    BucketError::Damaged(format!(
+        "the object {key} cannot be used: {error}. Put a good copy there; or delete it and the topic, and restore without it"
+    ))
+}

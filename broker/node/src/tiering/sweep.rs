@@ -1,0 +1,112 @@
+//! Deletes the objects of a partition that nothing names any more: those below the log start, those of failed uploads, replaced
+//! pieces and old manifests. Nothing else deletes an object of a topic that exists (tiering rule 6).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use highwater_protocol::ids::Monotonic;
+
+use super::backup::Backups;
+use super::job::{Job, JobError, back_off_ms};
+use super::led::Leadership;
+use super::owner::{confirm_owner, owned_clusters};
+use crate::limits::SWEEP_MS;
+
+/// The state of a partition's sweeps.
+pub(super) struct Sweeps {
+    swept_at: Monotonic,
+    has_run: bool,
+    /// The sweeps in a row that have failed.
+    failures: u32,
+    /// When each object was first found to be garbage, by a hash of its key: a day of backups leaves thousands.
+    garbage: BTreeMap<u64, Monotonic>,
+    pub(super) failure: Option<String>,
+}
+
+impl Sweeps {
+    pub(super) fn new(job: &Job) -> Self {
+        Self { swept_at: job.clock().now, has_run: false, failures: 0, garbage: BTreeMap::new(), failure: None }
+    }
+
+    /// A partition that has never used the bucket is looked at once in a term.
+    pub(super) fn is_due(&self, job: &Job, backups: &Backups) -> bool {
+        let mut pause_ms = SWEEP_MS.min(job.config().delete_delay_ms / 4);
+        if self.failures > 0 {
+            pause_ms = pause_ms.min(back_off_ms(self.failures));
+        }
+        let is_needless = backups.is_unused && self.has_run && self.garbage.is_empty();
+        !is_needless && self.swept_at.after_ms(pause_ms) <= job.clock().now
+    }
+
+    pub(super) async fn run(&mut self, job: &Job, leader: &Leadership, backups: &mut Backups) {
+        match self.sweep(job, leader, backups).await {
+            Ok(()) => (self.has_run, self.failures, self.failure) = (true, 0, None),
+            Err(JobError::Interrupted) => self.failures += 1,
+            Err(error) => {
+                job.log_failure(leader.replica.key(), &error);
+                (self.failures, self.failure) = (self.failures + 1, Some(error.to_string()));
+            }
+        }
+        self.swept_at = job.clock().now;
+    }
+
+    async fn sweep(&mut self, job: &Job, leader: &Leadership, backups: &mut Backups) -> Result<(), JobError> {
+        let folder = leader.folder;
+        let is_restored = job.node.image().bucket.beginning(folder.topic_id, folder.partition).is_restored();
+        let clusters = if is_restored { owned_clusters(job).await? } else { vec![folder.cluster_id] };
+        let mut listed = Vec::new();
+        for cluster_id in &clusters {
+            listed.extend(job.bucket.list(&folder.of_cluster(*cluster_id).key()).await?);
+        }
+        if listed.is_empty() && backups.is_unused {
+            return Ok(());
+        }
+
+        // The listing comes first. If this replica leads after it, no later leader has uploaded any of these objects.
+        let manifest = leader.confirmed_manifest(job).await?;
+        if !backups.has_saved(&manifest) {
+            backups.is_unused = false;
+            return Err(JobError::Interrupted);
+        }
+        let mut keys: BTreeSet<&str> = listed.iter().map(|one| one.key.as_str()).collect();
+        let mut needed: Vec<String> = backups.pieces().map(|piece| folder.key_of(piece)).collect();
+        needed.push(folder.manifest_key(leader.term));
+        backups.check_pieces(leader, &keys);
+        for key in &needed {
+            keys.remove(key.as_str());
+        }
+        let mut lost = Vec::new();
+        for row in manifest.rows().iter().filter(|row| clusters.contains(&row.origin().unwrap_or(folder.cluster_id))) {
+            lost.extend((!keys.remove(folder.key_of(row).as_str())).then_some(row));
+        }
+
+        self.delete_due(job, keys).await?;
+        let Some((first, last)) = lost.first().zip(lost.last()) else { return Ok(()) };
+        Err(JobError::Stuck(format!(
+            "the bucket lacks {} objects with offsets from {} to {}, such as {}: put them back, and check its lifecycle rules. \
+             Trimming the partition to offset {} gives up all records before that",
+            lost.len(),
+            first.base_offset,
+            last.next_offset - 1,
+            folder.key_of(first),
+            last.next_offset
+        )))
+    }
+
+    /// Deletes those of the objects that have been garbage for the whole delay, by this leader's monotonic clock.
+    async fn delete_due(&mut self, job: &Job, garbage: BTreeSet<&str>) -> Result<(), JobError> {
+        let (now, before, mut due) = (job.clock().now, std::mem::take(&mut self.garbage), Vec::new());
+        for key in garbage {
+            let mut hasher = DefaultHasher::new();
+            key.hash(&mut hasher);
+            let since = before.get(&hasher.finish()).copied().unwrap_or(now);
+            self.garbage.insert(hasher.finish(), since);
+            due.extend((since.after_ms(job.config().delete_delay_ms) <= now).then(|| key.to_owned()));
+        }
+        if !due.is_empty() {
+            confirm_owner(job).await?;
+            job.bucket.delete(due).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,192 @@
+//! Uploads: which segment is ready, and how a range of a log becomes an object.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::{Bytes, BytesMut};
+use highwater_core::config::remote::TieringConfig;
+use highwater_core::data::RemoteRequest;
+use highwater_core::data::manifest::{MAX_ROWS, Row, TermStart, Tier};
+use highwater_core::view::View;
+use highwater_protocol::ids::{Offset, Timestamp};
+use highwater_storage::error::StorageError;
+use highwater_storage::log::SegmentInfo;
+use highwater_storage::object::{ObjectWriter, Trailer};
+use highwater_storage::reader::Isolation;
+
+use super::job::{Job, JobError};
+use super::led::Leadership;
+use super::owner::confirm_owner;
+use crate::base::bucket::{BucketError, BucketReply, Upload};
+use crate::limits::{PART_BYTES, PARTS_IN_FLIGHT, SMALL_UPLOAD_BYTES};
+
+/// Returns the untiered offsets of the oldest segment, if it may be uploaded now.
+pub(super) fn ready_offsets(job: &Job, leader: &Leadership, view: &View) -> Option<Range<Offset>> {
+    let config = Some(leader.replica.config().tiering).filter(TieringConfig::uploads)?;
+    let (from, segments) = (leader.manifest().untiered_from(), leader.replica.reader().segments());
+    let (segment, later) = segments[segments.partition_point(|segment| segment.next_offset <= from)..].split_first()?;
+    // An object lists the aborted transactions among its records, so all of them must have ended (tiering rule 4).
+    let is_stable = segment.sealed && segment.next_offset <= view.last_stable_offset;
+    let is_due = || {
+        has_lagged(&config, segment, later, job.clock().wall)
+            || job.node.missing_spare_bytes() > 0
+            || job.node.has_full_replica(&leader.replica)
+    };
+    (is_stable && is_due()).then(|| from.max(segment.base_offset)..segment.next_offset)
+}
+
+/// Whether `remote.copy.lag.ms` or `remote.copy.lag.bytes` allows the upload of a segment.
+fn has_lagged(config: &TieringConfig, segment: &SegmentInfo, later: &[SegmentInfo], now: Timestamp) -> bool {
+    let (lag_ms, lag_bytes) = (config.copy_lag_ms, u64::try_from(config.copy_lag_bytes).ok());
+    let age_ms = segment.max_timestamp.map_or(i64::MAX, |newest| now.0.saturating_sub(newest.0));
+    // A timestamp in the future does not hold a segment back.
+    let is_old = lag_ms >= 0 && !(0..lag_ms).contains(&age_ms);
+    let is_far = lag_bytes.is_some_and(|lag| later.iter().map(|segment| segment.bytes).sum::<u64>() >= lag);
+    is_old || is_far || lag_ms < 0 && lag_bytes.is_none()
+}
+
+/// Uploads the rest of a segment, and commits its row.
+pub(super) async fn tier(job: &Job, leader: &Leadership, offsets: Range<Offset>) -> Result<(), JobError> {
+    let (from, untiered_from) = {
+        let manifest = leader.manifest();
+        if manifest.rows().len() >= MAX_ROWS {
+            return Err(JobError::Stuck(format!(
+                "the partition has {MAX_ROWS} objects, which is the limit: lower its retention, and raise segment.bytes"
+            )));
+        }
+        (manifest.tiered_to, manifest.untiered_from())
+    };
+    let row = upload(job, leader, offsets.clone()).await?;
+    confirm_owner(job).await?;
+
+    // Whatever the result, the object stays: the next leader may still commit its row (tiering rule 1).
+    let tier = Tier { from: from.0, to: offsets.end.0, rows: row.into_iter().collect() };
+    leader.submit(job, vec![RemoteRequest::Tier(tier)]).await?;
+    if untiered_from < offsets.start {
+        tracing::error!(
+            replica = %leader.replica.key(), from = untiered_from.0, to = offsets.start.0,
+            "neither the disk nor the bucket has the records between these offsets; they were lost with other replicas"
+        );
+    }
+    Ok(())
+}
+
+/// Uploads offsets of one segment under a new name, and reads the trailer back. `None` if compaction has left no batch of them.
+pub(super) async fn upload(job: &Job, leader: &Leadership, offsets: Range<Offset>) -> Result<Option<Row>, JobError> {
+    let reader = leader.replica.reader();
+    let first = reader.read(offsets.start, offsets.end, SMALL_UPLOAD_BYTES, true, Isolation::ReadUncommitted);
+    let Some(first) = unless_unreadable(job, leader, first).await? else { return Ok(None) };
+    let (base_offset, is_small) = (first.first, first.next >= offsets.end && first.length <= SMALL_UPLOAD_BYTES);
+    drop(first);
+    let _slot = if is_small { None } else { Some(job.upload_slot().await) };
+
+    let terms = reader.epochs_of(base_offset..offsets.end);
+    let terms = terms.into_iter().map(|(term, offset)| TermStart { term: term.0, offset: offset.0 }).collect();
+    let row = Row { base_offset: base_offset.0, name: job.random(), terms, ..Row::default() };
+    let key = leader.folder.key_of(&row);
+    let mut sink = Sink { job, key: &key, part: BytesMut::new(), upload: None, in_flight: VecDeque::new() };
+    let sent = send(leader, ObjectWriter::new(reader.clone(), offsets), row, &mut sink).await;
+    if let Some(unfinished) = sink.upload {
+        // If this fails, too, the bucket's lifecycle rule frees the parts.
+        drop(unfinished.abort().await);
+    }
+    let row = sent?;
+
+    let trailer = job.bucket.get(&key, Some(row.trailer())).await?;
+    Trailer::decode(&trailer, row.crc)
+        .map_err(|error| BucketError::Damaged(format!("the object {key} is not what was uploaded: {error}")))?;
+    Ok(Some(row))
+}
+
+/// Sends all blocks and the trailer. Returns the row with what they have shown.
+async fn send(leader: &Leadership, mut writer: ObjectWriter, row: Row, sink: &mut Sink<'_>) -> Result<Row, JobError> {
+    let job = sink.job;
+    while let Some(block) = unless_unreadable(job, leader, writer.next_block()).await? {
+        for bytes in block {
+            sink.write(bytes).await?;
+        }
+        // This lets the other jobs take a step.
+        job.call(|_, _, _| ()).await;
+        leader.view()?;
+    }
+    let object = writer.finish().ok_or(JobError::Interrupted)?;
+    sink.write(object.trailer.clone()).await?;
+    sink.finish().await?;
+    Ok(Row {
+        next_offset: object.offsets.end.0,
+        block_bytes: object.block_bytes,
+        trailer_bytes: u32::try_from(object.trailer.len()).expect("a segment has few blocks"),
+        crc: object.crc,
+        oldest: object.oldest.0,
+        newest: object.newest.0,
+        uploaded_at: job.clock().wall.0,
+        ..row
+    })
+}
+
+/// Reports a failure of the disk to the replica, which goes offline. Damaged bytes are never uploaded.
+pub(super) async fn unless_unreadable<T>(
+    job: &Job,
+    leader: &Leadership,
+    read: Result<T, StorageError>,
+) -> Result<T, JobError> {
+    match read {
+        Ok(read) => Ok(read),
+        Err(StorageError::Interrupted) => Err(JobError::Interrupted),
+        Err(error) => {
+            let (replica, message) = (Arc::clone(&leader.replica), error.to_string());
+            job.call(move |_, _, outbox| replica.read_failed(error, outbox)).await;
+            Err(JobError::Stuck(message))
+        }
+    }
+}
+
+/// Cuts the bytes of an object into parts. One that fits into a part takes a single request.
+struct Sink<'a> {
+    job: &'a Job,
+    key: &'a str,
+    part: BytesMut,
+    upload: Option<Box<dyn Upload>>,
+    in_flight: VecDeque<BucketReply<()>>,
+}
+
+impl Sink<'_> {
+    async fn write(&mut self, mut bytes: Bytes) -> Result<(), BucketError> {
+        while !bytes.is_empty() {
+            if self.part.len() == PART_BYTES {
+                self.send_part().await?;
+                self.part = BytesMut::with_capacity(PART_BYTES);
+            }
+            self.part.extend_from_slice(&bytes.split_to(bytes.len().min(PART_BYTES - self.part.len())));
+        }
+        Ok(())
+    }
+
+    async fn send_part(&mut self) -> Result<(), BucketError> {
+        let upload = match &mut self.upload {
+            Some(upload) => upload,
+            none => none.insert(self.job.bucket.begin_upload(self.key).await?),
+        };
+        self.in_flight.push_back(upload.put_part(std::mem::take(&mut self.part).freeze()));
+        self.wait_for_parts(PARTS_IN_FLIGHT - 1).await
+    }
+
+    async fn wait_for_parts(&mut self, left: usize) -> Result<(), BucketError> {
+        while self.in_flight.len() > left
+            && let Some(oldest) = self.in_flight.pop_front()
+        {
+            oldest.await?;
+        }
+        Ok(())
+    }
+
+    async fn finish(&mut self) -> Result<(), BucketError> {
+        if self.upload.is_none() {
+            return self.job.bucket.put(self.key, std::mem::take(&mut self.part).freeze()).await;
+        }
+        self.send_part().await?;
+        self.wait_for_parts(0).await?;
+        self.upload.take().expect("a part was sent").complete().await
+    }
+}

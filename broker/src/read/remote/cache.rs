@@ -1,0 +1,176 @@
+//! The blocks and trailers in memory, and those that are on their way.
+//!
+//! A block stays until it was read to its end, or nobody has asked for it for some seconds. So however many readers share the
+//! cache, each gets to read what was downloaded for it.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+use highwater_node::bucket::BucketError;
+use highwater_storage::object::{Block, Trailer};
+use uuid::Uuid;
+
+use crate::base::limits::{REMOTE_FAILURE_TIME, REMOTE_IDLE_TIME, REMOTE_PIN_TIME, REMOTE_RETRY, REMOTE_TRAILERS};
+
+/// Names a block or a trailer.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Key {
+    pub(super) topic_id: Uuid,
+    /// The random part of the object's key.
+    pub(super) name: u64,
+    pub(super) position: u64,
+}
+
+/// What was downloaded.
+#[derive(Clone)]
+pub(super) enum Content {
+    Trailer(Arc<Trailer>),
+    Block(Arc<Block>),
+}
+
+/// What a reader finds.
+pub(super) enum Lookup {
+    Ready {
+        content: Content,
+        is_ahead: bool,
+    },
+    /// A download is on its way, or has just failed.
+    Pending,
+    Failed(BucketError),
+    /// The reader has to start a download.
+    Missing,
+}
+
+#[derive(Default)]
+pub(super) struct Cache {
+    entries: HashMap<Key, Entry>,
+}
+
+struct Entry {
+    state: State,
+    /// When a reader last asked for it, or it arrived.
+    touched: Instant,
+    /// When the first of the downloads began that have not succeeded.
+    tried_since: Option<Instant>,
+    /// It was downloaded before anybody asked for it.
+    is_ahead: bool,
+}
+
+enum State {
+    Loading,
+    Failed(BucketError, Instant),
+    Ready { content: Content, since: Instant, progress: Progress },
+}
+
+/// How far readers have come in a block.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Progress {
+    Unread,
+    Begun,
+    Finished,
+}
+
+impl Cache {
+    pub(super) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Looks for a reader, which keeps the entry in the cache.
+    pub(super) fn look_up(&mut self, key: &Key, now: Instant) -> Lookup {
+        let Some(entry) = self.entries.get_mut(key) else { return Lookup::Missing };
+        entry.touched = now;
+        let is_late = entry.tried_since.is_some_and(|since| now - since >= REMOTE_FAILURE_TIME);
+        match &mut entry.state {
+            State::Ready { content, progress, .. } => {
+                *progress = Progress::Begun.max(*progress);
+                Lookup::Ready { content: content.clone(), is_ahead: entry.is_ahead }
+            }
+            State::Failed(_, at) if now - *at >= REMOTE_RETRY => Lookup::Missing,
+            State::Failed(BucketError::Failed(_), _) | State::Loading if !is_late => Lookup::Pending,
+            State::Failed(error, _) => Lookup::Failed(error.clone()),
+            State::Loading => {
+                let seconds = REMOTE_FAILURE_TIME.as_secs();
+                Lookup::Failed(BucketError::Failed(format!("the bucket has not delivered an object for {seconds} s")))
+            }
+        }
+    }
+
+    /// Returns what is there, without counting as a reader. `Err` says whether a download was tried.
+    pub(super) fn peek(&self, key: &Key) -> Result<&Content, bool> {
+        match self.entries.get(key).map(|entry| &entry.state) {
+            Some(State::Ready { content, .. }) => Ok(content),
+            state => Err(state.is_some()),
+        }
+    }
+
+    /// Notes that a download is about to wait for its turn.
+    pub(super) fn request(&mut self, key: Key, is_ahead: bool, now: Instant) {
+        let tried_since = self.entries.get(&key).and_then(|entry| entry.tried_since);
+        self.entries.insert(key, Entry { state: State::Loading, touched: now, tried_since, is_ahead });
+    }
+
+    /// Drops a download that has not begun, if its readers have left. Returns whether it did.
+    pub(super) fn drop_if_unwanted(&mut self, key: &Key, now: Instant) -> bool {
+        let is_unwanted = self.entries.get(key).is_none_or(|entry| now - entry.touched >= REMOTE_PIN_TIME.0);
+        if is_unwanted {
+            self.entries.remove(key);
+        }
+        is_unwanted
+    }
+
+    /// Notes that a download begins.
+    pub(super) fn begin(&mut self, key: &Key, now: Instant) {
+        if let Some(entry) = self.entries.get_mut(key) {
+            entry.tried_since.get_or_insert(now);
+        }
+    }
+
+    pub(super) fn end(&mut self, key: &Key, result: Result<Content, BucketError>, now: Instant) {
+        let Some(entry) = self.entries.get_mut(key) else { return };
+        match result {
+            Ok(content) => {
+                entry.state = State::Ready { content, since: now, progress: Progress::Unread };
+                (entry.touched, entry.tried_since) = (now, None);
+            }
+            Err(error) => entry.state = State::Failed(error, now),
+        }
+    }
+
+    /// Notes that a reader has got the last batch of a block. Returns whether the block is there.
+    pub(super) fn finish(&mut self, key: &Key) -> bool {
+        let Some(Entry { state: State::Ready { progress, .. }, .. }) = self.entries.get_mut(key) else { return false };
+        *progress = Progress::Finished;
+        true
+    }
+
+    /// Removes the block that has been free to go for the longest time. A download that nobody waits for may only take the
+    /// place of a finished one. Returns whether that block was unread.
+    pub(super) fn evict(&mut self, is_ahead: bool, now: Instant) -> Option<bool> {
+        let (unasked, longest) = REMOTE_PIN_TIME;
+        let may_go = |(key, entry): (&Key, &Entry)| {
+            let State::Ready { content: Content::Block(_), since, progress } = entry.state else { return None };
+            let is_left = now - entry.touched >= unasked || now - since >= longest;
+            (progress == Progress::Finished || is_left && !is_ahead).then_some((
+                progress != Progress::Finished,
+                entry.touched,
+                *key,
+                progress,
+            ))
+        };
+        let (.., key, progress) =
+            self.entries.iter().filter_map(may_go).min_by_key(|(kept, touched, ..)| (*kept, *touched))?;
+        self.entries.remove(&key);
+        Some(progress == Progress::Unread)
+    }
+
+    /// Frees what nobody has asked for lately.
+    pub(super) fn expire(&mut self, now: Instant) {
+        let is_crowded = self.entries.len() > REMOTE_TRAILERS;
+        self.entries.retain(|_, entry| match entry.state {
+            State::Loading => true,
+            State::Ready { content: Content::Trailer(_), .. } if is_crowded => now - entry.touched < REMOTE_PIN_TIME.0,
+            _ => now - entry.touched < REMOTE_IDLE_TIME,
+        });
+    }
+}

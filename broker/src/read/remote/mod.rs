@@ -1,0 +1,230 @@
+//! Reads records from the bucket, through a cache of blocks in memory. No read here blocks a thread.
+//!
+//! Invariant: whatever the bucket does, a reader gets checked batches, a reason to wait, or KAFKA_STORAGE_ERROR. No replica hears
+//! of it (tiering rule 5).
+
+mod cache;
+mod downloads;
+mod timestamps;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use highwater_core::config::remote::RemoteConfig;
+use highwater_core::data::manifest::Row;
+use highwater_node::bucket::BucketError;
+use highwater_node::tiering::Folder;
+use highwater_node::{Node, RemoteRange, ReplicaKey};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Offset;
+use highwater_storage::object::{Block, BlockInfo, BlockSlice, Trailer};
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use uuid::Uuid;
+
+use self::cache::{Cache, Content, Key, Lookup};
+use self::downloads::{Part, Usage};
+use crate::base::limits::{REMOTE_BLOCKS_AHEAD, REMOTE_CHECK, REMOTE_ENTRIES, REMOTE_LOG_INTERVAL};
+use crate::bucket::Buckets;
+
+/// The reads of a node from its bucket.
+pub(crate) struct RemoteReads {
+    buckets: Arc<Buckets>,
+    cluster_id: Uuid,
+    runtime: Handle,
+    config: Mutex<RemoteConfig>,
+    cache: Mutex<Cache>,
+    usage: Arc<Usage>,
+    /// Downloads are admitted in the order in which they were asked for.
+    turn: tokio::sync::Mutex<()>,
+    counts: Mutex<RemoteCounts>,
+    logged_at: Mutex<Option<Instant>>,
+}
+
+/// Figures for operators.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RemoteCounts {
+    #[expect(dead_code, reason = "the metrics do not show it yet")]
+    pub(crate) cache_bytes: usize,
+    pub(crate) downloads: u64,
+    pub(crate) downloaded_bytes: u64,
+    /// Blocks that had to go before anybody had read them.
+    pub(crate) evicted_unread: u64,
+    /// Reads that were answered with an error.
+    pub(crate) failed_reads: u64,
+    pub(crate) last_failure: Option<(Instant, String)>,
+}
+
+/// Batches from the bucket.
+pub(crate) struct RemoteSlice {
+    pub(crate) batches: BlockSlice,
+    /// Their block, if they are its last ones.
+    finishes: Option<Key>,
+}
+
+/// Why a read has no result.
+pub(crate) enum Unread {
+    /// Try again after this.
+    Later(Change),
+    Failed(ErrorCode),
+}
+
+impl From<ErrorCode> for Unread {
+    fn from(code: ErrorCode) -> Self {
+        Self::Failed(code)
+    }
+}
+
+/// The next moment at which a read may get further.
+pub(crate) struct Change(watch::Receiver<()>);
+
+impl Change {
+    /// Take it before looking, so that no change is missed.
+    fn of(usage: &Usage) -> Self {
+        Self(usage.changed.subscribe())
+    }
+
+    /// Completes after a short time at the latest, because time alone ends pauses and frees blocks.
+    pub(crate) async fn wait(mut self) {
+        drop(tokio::time::timeout(REMOTE_CHECK, self.0.changed()).await);
+    }
+}
+
+impl RemoteReads {
+    pub(crate) fn new(node: &Node, buckets: Arc<Buckets>) -> Arc<Self> {
+        Arc::new(Self {
+            buckets,
+            cluster_id: node.identity().cluster_id,
+            runtime: Handle::current(),
+            config: Mutex::new(node.remote_config()),
+            cache: Mutex::default(),
+            usage: Usage::new(),
+            turn: tokio::sync::Mutex::default(),
+            counts: Mutex::default(),
+            logged_at: Mutex::default(),
+        })
+    }
+
+    /// Takes the settings in force, and frees unused memory. Call it about once a second.
+    pub(crate) fn maintain(&self, config: RemoteConfig) {
+        *self.config.lock() = config;
+        self.cache.lock().expire(Instant::now());
+    }
+
+    pub(crate) fn config(&self) -> RemoteConfig {
+        *self.config.lock()
+    }
+
+    #[expect(dead_code, reason = "the metrics do not show them yet")]
+    pub(crate) fn counts(&self) -> RemoteCounts {
+        RemoteCounts { cache_bytes: self.usage.bytes.load(Ordering::Acquire), ..self.counts.lock().clone() }
+    }
+
+    pub(super) fn change(&self) -> Change {
+        Change::of(&self.usage)
+    }
+
+    /// Returns the batches of a range if their block is in memory, and else has it downloaded.
+    pub(super) fn read(self: &Arc<Self>, of: &ReplicaKey, range: &RemoteRange) -> Result<Option<RemoteSlice>, Unread> {
+        let (folder, row) = (self.folder(of), &range.rows[0]);
+        let trailer = self.trailer(folder, row)?;
+        let info = trailer.blocks_from(range.offsets.start).first().expect("a row ends with its last block");
+        let part = Part { folder, row, block: Some(info) };
+        let (Content::Block(block), is_ahead) = self.content(part)? else { unreachable!("a block has its own key") };
+
+        let Some(batches) = range.slice(&block) else { return Ok(None) };
+        let finishes = (batches.next >= info.next_offset).then(|| part.key());
+        // A reader that comes to the end of a block will probably want the next ones.
+        if finishes.is_some() || is_ahead {
+            self.read_ahead(folder, &range.rows, info.next_offset);
+        }
+        Ok(Some(RemoteSlice { batches, finishes }))
+    }
+
+    /// Hands out batches. Their block may go once they are its last ones.
+    pub(super) fn deliver(&self, slice: RemoteSlice) -> BlockSlice {
+        if slice.finishes.is_some_and(|key| self.cache.lock().finish(&key)) {
+            self.usage.changed.send_replace(());
+        }
+        slice.batches
+    }
+
+    fn read_ahead(self: &Arc<Self>, folder: Folder, rows: &[Row], from: Offset) {
+        let mut left = REMOTE_BLOCKS_AHEAD;
+        for row in rows {
+            let Some(Content::Trailer(trailer)) = self.content_ahead(Part { folder, row, block: None }) else {
+                left = left.saturating_sub(1);
+                continue;
+            };
+            for info in trailer.blocks_from(from).iter().take(left) {
+                self.content_ahead(Part { folder, row, block: Some(info) });
+                left -= 1;
+            }
+        }
+    }
+
+    fn content_ahead(self: &Arc<Self>, part: Part<'_>) -> Option<Content> {
+        let found = self.cache.lock().peek(&part.key()).cloned();
+        if matches!(found, Err(false)) {
+            self.download_ahead(part);
+        }
+        found.ok()
+    }
+
+    fn trailer(self: &Arc<Self>, folder: Folder, row: &Row) -> Result<Arc<Trailer>, Unread> {
+        match self.content(Part { folder, row, block: None })? {
+            (Content::Trailer(trailer), _) => Ok(trailer),
+            (Content::Block(_), _) => unreachable!("a trailer has its own key"),
+        }
+    }
+
+    fn block(self: &Arc<Self>, folder: Folder, row: &Row, info: &BlockInfo) -> Result<Arc<Block>, Unread> {
+        let part = Part { folder, row, block: Some(info) };
+        let (Content::Block(block), _) = self.content(part)? else { unreachable!("a block has its own key") };
+        Ok(block)
+    }
+
+    /// Returns a part, and whether it was read ahead.
+    fn content(self: &Arc<Self>, part: Part<'_>) -> Result<(Content, bool), Unread> {
+        let (change, now, mut cache) = (self.change(), Instant::now(), self.cache.lock());
+        match cache.look_up(&part.key(), now) {
+            Lookup::Ready { content, is_ahead } => return Ok((content, is_ahead)),
+            Lookup::Failed(error) => return Err(Unread::Failed(self.report(&error, now))),
+            Lookup::Missing if cache.len() < REMOTE_ENTRIES => {
+                cache.request(part.key(), false, now);
+                self.download(part);
+            }
+            Lookup::Missing | Lookup::Pending => {}
+        }
+        Err(Unread::Later(change))
+    }
+
+    fn report(&self, error: &BucketError, now: Instant) -> ErrorCode {
+        let mut logged_at = self.logged_at.lock();
+        if logged_at.is_none_or(|at| now - at >= REMOTE_LOG_INTERVAL) {
+            *logged_at = Some(now);
+            tracing::warn!(%error, "failed to read records from the bucket; their readers get an error, and try again");
+        }
+        let mut counts = self.counts.lock();
+        counts.failed_reads += 1;
+        counts.last_failure = Some((now, error.to_string()));
+        ErrorCode::KafkaStorageError
+    }
+
+    fn folder(&self, of: &ReplicaKey) -> Folder {
+        Folder { cluster_id: self.cluster_id, topic_id: of.topic_id, partition: of.partition }
+    }
+}
+
+/// Repeats a read until it has a result. That takes as long as the bucket may, and as the downloads before it.
+pub(crate) async fn patiently<T>(mut read: impl FnMut() -> Result<T, Unread>) -> Result<T, ErrorCode> {
+    loop {
+        match read() {
+            Ok(found) => return Ok(found),
+            Err(Unread::Failed(code)) => return Err(code),
+            Err(Unread::Later(change)) => change.wait().await,
+        }
+    }
+}
