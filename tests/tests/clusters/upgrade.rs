@@ -17,6 +17,7 @@ const LOAD_WITHIN: Duration = Duration::from_secs(30);
 /// What new nodes get. ACLs decide once all of them know ACLs.
 const WITH_ACLS: [&str; 4] =
     ["-D", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "-D", "super.users=User:ANONYMOUS"];
+const CREATE_TIERED: [&str; 6] = ["topic", "create", "tiered", "--if-not-exists", "-c", "remote.storage.enable=true"];
 /// What nodes of level 1 would ignore.
 const CHANGES: [&[&str]; 3] = [
     &["quota", "set", "user:orders", "produce=1GiB"],
@@ -60,10 +61,18 @@ fn a_cluster_without_the_check_for_old_copies_is_upgraded() {
     upgrade("44660c6", 4);
 }
 
+#[test]
+fn a_cluster_without_tiered_storage_is_upgraded() {
+    upgrade("d35f0b7", 7);
+}
+
 /// Upgrades the last release with a level of `highwater.version`. Nothing new is stored before the upgrade is finished, and no old node
 /// joins after that.
 fn upgrade(commit: &str, level: i16) {
     let Some(previous) = released::program(commit) else { return };
+    let bucket = tempfile::tempdir().expect("a folder");
+    let with_bucket = format!("remote.bucket=file://{}", bucket.path().display());
+    let arguments = [&WITH_ACLS[..], &["-D", &with_bucket]].concat();
     let setup = Setup { nodes: NODES, has_network: false, disk_bytes: None, settings: &[] };
     let mut cluster = Cluster::start_program(setup, &previous);
     let workload = Workload::start(&cluster.bootstrap());
@@ -73,7 +82,7 @@ fn upgrade(commit: &str, level: i16) {
         assert_eq!(is_finished, node == 0, "{text}");
         cluster.stop(node);
         cluster.set_program(node, &binary());
-        cluster.set_arguments(node, &WITH_ACLS);
+        cluster.set_arguments(node, &arguments);
         cluster.start_missing();
         cluster.wait_until_healthy(LOAD_WITHIN);
         workload.recorder().writes(LOAD, LOAD_WITHIN);
@@ -85,7 +94,11 @@ fn upgrade(commit: &str, level: i16) {
             let (is_drained, text) = run(&cluster, &["cluster", "drain", "1"]);
             assert!(!is_drained && text.contains("highwater.version 4"), "{text}");
         }
-        assert!(!cluster.directory(node).join("progress").exists(), "old nodes would ignore a refusal in it");
+        if level < 5 {
+            assert!(!cluster.directory(node).join("progress").exists(), "old nodes would ignore a refusal in it");
+        }
+        let (is_tiered, text) = run(&cluster, &CREATE_TIERED);
+        assert!(!is_tiered && (node < NODES - 1 || text.contains("highwater.version 8")), "{text}");
         let (_, text) = run(&cluster, &["cluster", "upgrade", "status"]);
         let next = if node < NODES - 1 { "upgrade all nodes first" } else { "cluster upgrade finish" };
         assert!(text.contains(next) && text.contains(env!("CARGO_PKG_VERSION")), "{text}");
@@ -95,13 +108,14 @@ fn upgrade(commit: &str, level: i16) {
         }
     }
     let (_, text) = run(&cluster, &["cluster", "upgrade", "status", "--json"]);
-    assert!(text.contains(&format!(r#""highest":5,"level":{level}"#)), "{text}");
+    assert!(text.contains(&format!(r#""highest":8,"level":{level}"#)), "{text}");
     cluster.operate(&["cluster", "upgrade", "finish", "--yes"]);
     for change in CHANGES {
         let (is_made, text) = run(&cluster, change);
         assert!(is_made, "{text}");
     }
     commit_a_transaction(&cluster).expect("commits");
+    cluster.operate(&CREATE_TIERED);
     // The nodes have entered their addresses by themselves.
     cluster.operate(&["cluster", "add", "4=127.0.0.1:1", "--dry-run"]);
     cluster.operate(&["cluster", "drain", "1", "--wait"]);
@@ -113,9 +127,9 @@ fn upgrade(commit: &str, level: i16) {
     assert!(cluster.directory(2).join("progress").exists());
     cluster.set_program(2, &previous);
     cluster.set_arguments(2, &[]);
-    cluster.start_rejected(2, "highwater.version at level 7");
+    cluster.start_rejected(2, "highwater.version at level 8");
     cluster.set_program(2, &binary());
-    cluster.set_arguments(2, &WITH_ACLS);
+    cluster.set_arguments(2, &arguments);
     cluster.start_missing();
     cluster.wait_until_healthy(LOAD_WITHIN);
 

@@ -1,8 +1,9 @@
 //! Opens the data directories of older builds whose broker was killed: everything must be there. The archives never change. After a
 //! new kind of record in the controller's log, add another one.
 
+use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime};
 
 use highwater_protocol::error_code::ErrorCode;
@@ -127,7 +128,7 @@ fn data_of_the_first_release_is_complete() {
     let status = || run(&process, &["cluster", "upgrade", "status", "--json"]);
     assert!(status().contains(r#""level":1"#), "it could return to the old release: {}", status());
     run(&process, &["cluster", "upgrade", "finish", "--yes"]);
-    assert!(status().contains(r#""level":7"#), "{}", status());
+    assert!(status().contains(r#""level":8"#), "{}", status());
     assert!(run(&process, &["cluster", "upgrade", "status"]).contains("share.version is at level 2"));
     run(&process, &["user", "create", "orders"]);
 }
@@ -355,6 +356,64 @@ fn write_archive_of_level_7() {
     run(&process, &["topic", "alter", "orders", "--set", "value.schema.validation=id"]);
     process.kill();
     pack(dir.path(), "level-7");
+}
+
+#[test]
+fn tiering_begins_once_the_upgrade_from_level_7_is_finished() {
+    let dir = unpacked("level-7");
+    std::fs::create_dir(dir.path().join("bucket")).expect("creates");
+    let process = start_with_bucket(dir.path(), "data");
+    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    let rejected = calls::create_topic(&mut wire, "old", 1, &TIERED).expect("answers");
+    assert_eq!(rejected.err(), Some(ErrorCode::UnsupportedVersion));
+    assert!(run(&process, &["cluster", "upgrade", "status"]).contains("to allow tiered storage and backups"));
+    let health = Command::new(binary()).args(["cluster", "health", "-b", &process.kafka().to_string()]).output();
+    let health = String::from_utf8(health.expect("the command runs").stdout).expect("the output is text");
+    assert!(health.contains("highwater.version is below 8"), "{health}");
+
+    run(&process, &["cluster", "upgrade", "finish", "--yes"]);
+    calls::create_topic(&mut wire, "old", 1, &TIERED).expect("answers").expect("creates");
+    produce_lines(&process, &["old"], "a\n");
+    wait_for_remote(&process, "old", |remote| remote["local_start_offset"] == 1);
+    assert_eq!(values(&process, "old"), "0 a");
+    run(&process, &["cluster", "health", "--wait", "30"]);
+}
+
+/// The settings of a topic whose records leave the disk at once.
+const TIERED: [(&str, &str); 3] =
+    [("remote.storage.enable", "true"), ("local.retention.ms", "1"), ("retention.ms", "-1")];
+
+/// Starts a node with backups. Its data directory and its bucket are folders of `dir`.
+fn start_with_bucket(dir: &Path, data: &str) -> Process {
+    let bucket = format!("file://{}", dir.join("bucket").display());
+    let settings = [
+        ("remote.bucket", bucket.as_str()),
+        ("remote.backup.ms", "1000"),
+        ("log.retention.check.interval.ms", "200"),
+        ("offsets.topic.num.partitions", "1"),
+        ("transaction.state.log.num.partitions", "1"),
+    ];
+    Process::start(&Start { dir: &dir.join(data), settings: &settings, kafka: any_port() })
+}
+
+fn produce_lines(process: &Process, arguments: &[&str], lines: &str) {
+    let mut command = Command::new(binary());
+    command.arg("produce").args(arguments).args(["-b", &process.kafka().to_string()]);
+    let mut producer = command.stdin(Stdio::piped()).spawn().expect("the command runs");
+    producer.stdin.take().expect("piped").write_all(lines.as_bytes()).expect("writes");
+    assert!(producer.wait().expect("it ends").success());
+}
+
+/// Returns the offsets and values of a topic with one partition.
+fn values(process: &Process, topic: &str) -> String {
+    table(&run(process, &["consume", topic, "-o", "start", "-e", "-f", "%o %v\\n"]))
+}
+
+fn wait_for_remote(process: &Process, topic: &str, holds: impl Fn(&Value) -> bool) {
+    wait::until("the bucket has the records", Duration::from_secs(60), || {
+        let described: Value = run(process, &["topic", "describe", topic, "--json"]).parse().expect("JSON");
+        holds(&described["partitions"][0]["remote"])
+    });
 }
 
 fn pack(dir: &Path, name: &str) {

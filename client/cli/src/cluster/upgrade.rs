@@ -14,13 +14,14 @@ use crate::{confirm, output};
 /// How long a broker may take to name its levels.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// What each level of `highwater.version` allows, from 2 on.
-const FEATURES: [&str; 6] = [
+const FEATURES: [&str; 7] = [
     "users, ACLs and quotas",
     "transactions",
     "adding, draining, removing and balancing nodes",
     "the check for old copies of data directories",
     "share groups, queues and subscriptions",
     "the schema registry",
+    "tiered storage and backups",
 ];
 /// The features of Kafka that an upgrade raises too, with their names in JSON. They can be lowered again.
 const KAFKA_FEATURES: [(&str, &str); 2] =
