@@ -525,6 +525,12 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
         question(ApiKey::DescribeSubscriptions, &[DESCRIBE_GROUP], |to, at| {
             to.ask(&DescribeSubscriptionsRequest { names: Some(vec![at.group.clone()]), include_partitions: true });
         }),
+        question(ApiKey::DescribeRemoteStorage, &[DESCRIBE_TOPIC], |to, at| {
+            to.ask(&DescribeRemoteStorageRequest { topics: Some(vec![at.topic.clone()]), include_bucket: false });
+        }),
+        about("bucket", ApiKey::DescribeRemoteStorage, &[DESCRIBE_CLUSTER], |to, _| {
+            to.ask(&DescribeRemoteStorageRequest { topics: Some(Vec::new()), include_bucket: true });
+        }),
         question(ApiKey::DescribeEvents, &[DESCRIBE_CLUSTER], |to, _| {
             to.ask(&DescribeEventsRequest { max_events: 1, ..Default::default() });
         }),

@@ -89,6 +89,7 @@ const ROUTES: &[Route] = routes! {
     SettleRecords => plain(queues::settle::handle) [Read Group, Read Topic, AlterConfigs Group];
     AlterSubscriptions => audited(subscriptions::alter::handle) [AlterConfigs Group, Read Group, Read Topic, Write Topic];
     DescribeSubscriptions => plain(subscriptions::describe::handle) [Describe Group];
+    DescribeRemoteStorage => plain(cluster::remote_storage::describe) [Describe Cluster, Describe Topic];
 };
 
 /// Returns the keys that are served.

@@ -304,6 +304,11 @@ pub(crate) const GROUP_REMOVAL_CHECK: Duration = Duration::from_millis(50);
 /// Names in one DescribeSubscriptions request.
 pub(crate) const DESCRIBED_SUBSCRIPTIONS: usize = 1000;
 
+/// Names in one DescribeRemoteStorage request.
+pub(crate) const REMOTE_TOPICS: usize = 1000;
+/// Characters of each failure in its response.
+pub(crate) const DESCRIBED_FAILURE_CHARACTERS: usize = 1000;
+
 /// Reads of one take from a queue that find no record to hand out, before it lets others work.
 pub(crate) const QUEUE_READS: usize = 64;
 /// Bytes of records in one response from queues, unless the first batch is larger. They are in memory until the client reads them.

@@ -68,7 +68,6 @@ impl Buckets {
     }
 
     /// Returns the bucket, also while its test fails.
-    #[allow(dead_code, reason = "tiering calls it")]
     pub(crate) fn current(&self) -> Option<Arc<dyn Bucket>> {
         Some(Arc::clone(&self.state().probe.as_ref()?.bucket) as Arc<dyn Bucket>)
     }

@@ -9,5 +9,6 @@ pub(crate) mod nodes;
 pub(crate) mod operations;
 pub(crate) mod quorum;
 pub(crate) mod reassignments;
+pub(crate) mod remote_storage;
 pub(crate) mod unregister;
 pub(crate) mod warnings;
