@@ -38,3 +38,37 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: []
+  # A bucket fails after 20 minutes. The disk of a follower fills, and a bucket that cannot be asked is not also called foreign.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x60 }
+      - { series: 'highwater_bucket_usable{job="highwater",instance="a"}', values: 1x19 0x40 }
+      - { series: 'highwater_bucket_owned{job="highwater",instance="a"}', values: 1x19 0x40 }
+      - { series: 'highwater_remote_waiting_seconds{job="highwater",instance="a",topic="t",partition="0"}', values: 0x19 0+60x40 }
+      - { series: 'highwater_backup_age_seconds{job="highwater",instance="a"}', values: 30x19 30+60x40 }
+      - { series: 'highwater_backup_interval_seconds{job="highwater",instance="a"}', values: 60x60 }
+      - { series: 'highwater_remote_read_failures_total{job="highwater",instance="a"}', values: 0x19 0+2x40 }
+      - { series: 'highwater_disk_free_bytes{job="highwater",instance="b"}', values: 90000000000x19 90000000000-1000000000x40 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 22m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples:
+          - { labels: '{alertname="HighwaterBucketUnusable",instance="a"}', value: 1 }
+          - { labels: '{alertname="HighwaterUploadsBehind",instance="a"}', value: 1 }
+          - { labels: '{alertname="HighwaterBackupOld",instance="a"}', value: 1 }
+          - { labels: '{alertname="HighwaterRemoteReadsFailing",instance="a"}', value: 1 }
+          - { labels: '{alertname="HighwaterDiskFillingWithoutUploads",instance="b"}', value: 1 }
+  # Another cluster has taken the bucket over. One failed read is no alert.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x30 }
+      - { series: 'highwater_bucket_usable{job="highwater",instance="a"}', values: 1x30 }
+      - { series: 'highwater_bucket_owned{job="highwater",instance="a"}', values: 0x30 }
+      - { series: 'highwater_remote_read_failures_total{job="highwater",instance="a"}', values: 0x9 1x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 21m
+        exp_samples: [{ labels: '{alertname="HighwaterBucketNotOwned"}', value: 1 }]

@@ -3,6 +3,7 @@
 pub(crate) mod lag;
 mod process;
 mod queues;
+mod remote;
 pub(crate) mod transactions;
 
 use std::collections::BTreeMap;
@@ -30,6 +31,7 @@ pub(crate) fn text(shell: &Shell, groups: &GroupLags, transactions: &[Descriptio
     shell.metrics.traffic.write(&mut page, &shell.node);
     lag::write(&mut page, shell, groups);
     queues::write(&mut page, shell);
+    remote::write(&mut page, shell);
     transactions::write(&mut page, shell, transactions);
     shell.deliveries.write_metrics(&mut page);
     shell.buckets.write_metrics(&mut page);

@@ -68,7 +68,14 @@ fn a_value_that_would_change_the_structure_of_a_file_is_rejected() {
 fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
     let certificates = Certificates::new(&["127.0.0.1".to_owned()]);
     let tls = certificates.text("127.0.0.1");
-    let broker = TestBroker::with_settings(&[("tls.dir", &tls), ("offsets.topic.num.partitions", "1")]);
+    let bucket = tempfile::tempdir().expect("a folder");
+    let broker = TestBroker::with_settings(&[
+        ("tls.dir", &tls),
+        ("offsets.topic.num.partitions", "1"),
+        ("remote.bucket", &format!("file://{}", bucket.path().display())),
+        ("remote.backup.ms", "60000"),
+    ]);
+    broker.ok(&["topic", "create", "old", "-c", "remote.storage.enable=true", "--tls", &tls], "");
     broker.ok(&["produce", "t", "--create", "--tls", &tls], "v\n");
     broker.ok(&["group", "reset", "g", "-t", "t", "--to", "start", "--yes", "--tls", &tls], "");
     let (_, page) = http::get(broker.process.http(), "/metrics").expect("answers");

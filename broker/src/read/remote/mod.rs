@@ -46,7 +46,6 @@ pub(crate) struct RemoteReads {
 /// Figures for operators.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RemoteCounts {
-    #[expect(dead_code, reason = "the metrics do not show it yet")]
     pub(crate) cache_bytes: usize,
     pub(crate) downloads: u64,
     pub(crate) downloaded_bytes: u64,
@@ -117,7 +116,6 @@ impl RemoteReads {
         *self.config.lock()
     }
 
-    #[expect(dead_code, reason = "the metrics do not show them yet")]
     pub(crate) fn counts(&self) -> RemoteCounts {
         RemoteCounts { cache_bytes: self.usage.bytes.load(Ordering::Acquire), ..self.counts.lock().clone() }
     }

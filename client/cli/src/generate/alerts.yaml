@@ -55,6 +55,50 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.instance }} will be full within 6 hours"
           description: "Add space, or lower the retention of a topic: `highwater topic list --size` shows the largest."
+      - alert: HighwaterUploadsBehind
+        expr: max by (job, instance) (highwater_remote_waiting_seconds{job="<job>"}) > 900
+        labels: { severity: warning }
+        annotations:
+          summary: "Segments on node {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for their upload"
+          description: "They stay on the disks. Run `highwater cluster health` to see why."
+      # Only leaders report what waits, but the disks of their followers fill, too.
+      - alert: HighwaterDiskFillingWithoutUploads
+        expr: >-
+          predict_linear(highwater_disk_free_bytes{job="<job>"}[30m], 6 * 3600) < 0
+          and on (job) (max by (job) (highwater_remote_waiting_seconds{job="<job>"}) > 300
+          or sum by (job) (delta(highwater_remote_waiting_bytes{job="<job>"}[30m])) > 10 * 1024 * 1024 * 1024)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of node {{ $labels.instance }} will be full within 6 hours, because uploads fail or are too slow"
+          description: "Run `highwater cluster health` to see why. Lowering local.retention.ms frees nothing until they work."
+      - alert: HighwaterBucketUnusable
+        expr: highwater_bucket_usable{job="<job>"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot use its bucket"
+          description: "It makes no uploads or backups, and reads no old records. Run `highwater cluster health` to see why."
+      - alert: HighwaterBucketNotOwned
+        expr: highwater_bucket_owned{job="<job>"} == 0 and highwater_bucket_usable{job="<job>"} == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "For node {{ $labels.instance }}, the bucket has no owner, or belongs to another cluster"
+          description: "It makes no uploads or backups. Run `highwater cluster health` before you take the bucket over."
+      - alert: HighwaterBackupOld
+        expr: highwater_backup_age_seconds{job="<job>"} > 2 * highwater_backup_interval_seconds{job="<job>"} + 300
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} has made no complete backup for {{ $value | humanizeDuration }}"
+          description: "A restore would lose everything since then. Run `highwater cluster health` to see why."
+      - alert: HighwaterRemoteReadsFailing
+        expr: increase(highwater_remote_read_failures_total{job="<job>"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot read old records from the bucket"
+          description: "Their consumers wait. Run `highwater cluster health` to see which object fails, and why."
       - alert: HighwaterFlushesSlow
         expr: histogram_quantile(0.99, rate(highwater_flush_seconds_bucket{job="<job>"}[5m])) > 0.5
         for: 10m

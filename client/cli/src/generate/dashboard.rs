@@ -26,7 +26,7 @@ const NUMBERS: [(&str, &str, bool); 8] = [
 ];
 
 /// Charts, three in a row: title, Grafana's unit, query, and legend.
-const CHARTS: [(&str, &str, &str, &str); 21] = [
+const CHARTS: [(&str, &str, &str, &str); 27] = [
     (
         "Records written",
         "cps",
@@ -98,6 +98,17 @@ const CHARTS: [(&str, &str, &str, &str); 21] = [
     ("Processor cores in use", "short", "rate(process_cpu_seconds_total{}[$__rate_interval])", "{{instance}}"),
     ("Memory", "bytes", "process_resident_memory_bytes{}", "{{instance}}"),
     ("Open files, of the limit", "percentunit", "process_open_fds{} / process_max_fds{}", "{{instance}}"),
+    ("Largest topics in the bucket", "bytes", "topk(10, sum by (topic) (highwater_remote_bytes{}))", "{{topic}}"),
+    ("Bytes that wait for upload", "bytes", "sum by (instance) (highwater_remote_waiting_bytes{})", "{{instance}}"),
+    ("Age of the last backup", "s", "highwater_backup_age_seconds{}", "{{instance}}"),
+    ("Bucket is usable and ours", "short", "highwater_bucket_usable{} * highwater_bucket_owned{}", "{{instance}}"),
+    ("Cache of old records", "bytes", "highwater_remote_cache_bytes{}", "{{instance}}"),
+    (
+        "Failed reads of old records",
+        "cps",
+        "rate(highwater_remote_read_failures_total{}[$__rate_interval])",
+        "{{instance}}",
+    ),
 ];
 
 /// Returns the dashboard.

@@ -1,0 +1,73 @@
+//! Metrics of tiered storage and backups.
+
+use highwater_protocol::message::describe_remote_storage_response::{DescribedBucket, RemotePartition, RemoteTopic};
+
+use super::labels;
+use crate::api::cluster::remote_storage::RemoteView;
+use crate::base::page::Page;
+use crate::shell::Shell;
+
+pub(super) fn write(page: &mut Page, shell: &Shell) {
+    let image = shell.image();
+    let view = RemoteView::new(shell, &image);
+    let (bucket, topics) = (view.bucket(), view.topics().collect::<Vec<_>>());
+    write_bucket(page, &bucket, &topics);
+    write_partitions(page, &topics);
+
+    let counts = shell.reads.remote.counts();
+    page.gauge("highwater_remote_cache_bytes", "Blocks of old records in memory.", counts.cache_bytes);
+    page.counter("highwater_remote_downloads_total", "Downloads for reads of old records.", counts.downloads);
+    page.counter("highwater_remote_downloaded_bytes_total", "Bytes of these downloads.", counts.downloaded_bytes);
+    page.counter(
+        "highwater_remote_evicted_unread_total",
+        "Blocks that left the cache before they were read.",
+        counts.evicted_unread,
+    );
+    page.counter("highwater_remote_read_failures_total", "Failed reads from the bucket.", counts.failed_reads);
+}
+
+/// A node that neither has nor needs a bucket writes no samples, so that no alert fires.
+fn write_bucket(page: &mut Page, bucket: &DescribedBucket, topics: &[RemoteTopic]) {
+    let node = [(String::new(), ())];
+    page.each("highwater_bucket_usable", "1 if this node has a bucket, and can use it.", &node, |()| {
+        let is_usable = bucket.url.is_some() && bucket.problem.is_none();
+        (bucket.url.is_some() || bucket.is_needed).then_some(i64::from(is_usable))
+    });
+    page.each("highwater_bucket_owned", "1 if the bucket names this cluster as its owner.", &node, |()| {
+        bucket.url.as_ref().map(|_| i64::from(bucket.ownership == "ours"))
+    });
+
+    let has_backups = bucket.backup_interval_ms >= 0;
+    page.each("highwater_backup_interval_seconds", "The value of remote.backup.ms.", &node, |()| {
+        has_backups.then_some(bucket.backup_interval_ms / 1000)
+    });
+    page.each("highwater_backup_age_seconds", "Age of the oldest backup that this node makes.", &node, |()| {
+        has_backups.then(|| oldest_backup_ms(bucket, topics) / 1000)
+    });
+}
+
+/// A leader without a backup counts from its election.
+fn oldest_backup_ms(bucket: &DescribedBucket, topics: &[RemoteTopic]) -> i64 {
+    let age = |age_ms: i64, led_ms: i64| if age_ms >= 0 { age_ms } else { led_ms.max(0) };
+    let partitions = topics.iter().filter(|topic| topic.backup_interval_ms >= 0).flat_map(|topic| &topic.partitions);
+    let ages = partitions.filter(|one| !one.is_restoring).map(|one| age(one.backup_age_ms, one.led_ms));
+    ages.fold(age(bucket.backup_age_ms, bucket.led_ms), i64::max)
+}
+
+fn write_partitions(page: &mut Page, topics: &[RemoteTopic]) {
+    let mut tiered: Vec<(String, &RemotePartition)> = Vec::new();
+    for topic in topics.iter().filter(|topic| topic.is_tiered) {
+        tiered.extend(topic.partitions.iter().map(|one| (labels(&topic.name, one.partition), one)));
+    }
+    page.each("highwater_remote_bytes", "Size of the tiered segments.", &tiered, |one| Some(one.remote_bytes));
+    page.each("highwater_remote_objects", "Tiered segments.", &tiered, |one| Some(i64::from(one.objects)));
+    page.each("highwater_remote_waiting_bytes", "Size of the sealed segments that are not tiered.", &tiered, |one| {
+        Some(one.waiting_bytes)
+    });
+    page.each("highwater_remote_waiting_seconds", "How long a segment has been ready for upload.", &tiered, |one| {
+        Some(one.waiting_ms.max(0) / 1000)
+    });
+
+    let restoring = topics.iter().flat_map(|topic| &topic.partitions).filter(|one| one.is_restoring);
+    page.gauge("highwater_restoring_partitions", "Partitions led here that are being restored.", restoring.count());
+}
