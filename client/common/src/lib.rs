@@ -16,6 +16,7 @@ pub mod partitions;
 pub mod position;
 pub mod quota_limits;
 pub mod record;
+pub mod remote;
 pub mod silence;
 pub mod subscription;
 pub mod units;

@@ -86,6 +86,14 @@ pub fn human_size(bytes: i64) -> String {
     if power == 0 { format!("{bytes} B") } else { format!("{}.{tenths} {}", bytes / unit, UNITS[power]) }
 }
 
+/// Formats a duration, rounded down, in the largest unit of which it has at least two.
+pub fn human_duration(duration: Duration) -> String {
+    let seconds = duration.as_secs();
+    let units = [("d", 24 * 60 * 60), ("h", 60 * 60), ("min", 60)];
+    let (unit, length) = units.into_iter().find(|(_, length)| seconds >= 2 * length).unwrap_or(("s", 1));
+    format!("{} {unit}", seconds / length)
+}
+
 /// Parses a rate: a number, optionally followed by `/s`.
 pub fn rate(text: &str) -> Result<f64, String> {
     let number: Result<f64, _> = text.strip_suffix("/s").unwrap_or(text).parse();

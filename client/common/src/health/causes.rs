@@ -194,7 +194,7 @@ impl Symptoms {
 }
 
 /// Joins the first few texts, and counts the others.
-fn examples(texts: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
+pub(super) fn examples(texts: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
     let more = texts.len().saturating_sub(EXAMPLES);
     let shown = texts.take(EXAMPLES).collect::<Vec<_>>().join(separator);
     if more == 0 { shown } else { format!("{shown}{separator}and {more} more") }

@@ -1,8 +1,9 @@
 //! The health of a cluster, for `highwater cluster health` and the console. A cluster is healthy if it has a controller, all
-//! brokers answer and accept records, and every partition has a leader and all replicas in sync.
+//! brokers answer and accept records, every partition has a leader and all replicas in sync, and tiered storage and backups work.
 //!
 //! This file collects what the brokers say. `causes` turns that into problems, one for each cause.
 
+mod bucket;
 mod causes;
 mod faults;
 mod subscriptions;
@@ -18,6 +19,7 @@ use tokio::time::timeout;
 
 use self::causes::Symptoms;
 use self::faults::Faults;
+use crate::remote::{BucketSummary, Remote};
 use crate::silence::{PATIENCE, first_answer, silent_brokers};
 
 /// The setting with the free disk space that a broker needs to accept records. Apache Kafka does not have it.
@@ -37,6 +39,8 @@ pub struct Health {
     pub problems: Vec<Problem>,
     /// What will become a problem, one sentence each. Until then the cluster is healthy.
     pub warnings: Vec<String>,
+    /// The bucket, if a node has one.
+    pub bucket: Option<BucketSummary>,
 }
 
 /// One cause, with all that follows from it. It is displayed as one line.
@@ -78,6 +82,10 @@ pub enum Cause {
     DiskFull,
     /// Brokers that answer have replicas that are not in sync.
     Behind,
+    /// Uploads, backups or reads of old records do not work.
+    Bucket,
+    /// Partitions or groups are being restored from the bucket.
+    Restoring,
 }
 
 impl std::fmt::Display for Problem {
@@ -92,7 +100,7 @@ impl Health {
     pub fn unreachable(reason: String) -> Self {
         let (kind, advice) = (Cause::Unchecked, "See `highwater doctor`".to_owned());
         let problem = Problem { kind, brokers: Vec::new(), cause: reason, effects: Vec::new(), advice };
-        Self { problems: vec![problem], warnings: Vec::new() }
+        Self { problems: vec![problem], ..Self::default() }
     }
 }
 
@@ -106,14 +114,22 @@ async fn examine(client: &Client) -> Result<Health, String> {
     // In this order: with the topics, the client learns the addresses of new brokers.
     let topics = first_answer(LISTS_WITHIN, || admin.list_topics()).await?;
     let cluster = first_answer(LISTS_WITHIN, || admin.describe_cluster()).await?;
-    let unfenced = cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id));
-    let (nodes, silent, quorum, details, stuck) = tokio::join!(
+    let unfenced: Vec<i32> =
+        cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id)).collect();
+    let (nodes, silent, quorum, details, stuck, mut remote) = tokio::join!(
         timeout(PATIENCE, admin.describe_nodes()),
         silent_brokers(client, &cluster),
         first_answer(PATIENCE, || async { Ok(admin.describe_quorum().await) }),
-        join_all(unfenced.map(|id| timeout(PATIENCE, details(client, id)))),
+        join_all(unfenced.clone().into_iter().map(|id| timeout(PATIENCE, details(client, id)))),
         subscriptions::warnings(&admin),
+        Remote::ask(&admin, unfenced, None, true),
     );
+    remote.unanswered.retain(|node, _| !silent.contains_key(node));
+    let cluster_id = cluster.cluster_id.clone();
+    let mut free_bytes: bucket::FreeBytes = cluster.brokers.iter().map(|broker| (broker.id, None)).collect();
+    for node in nodes.iter().flatten().flat_map(|all| &all.nodes) {
+        free_bytes.entry(node.id).and_modify(|free| *free = node.free_bytes);
+    }
     let (full, mut warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
     warnings.push(two_replicas::warnings(&topics, cluster.brokers.len()));
     warnings.push(stuck);
@@ -122,7 +138,10 @@ async fn examine(client: &Client) -> Result<Health, String> {
     // Apache Kafka and older releases cannot describe nodes.
     let modes =
         nodes.into_iter().flatten().flat_map(|all| all.nodes).filter_map(|node| unusual_mode(node.id, node.mode));
-    Ok(Health { problems: symptoms.problems(), warnings: modes.chain(warnings.concat()).collect() })
+    let warnings = modes.chain(warnings.concat()).collect();
+    let mut health = Health { problems: symptoms.problems(), warnings, bucket: None };
+    bucket::examine(&mut health, &remote, &cluster_id, &free_bytes);
+    Ok(health)
 }
 
 fn unusual_mode(id: i32, mode: NodeMode) -> Option<String> {

@@ -1,0 +1,164 @@
+//! What nodes say about the bucket as a whole.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use highwater_client::admin::{BucketOwner, NodeBucket};
+
+use super::partitions::{BACKUP_ADVICE, is_late, waiting};
+use super::{named, problem};
+use crate::health::Problem;
+use crate::health::causes::examples;
+use crate::remote::Remote;
+use crate::units::human_duration;
+
+/// How long a failed read counts. A consumer that still needs the records fails again within this time.
+const READ_FAILURE_COUNTS: Duration = Duration::from_secs(60);
+const TAKE_OVER: &str = "`highwater restore --take-over` gives up what the other cluster wrote: run it only on the cluster that is to go on";
+
+/// Why a node changes nothing in the bucket.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Fault {
+    NoBucket,
+    Unusable,
+    NoOwner,
+    /// The owner has the id of this cluster, and a token that this cluster does not know.
+    CopiedDisks,
+    DamagedOwner,
+    /// The id of the cluster that has taken over.
+    TakenOver(String),
+}
+
+/// Returns one problem for all nodes with the same fault.
+pub(super) fn faults(remote: &Remote, cluster_id: &str) -> Vec<Problem> {
+    let mut by_fault: BTreeMap<Fault, Vec<i32>> = BTreeMap::new();
+    for (node, bucket) in &remote.buckets {
+        if let Some(fault) = fault_of(bucket, cluster_id) {
+            by_fault.entry(fault).or_default().push(*node);
+        }
+    }
+    by_fault.into_iter().map(|(fault, nodes)| describe(remote, cluster_id, fault, nodes)).collect()
+}
+
+fn fault_of(bucket: &NodeBucket, cluster_id: &str) -> Option<Fault> {
+    match bucket.owner {
+        _ if bucket.url.is_none() => Some(Fault::NoBucket),
+        _ if bucket.problem.is_some() => Some(Fault::Unusable),
+        BucketOwner::Missing => Some(Fault::NoOwner),
+        BucketOwner::Foreign(Some(id)) if id.to_string() == cluster_id => Some(Fault::CopiedDisks),
+        BucketOwner::Foreign(Some(id)) => Some(Fault::TakenOver(id.to_string())),
+        BucketOwner::Foreign(None) => Some(Fault::DamagedOwner),
+        _ => None,
+    }
+}
+
+fn describe(remote: &Remote, cluster_id: &str, fault: Fault, nodes: Vec<i32>) -> Problem {
+    let (who, first) = (named(&nodes), &remote.buckets[&nodes[0]]);
+    let url = first.url.as_deref().unwrap_or_default();
+    let (cause, advice) = match fault {
+        Fault::NoBucket => (
+            format!("remote.bucket is not set on {who}"),
+            "Give all nodes the same bucket, and restart them one by one if it is in their own configuration"
+                .to_owned(),
+        ),
+        Fault::Unusable => (
+            format!("{who} cannot use the bucket {url} ({})", first.problem.as_deref().unwrap_or_default()),
+            "Remove that cause; the nodes try again by themselves".to_owned(),
+        ),
+        Fault::NoOwner => (
+            format!("{who} cannot find {cluster_id}/owner in the bucket {url}"),
+            format!(
+                "Check that the folder is mounted and shared by all nodes, and that remote.bucket does not name another bucket than before. If the object was deleted, or the old bucket is lost, a take-over writes it again. {TAKE_OVER}"
+            ),
+        ),
+        Fault::CopiedDisks => (
+            format!("for {who}, another cluster with the same id owns the bucket {url}"),
+            format!(
+                "One of the two was started from a copy of the other's disks, or this bucket is an old copy. Stop the copy. {TAKE_OVER}"
+            ),
+        ),
+        Fault::DamagedOwner => (
+            format!("for {who}, {cluster_id}/owner in the bucket {url} is damaged"),
+            format!("If no other cluster uses these objects, a take-over writes it again. {TAKE_OVER}"),
+        ),
+        Fault::TakenOver(other) => (
+            format!("for {who}, cluster {other} owns the bucket {url}"),
+            format!(
+                "It was restored from this one, and has taken over. Move the clients there, and stop this cluster. {TAKE_OVER}"
+            ),
+        ),
+    };
+
+    let led: Vec<_> = remote.partitions.values().filter(|partition| nodes.contains(&partition.leader)).collect();
+    let mut effects: Vec<String> = waiting(&led).into_iter().collect();
+    if led.iter().any(|partition| partition.is_tiered) && effects.is_empty() {
+        effects.push("tiered topics upload nothing, so the disks will fill".to_owned());
+    }
+    if remote.buckets.values().any(|bucket| bucket.backup_interval.is_some()) {
+        effects.push("backups have stopped there".to_owned());
+    }
+    if nodes.iter().any(|node| recent_read_failure(&remote.buckets[node]).is_some()) {
+        effects.push("reads of old records fail".to_owned());
+    }
+    problem(nodes, cause, effects, &advice)
+}
+
+pub(super) fn different_buckets(remote: &Remote) -> Option<Problem> {
+    let mut by_url: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    for (node, bucket) in &remote.buckets {
+        if let Some(url) = &bucket.url {
+            by_url.entry(url.trim_end_matches('/')).or_default().push(*node);
+        }
+    }
+    let each = examples(by_url.iter().map(|(url, nodes)| format!("{}: {url}", named(nodes))), "; ");
+    let effects = vec!["a node cannot read what the others have uploaded".to_owned()];
+    let advice = "Give all nodes the remote.bucket that has the records";
+    (by_url.len() > 1).then(|| problem(Vec::new(), format!("nodes have different buckets ({each})"), effects, advice))
+}
+
+/// Checks the backup of the cluster's state, unless the controller is among the nodes `at_fault`.
+pub(super) fn late_backup(remote: &Remote, at_fault: &[i32]) -> Option<Problem> {
+    remote.buckets.iter().filter(|(node, _)| !at_fault.contains(node)).find_map(|(node, bucket)| {
+        let backup = bucket.backup.filter(|backup| is_late(backup, bucket.backup_failure.is_some()))?;
+        let reason = bucket.backup_failure.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
+        let effect = format!("there has been none for {}", human_duration(backup.age_or_wait()));
+        let cause = format!("the backup of settings, schemas and groups is late on node {node}{reason}");
+        Some(problem(vec![*node], cause, vec![effect], BACKUP_ADVICE))
+    })
+}
+
+pub(super) fn failed_reads(remote: &Remote, at_fault: &[i32]) -> Option<Problem> {
+    let others = remote.buckets.iter().filter(|(node, _)| !at_fault.contains(node));
+    let (nodes, reasons): (Vec<i32>, Vec<&str>) =
+        others.filter_map(|(node, bucket)| Some((*node, recent_read_failure(bucket)?))).unzip();
+    let cause = format!("reads from the bucket fail on {} ({})", named(&nodes), reasons.first()?);
+    let effects = vec!["consumers of these old records wait".to_owned()];
+    let advice = "Remove that cause, or put the object back. If it is lost, `highwater topic trim` deletes the records up to its end. This problem ends a minute after the last failure";
+    Some(problem(nodes, cause, effects, advice))
+}
+
+fn recent_read_failure(bucket: &NodeBucket) -> Option<&str> {
+    bucket.read_failure.as_ref().filter(|(age, _)| *age < READ_FAILURE_COUNTS).map(|(_, why)| why.as_str())
+}
+
+/// Returns a warning if only some nodes make backups.
+pub(super) fn without_backups(remote: &Remote) -> Option<String> {
+    let off = remote.buckets.iter().filter(|(_, bucket)| bucket.backup_interval.is_none());
+    let nodes: Vec<i32> = off.map(|(node, _)| *node).collect();
+    (1..remote.buckets.len()).contains(&nodes.len()).then(|| {
+        format!(
+            "backups are off on {}, so the backup of the cluster is incomplete: give all nodes the same remote.backup.ms",
+            named(&nodes)
+        )
+    })
+}
+
+pub(super) fn not_taken_over(remote: &Remote) -> Vec<String> {
+    let origins: BTreeSet<_> = remote.buckets.values().flat_map(|bucket| &bucket.origins).collect();
+    let warning = |origin| {
+        format!(
+            "this cluster was restored from cluster {origin}, and has not taken over: it reads objects that the other cluster may delete, and deletes none of them. {TAKE_OVER}"
+        )
+    };
+    origins.into_iter().map(warning).collect()
+}

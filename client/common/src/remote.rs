@@ -1,0 +1,114 @@
+//! What all nodes say about the bucket, and about their partitions in it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use highwater_client::admin::{Admin, Backup, NodeBucket, RemotePartition};
+use highwater_client::{Kind, Topic};
+use tokio::time::timeout;
+
+use crate::silence::PATIENCE;
+use crate::wording;
+
+/// The answers of several nodes. Those of Apache Kafka and of older releases are empty.
+#[derive(Default, Debug)]
+pub struct Remote {
+    /// The bucket of each node, if it was asked for.
+    pub buckets: BTreeMap<i32, NodeBucket>,
+    /// The partitions that use the bucket, by topic and partition.
+    pub partitions: BTreeMap<(String, i32), RemotePartition>,
+    /// The nodes that have not answered, each with the reason. Those that deny the request are not among them.
+    pub unanswered: BTreeMap<i32, String>,
+}
+
+/// The bucket of a cluster in figures.
+#[derive(Clone, Debug, serde::Serialize)]
+pub struct BucketSummary {
+    /// The different values of `remote.bucket`. There should be one.
+    pub urls: Vec<String>,
+    /// The size of all tiered segments.
+    pub remote_bytes: i64,
+    /// The time between backups, if they are on.
+    pub backup_interval_ms: Option<u128>,
+    /// The age of the oldest part of the backup. It is unknown while a leader has not made its first.
+    pub backup_age_ms: Option<u128>,
+}
+
+impl Remote {
+    /// Asks nodes at the same time, as [`Admin::describe_remote_storage`] does.
+    pub async fn ask(
+        admin: &Admin,
+        nodes: impl IntoIterator<Item = i32>,
+        topics: Option<&[&str]>,
+        with_buckets: bool,
+    ) -> Self {
+        let mut questions = Vec::new();
+        for node in nodes {
+            let answer = timeout(PATIENCE, admin.describe_remote_storage(node, topics, with_buckets));
+            questions.push(async move { (node, answer.await) });
+        }
+
+        let mut remote = Self::default();
+        for (node, answer) in join_all(questions).await {
+            match answer {
+                Ok(Ok(found)) => {
+                    remote.buckets.extend(found.bucket.map(|bucket| (node, bucket)));
+                    let keyed = found.partitions.into_iter().map(|one| ((one.topic.clone(), one.partition), one));
+                    remote.partitions.extend(keyed);
+                }
+                Ok(Err(error)) if error.kind() == Kind::Denied => {}
+                Ok(Err(error)) => drop(remote.unanswered.insert(node, wording::client_error(&error))),
+                Err(_) => drop(remote.unanswered.insert(node, format!("no answer within {PATIENCE:?}"))),
+            }
+        }
+        remote
+    }
+
+    /// Asks the leaders of topics for their partitions.
+    pub async fn of_topics(admin: &Admin, topics: &[Topic]) -> Self {
+        let mut leaders: Vec<i32> = topics.iter().flat_map(|topic| &topic.partitions).map(|one| one.leader).collect();
+        leaders.retain(|leader| *leader >= 0);
+        leaders.sort_unstable();
+        leaders.dedup();
+        match topics {
+            [topic] => Self::ask(admin, leaders, Some(&[topic.name.as_str()]), false).await,
+            _ => Self::ask(admin, leaders, None, false).await,
+        }
+    }
+
+    /// Returns the partitions of a topic that use the bucket.
+    pub fn partitions_of(&self, topic: &str) -> impl Iterator<Item = &RemotePartition> + use<'_> {
+        self.partitions.range((topic.to_owned(), 0)..=(topic.to_owned(), i32::MAX)).map(|(_, partition)| partition)
+    }
+
+    /// Returns the size of the tiered segments of a topic, if it is tiered.
+    pub fn bytes_of(&self, topic: &str) -> Option<i64> {
+        let tiered = self.partitions_of(topic).filter(|partition| partition.is_tiered);
+        tiered.map(|partition| partition.remote_bytes).reduce(i64::saturating_add)
+    }
+
+    /// Returns the figures, if a node has a bucket.
+    pub fn summary(&self) -> Option<BucketSummary> {
+        let mut urls: Vec<String> = self.buckets.values().filter_map(|bucket| bucket.url.clone()).collect();
+        urls.sort();
+        urls.dedup();
+
+        let states: Vec<Backup> = self.buckets.values().filter_map(|bucket| bucket.backup).collect();
+        let is_complete = !states.is_empty() && self.unanswered.is_empty();
+        let backups = states.into_iter().chain(self.partitions.values().filter_map(|partition| partition.backup));
+        let interval = self.buckets.values().filter_map(|bucket| bucket.backup_interval).max();
+        (!urls.is_empty()).then(|| BucketSummary {
+            urls,
+            remote_bytes: self.partitions.values().map(|one| one.remote_bytes).fold(0, i64::saturating_add),
+            backup_interval_ms: interval.map(|interval| interval.as_millis()),
+            backup_age_ms: oldest(backups).filter(|_| is_complete).map(|age| age.as_millis()),
+        })
+    }
+}
+
+/// Returns the age of the oldest backup, if all ages are known.
+fn oldest(backups: impl Iterator<Item = Backup>) -> Option<Duration> {
+    let ages: Option<Vec<Duration>> = backups.map(|backup| backup.age).collect();
+    ages?.into_iter().max()
+}
