@@ -7,7 +7,7 @@ import { IS_LONG } from "./support/nodes.js";
 
 export function testNodes(nodes) {
   const [first, second, third] = nodes;
-  test("the overview has the health and the last hour", () =>
+  test("the overview has the health, the bucket and the last hour", () =>
     withPage(first, "", async (page) => {
       await page.getByRole("heading", { name: "Healthy" }).waitFor();
       await see(page, "4 of 4");
@@ -18,7 +18,17 @@ export function testNodes(nodes) {
         assert.ok(samples.some(({ records, bytes_in, produce_ms }) => records > 0 && bytes_in > 0 && produce_ms > 0));
       });
       assert.match(await page.getByRole("figure").filter({ hasText: "Free disk space" }).innerText(), /\d [GMT]iB/);
+
+      await first.run("topic create history -p 2 -c remote.storage.enable=true -c local.retention.ms=1");
+      await first.run("produce history -p 1", "a\nb\nc\n");
+      await see(page, "file:///");
+      await see(page.locator(".figures", { hasText: "Tiered records" }), /^[1-9]\d* B$/);
       await inspect(page, "overview");
+      await visit(page, "topics/history/partitions");
+      await see(page, /[1-9]\d* B in the bucket/);
+      await see(page, "First offset on disk");
+      await inspect(page, "tiered-topic");
+      await first.run("topic delete history --yes");
     }));
 
   test("each node has a page with its addresses and its own settings", () =>

@@ -15,7 +15,20 @@ export type Allowed = {
   transactions: boolean;
 };
 export type Problem = { kind: string; cause: string; effects: string[]; advice: string };
-export type Health = { cluster_id: string; node_id: number; release: string; problems: Problem[]; warnings: string[] };
+export type Bucket = {
+  urls: string[];
+  remote_bytes: number;
+  backup_interval_ms: number | null;
+  backup_age_ms: number | null;
+};
+export type Health = {
+  cluster_id: string;
+  node_id: number;
+  release: string;
+  problems: Problem[];
+  warnings: string[];
+  bucket: Bucket | null;
+};
 export type Sample = {
   time: number;
   records: number;
@@ -37,7 +50,24 @@ export type Topic = {
   leaderless: number;
   under_replicated: number;
   records: number | null;
+  /** The size and the records on the disks of its leaders. */
   bytes: number | null;
+  local_records: number | null;
+  /** Only a tiered topic has any. */
+  remote_bytes: number | null;
+};
+/** What a leader says about a partition that uses the bucket. */
+export type Remote = {
+  is_tiered: boolean;
+  is_restoring: boolean;
+  local_bytes: number;
+  local_start: string;
+  bytes: number;
+  waiting_bytes: number;
+  waiting_ms: number | null;
+  has_backups: boolean;
+  backup_age_ms: number | null;
+  failure: string | null;
 };
 export type Partition = {
   index: number;
@@ -50,6 +80,8 @@ export type Partition = {
   /** The offset at which the oldest one begins. */
   open_transaction: string | null;
   bytes: number | null;
+  local_records: number | null;
+  remote: Remote | null;
 };
 export type TopicDetails = {
   id: string;

@@ -12,7 +12,7 @@ const MIN_INTERVAL = 2000;
 const KEPT = 3_600_000;
 
 /** A topic or a partition at one time. */
-export type Log = Pick<Topic, "id" | "end" | "records" | "bytes">;
+export type Log = Pick<Topic, "id" | "end" | "local_records" | "bytes">;
 type Rate = { records: number | null; bytes: number | null };
 export type Throughput = {
   /** The newest rate of each log, by its id. */
@@ -26,7 +26,7 @@ function rate(old: Log | undefined, log: Log, seconds: number): Rate {
   const records = Math.max(0, Number(BigInt(log.end) - BigInt(old.end)));
   if (old.bytes === null || log.bytes === null) return { records: records / seconds, bytes: null };
   // If retention or compaction has shrunk the log, its new records count with the mean size of the others.
-  const bytes = log.bytes > old.bytes ? log.bytes - old.bytes : (records * log.bytes) / (log.records || Infinity);
+  const bytes = log.bytes > old.bytes ? log.bytes - old.bytes : (records * log.bytes) / (log.local_records || Infinity);
   return { records: records / seconds, bytes: records > 0 ? bytes / seconds : 0 };
 }
 

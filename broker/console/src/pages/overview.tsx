@@ -8,6 +8,7 @@ import { useAllowed, useMay } from "../session";
 import { ThroughputCharts, useThroughput } from "../throughput";
 import { Chart, type Unit } from "../ui/chart";
 import { Answer, Card, Figures, Heading, Notice, Sentence } from "../ui/parts";
+import { BucketFigures } from "./bucket";
 import { GroupTable, lagOf } from "./groups";
 import { TopicTable } from "./topics";
 
@@ -106,6 +107,7 @@ export function OverviewPage({ health }: { health: Loaded<Health> }) {
           "Disk free": seesCluster && size(alive && sum(alive, (node) => node.free_bytes)),
         }}
       />
+      {health.data?.bucket && <BucketFigures {...health.data.bucket} />}
       <div class="heading">
         <div>
           <h2>Throughput of the cluster</h2>

@@ -13,6 +13,7 @@ import { type Log, rateColumns, type Throughput, ThroughputCharts, useThroughput
 import { Field, FormAction } from "../ui/form";
 import { Answer, Badge, Card, Heading, Tabs } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
+import { PartitionsInBucket } from "./bucket";
 import { GroupTable } from "./groups";
 import { Settings } from "./settings";
 
@@ -49,11 +50,7 @@ type Props = { topic: string; details: TopicDetails };
 const logId = ({ id }: TopicDetails, { index }: Partition) => `${id}/${index}`;
 
 function logsOf(details: TopicDetails): Log[] {
-  return details.partitions.map((partition) => ({
-    ...partition,
-    id: logId(details, partition),
-    records: recordsOf(partition),
-  }));
+  return details.partitions.map((partition) => ({ ...partition, id: logId(details, partition) }));
 }
 
 function Partitions({ topic, details, throughput }: Props & { throughput: Throughput }) {
@@ -87,6 +84,7 @@ function Partitions({ topic, details, throughput }: Props & { throughput: Throug
       <Card title={count(partitions.length, "partition")} aside={add}>
         <Table rows={partitions} columns={columns} id={({ index }) => index} empty="" />
       </Card>
+      <PartitionsInBucket partitions={partitions} />
     </>
   );
 }
@@ -110,11 +108,14 @@ function Groups({ topic }: { topic: string }) {
 }
 
 function summary(partitions: Partition[]): string {
+  const isTiered = partitions.some(({ remote }) => remote?.is_tiered);
+  const stored = size(sum(partitions, ({ bytes }) => bytes));
   return [
     count(partitions.length, "partition"),
     count(partitions[0]?.replicas.length ?? 0, "replica"),
     partitions.every(({ end }) => end) && count(sum(partitions, recordsOf), "record"),
-    partitions.some(({ bytes }) => bytes !== null) && size(sum(partitions, ({ bytes }) => bytes)),
+    partitions.some(({ bytes }) => bytes !== null) && (isTiered ? `${stored} on disk` : stored),
+    isTiered && `${size(sum(partitions, ({ remote }) => remote?.bytes))} in the bucket`,
   ]
     .filter(Boolean)
     .join(" · ");

@@ -19,12 +19,14 @@ function State({ leaderless, under_replicated }: Topic) {
 
 export function TopicTable({ topics, throughput, empty }: { topics: Topic[]; throughput: Throughput; empty: string }) {
   const hasBytes = useMay("DESCRIBE");
+  const hasTiered = topics.some((topic) => topic.remote_bytes !== null);
   const columns: Column<Topic>[] = [
     { title: "Topic", kind: "long", sort: (topic) => topic.name, cell: ({ name }) => <Name path={["topics", name]} /> },
     numbers("Partitions", (topic) => topic.partitions),
     numbers("Replicas", (topic) => topic.replicas),
     numbers("Records", (topic) => topic.records),
     ...(hasBytes ? [numbers<Topic>("Size", (topic) => topic.bytes, size)] : []),
+    ...(hasTiered ? [numbers<Topic>("In the bucket", (topic) => topic.remote_bytes, size)] : []),
     ...rateColumns<Topic>(throughput, ({ id }) => id, hasBytes),
     {
       title: "State",

@@ -14,6 +14,7 @@ pub(super) async fn health(caller: Caller) -> Answer {
         "release": env!("CARGO_PKG_VERSION"),
         "problems": health.problems,
         "warnings": health.warnings,
+        "bucket": health.bucket,
     })))
 }
 

@@ -4,16 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 use highwater_client::admin::{
-    Admin, CLUSTER, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Operation, ResourceType,
+    Admin, CLUSTER, ConfigChange, ConfigEntry, ConfigResource, NewTopic, Operation, RemotePartition, ResourceType,
 };
 use highwater_client::{Isolation, Partition, StartFrom, Topic};
+use highwater_common::remote::Remote;
 use highwater_common::units;
 use highwater_core::config::schema::SchemaRules;
 use highwater_core::controller::image;
 use highwater_protocol::error_code::ErrorCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::limits::PART_WAIT;
 use super::{Answer, Caller, Changed, DONE, HttpError, Json, Query, allowed, part, required};
@@ -28,6 +29,7 @@ struct Logs {
     offsets: BTreeMap<(String, i32), (i64, i64)>,
     /// The size of the leader's replica.
     bytes: BTreeMap<(String, i32), i64>,
+    remote: Remote,
     /// Why partitions with a leader are not here.
     missing: BTreeSet<String>,
 }
@@ -52,8 +54,10 @@ impl Logs {
             let both = async { tokio::try_join!(admin.list_offsets(&wanted), dirs) };
             part(deadline, &format!("the partitions that node {leader} leads"), both).await
         }));
-        let mut logs = Self::default();
-        for (answer, partitions) in answers.await.into_iter().zip(leaders.values()) {
+        let remote = timeout_at(deadline, Remote::of_topics(admin, topics));
+        let (answers, remote) = tokio::join!(answers, remote);
+        let mut logs = Self { remote: remote.unwrap_or_default(), ..Self::default() };
+        for (answer, partitions) in answers.into_iter().zip(leaders.values()) {
             let Ok((offsets, dirs)) = answer.map_err(|why| logs.missing.insert(why)) else { continue };
             let ranges = offsets.chunks_exact(2).map(|ends| (ends[0].offset, ends[1].offset));
             logs.offsets.extend(partitions.iter().cloned().zip(ranges));
@@ -63,6 +67,28 @@ impl Logs {
         }
         logs
     }
+
+    /// Returns the number of offsets on the leader's disk, which belong to its `bytes`.
+    fn local_records(&self, key: &(String, i32)) -> Option<i64> {
+        let (start, end) = *self.offsets.get(key)?;
+        let local_start = self.remote.partitions.get(key).map_or(start, |partition| partition.local_start.max(start));
+        Some((end - local_start).max(0))
+    }
+}
+
+fn describe_remote(partition: &RemotePartition) -> Value {
+    json!({
+        "is_tiered": partition.is_tiered,
+        "is_restoring": partition.is_restoring,
+        "local_bytes": partition.local_bytes,
+        "local_start": partition.local_start.to_string(),
+        "bytes": partition.remote_bytes,
+        "waiting_bytes": partition.waiting_bytes,
+        "waiting_ms": partition.waiting_for.map(|waited| waited.as_millis()),
+        "has_backups": partition.backup.is_some(),
+        "backup_age_ms": partition.backup.and_then(|backup| backup.age).map(|age| age.as_millis()),
+        "failure": partition.failure,
+    })
 }
 
 pub(super) async fn list(caller: Caller) -> Answer {
@@ -84,6 +110,8 @@ pub(super) async fn list(caller: Caller) -> Answer {
             "under_replicated": count(|partition| partition.isr.len() < partition.replicas.len()),
             "records": keys().map(|key| logs.offsets.get(&key).map(|(start, end)| end - start)).sum::<Option<i64>>(),
             "bytes": keys().map(|key| logs.bytes.get(&key)).sum::<Option<i64>>(),
+            "local_records": keys().map(|key| logs.local_records(&key)).sum::<Option<i64>>(),
+            "remote_bytes": logs.remote.bytes_of(&topic.name),
         })
     };
     Ok(Json(
@@ -122,6 +150,8 @@ pub(super) async fn partitions(caller: Caller, query: Query) -> Answer {
             "end": offsets.map(|(_, end)| end.to_string()),
             "open_transaction": open.get(&key),
             "bytes": logs.bytes.get(&key),
+            "local_records": logs.local_records(&key),
+            "remote": logs.remote.partitions.get(&key).map(describe_remote),
         })
     };
     let partitions: Vec<_> = topic.partitions.iter().map(describe).collect();
