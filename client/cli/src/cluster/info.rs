@@ -1,7 +1,8 @@
-//! `cluster info`: shows the cluster's id, brokers and features.
+//! `cluster info`: shows the cluster's id, bucket, brokers and features.
 
 use highwater_client::Broker;
 use highwater_client::admin::Feature;
+use highwater_common::remote::Remote;
 use highwater_common::silence;
 use serde_json::{Value, json};
 
@@ -17,6 +18,8 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     let features = admin.describe_features().await?;
     let silent = silence::silent_brokers(&client, &cluster).await;
     let state = |broker: &Broker| silence::state(silent.contains_key(&broker.id));
+    let alive = cluster.brokers.iter().map(|broker| broker.id).filter(|id| !silent.contains_key(id));
+    let buckets = Remote::ask(&admin, alive, Some(&[]), true).await.summary().map(|all| all.urls).unwrap_or_default();
     if arguments.json {
         let broker = |broker: &Broker| {
             json!({
@@ -29,7 +32,7 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
             (name.clone(), json!({ "level": level, "lowest": lowest, "highest": highest }))
         };
         return output::object(&json!({
-            "cluster_id": cluster.cluster_id, "controller": cluster.controller,
+            "cluster_id": cluster.cluster_id, "controller": cluster.controller, "buckets": buckets,
             "brokers": cluster.brokers.iter().map(broker).collect::<Vec<_>>(),
             "features": Value::Object(features.iter().map(feature).collect()),
         }));
@@ -44,6 +47,9 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
         vec![name.clone(), level.to_string(), format!("{lowest}-{highest}")]
     };
     output::line(&format!("cluster {}", cluster.cluster_id))?;
+    for url in &buckets {
+        output::line(&format!("bucket {}", output::escaped(url)))?;
+    }
     output::table(
         &["BROKER", "ADDRESS", "RACK", "STATE", "ROLE"],
         &cluster.brokers.iter().map(row).collect::<Vec<_>>(),

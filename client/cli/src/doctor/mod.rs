@@ -5,6 +5,7 @@
 
 mod address;
 mod brokers;
+mod bucket;
 mod finding;
 mod group;
 mod share_group;

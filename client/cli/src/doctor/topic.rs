@@ -19,12 +19,12 @@ use highwater_protocol::message::{FetchRequest, ListOffsetsRequest, MetadataRequ
 
 use super::address::Reached;
 use super::brokers::Brokers;
-use super::denied;
 use super::finding::Finding;
+use super::{bucket, denied};
 use crate::acl;
 
 /// The last version of Fetch that names topics.
-const FETCH_BY_NAME: i16 = 12;
+pub(super) const FETCH_BY_NAME: i16 = 12;
 /// The timestamp in ListOffsets that stands for the log start.
 const EARLIEST: i64 = -2;
 
@@ -70,7 +70,10 @@ pub(super) async fn examine(
             .push(Finding::ok("rights", format!("this client may read {name}{}", if is_known { write } else { "" })));
         findings.push(records(name, &read));
     }
-    read.iter().map(|one| (one.partition_index, one.log_start_offset..one.high_watermark)).collect()
+    let logs = read.iter().map(|one| (one.partition_index, one.log_start_offset..one.high_watermark)).collect();
+    let old_reads = led.keys().filter_map(|node| Some(bucket::examine(*node, brokers.get(node)?, name, &logs)));
+    findings.extend(join_all(old_reads).await.into_iter().flatten());
+    logs
 }
 
 /// Asks for a topic, or for all, and creates none.
@@ -151,6 +154,10 @@ fn failures(prober: &Prober, name: &str, failed: &[PartitionData]) -> Vec<Findin
     failed.iter().for_each(|one| by_code.entry(one.error_code).or_default().push(one.partition_index));
     let problem = |(code, partitions): (i16, Vec<i32>)| match ErrorCode::from_number(code) {
         ErrorCode::TopicAuthorizationFailed => denied(prober, &format!("topic:{name}")),
+        code @ ErrorCode::KafkaStorageError => {
+            let text = format!("cannot read the oldest records of partitions {}: {code}", wording::ranges(&partitions));
+            Finding::problem("records", text).advice("A disk or the bucket fails: see `highwater cluster health`")
+        }
         code => Finding::problem("records", format!("cannot read partitions {}: {code}", wording::ranges(&partitions)))
             .advice("Try again, in case a leader has just changed; then see `highwater cluster health`"),
     };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use highwater_client::admin::{Admin, NodeChange, ReplicaFault};
+use highwater_client::admin::{Admin, ConfigResource, NodeChange, ReplicaFault};
 use highwater_client::{ErrorCode, Kind, Partition, TopicPartition};
 use highwater_common::silence::PATIENCE;
 use highwater_common::units;
@@ -163,37 +163,50 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
         {
             return Err(Failure::NotFound(format!("{} has no partition {wanted}", topic.name)));
         }
+        let is_tiered = topic.partitions.iter().any(|one| one.leader < 0) && is_tiered(admin, &topic.name).await;
         for partition in
             topic.partitions.iter().filter(|one| arguments.partition.is_none_or(|index| index == one.index))
         {
             let id = TopicPartition::new(topic.name.clone(), partition.index);
             let differs = |broker: &i32| faults.get(&(id.clone(), *broker)) == Some(&ReplicaFault::Conflict);
             if partition.leader < 0 || partition.replicas.iter().any(differs) {
-                found.push(remains(admin, id, partition, &faults, &mut silent).await);
+                let replicas = replicas(admin, &id, partition, &faults, &mut silent).await;
+                found.push(Remains { partition: id, has_leader: partition.leader >= 0, is_tiered, replicas });
             }
         }
     }
     Ok(found)
 }
 
+/// A client that may not see the settings learns it from the node, which rejects an empty start.
+async fn is_tiered(admin: &Admin, topic: &str) -> bool {
+    let (topic, names) = (ConfigResource::Topic(topic.to_owned()), ["remote.storage.enable".to_owned()]);
+    let settings = tokio::time::timeout(PATIENCE, admin.describe_configs(&topic, Some(&names), false)).await;
+    settings
+        .into_iter()
+        .flatten()
+        .flatten()
+        .any(|one| one.value.is_some_and(|value| value.eq_ignore_ascii_case("true")))
+}
+
 /// Asks each replica where its log ends. `silent` has the brokers that did not answer in time before, and are not asked again.
-async fn remains(
+async fn replicas(
     admin: &Admin,
-    id: TopicPartition,
+    id: &TopicPartition,
     partition: &Partition,
     faults: &Faults,
     silent: &mut BTreeMap<i32, String>,
-) -> Remains {
+) -> Vec<Replica> {
     let mut replicas = Vec::new();
     for &broker in &partition.replicas {
         let end = match silent.get(&broker) {
             Some(reason) => Err(reason.clone()),
-            None => match tokio::time::timeout(2 * PATIENCE, admin.replica_log_end(&id, broker)).await {
+            None => match tokio::time::timeout(2 * PATIENCE, admin.replica_log_end(id, broker)).await {
                 Ok(end) => end.map_err(|error| error.to_string()),
                 Err(_) => Err(silent.entry(broker).or_insert(format!("no answer within {:?}", 2 * PATIENCE)).clone()),
             },
         };
         replicas.push(Replica { broker, fault: faults.get(&(id.clone(), broker)).copied(), end });
     }
-    Remains { partition: id, has_leader: partition.leader >= 0, replicas }
+    replicas
 }

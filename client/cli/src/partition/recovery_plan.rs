@@ -11,6 +11,7 @@ use crate::output;
 pub(super) struct Remains {
     pub(super) partition: TopicPartition,
     pub(super) has_leader: bool,
+    pub(super) is_tiered: bool,
     /// Its assigned replicas, the preferred leader first.
     pub(super) replicas: Vec<Replica>,
 }
@@ -93,6 +94,10 @@ impl Remains {
         };
         let reasons = self.replicas.iter().map(reason).collect::<Vec<_>>().join("; ");
         match answering.first() {
+            _ if self.is_tiered => Err(Failure::error(format!(
+                "no node that answers has records of {name} ({reasons}). If a data directory with them still exists, start its node with it. --empty is refused for a tiered topic, because it would use the offsets of the records in the bucket again. `highwater restore --topic {} --as NEW` brings back what the bucket has",
+                name.topic
+            ))),
             Some(broker) if may_empty => Ok(*broker),
             Some(_) => Err(Failure::error(format!(
                 "no node that answers has records of {name} ({reasons}). If a data directory with them still exists, start its node with it. If all are lost for good, add --empty"
@@ -218,6 +223,7 @@ mod tests {
         Remains {
             partition: TopicPartition::new("t", 0),
             has_leader,
+            is_tiered: false,
             replicas: (1..).zip(replicas).map(replica).collect(),
         }
     }
@@ -253,6 +259,7 @@ mod tests {
         let lost = || remains(false, &[(SILENT, None), (EMPTY, Some(ReplicaFault::Replaced))]);
         check(lost(), None, false, "If all are lost for good, add --empty");
         check(lost(), None, true, "node 2 starts it empty");
+        check(Remains { is_tiered: true, ..lost() }, None, true, "`highwater restore --topic t --as NEW`");
         check(remains(false, &[(50, Some(ReplicaFault::Offline))]), None, true, "node 1 starts it empty");
         check(remains(false, &[(SILENT, None)]), None, true, "Start one of its nodes");
         check(remains(false, &[(EMPTY, None), (50, None)]), None, true, "node 2 continues alone");

@@ -3,11 +3,13 @@
 use highwater_client::admin::{ConfigEntry, ConfigResource};
 use highwater_client::{Client, Partition, Topic};
 use highwater_common::position::Position;
+use highwater_common::remote::Remote;
 use highwater_common::wording;
 use serde_json::{Value, json};
 
 use super::list::replicas;
 use super::offsets::{PartitionOffsets, ends};
+use super::remote;
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::names::TopicNames;
@@ -35,6 +37,7 @@ pub struct DescribeArguments {
 struct TopicDescription {
     topic: Topic,
     partitions: Option<Vec<PartitionOffsets>>,
+    remote: Remote,
     configs: Option<Vec<ConfigEntry>>,
 }
 
@@ -62,6 +65,13 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
     let indices: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
     let partitions =
         if is_all || arguments.partitions { Some(ends(client, name, &indices, Position::Latest).await?) } else { None };
+    let remote = match partitions {
+        Some(_) => Remote::of_topics(&admin, std::slice::from_ref(&topic)).await,
+        None => Remote::default(),
+    };
+    for (node, why) in remote.unanswered.iter().filter(|_| !remote.partitions.is_empty()) {
+        eprintln!("highwater: node {node} has not said what it has in the bucket: {why}");
+    }
     let configs = if is_all || arguments.configs {
         let mut configs = admin.describe_configs(&ConfigResource::Topic(name.to_owned()), None, false).await?;
         configs.retain(|config| arguments.configs || config.source == "topic");
@@ -69,7 +79,7 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
     } else {
         None
     };
-    Ok(TopicDescription { topic, partitions, configs })
+    Ok(TopicDescription { topic, partitions, remote, configs })
 }
 
 impl TopicDescription {
@@ -79,11 +89,15 @@ impl TopicDescription {
 
     fn json(&self) -> Value {
         let partition = |(partition, ends): (&Partition, &PartitionOffsets)| {
-            json!({
+            let mut object = json!({
                 "partition": partition.index, "leader": partition.leader, "leader_epoch": partition.leader_epoch,
                 "replicas": partition.replicas, "isr": partition.isr, "offline": partition.offline,
                 "log_start_offset": ends.log_start, "end_offset": ends.end,
-            })
+            });
+            if let Some(found) = self.remote.partitions.get(&(self.topic.name.clone(), partition.index)) {
+                object["remote"] = remote::json(found);
+            }
+            object
         };
         let mut object = json!({
             "topic": self.topic.name, "id": self.topic.id.to_string(), "is_internal": self.topic.is_internal,
@@ -116,6 +130,7 @@ impl TopicDescription {
             };
             let names = ["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "LOG-START", "END"];
             output::table(&names, &self.rows().map(row).collect::<Vec<_>>())?;
+            remote::print(&self.remote.partitions.values().collect::<Vec<_>>())?;
         }
         if let Some(configs) = self.configs.as_ref().filter(|configs| !configs.is_empty()) {
             output::table(&settings::NAMES, &configs.iter().map(settings::row).collect::<Vec<_>>())?;

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use highwater_client::Topic;
 use highwater_client::admin::Admin;
+use highwater_common::remote::Remote;
 use highwater_common::units;
 use regex::Regex;
 use serde_json::json;
@@ -24,7 +25,7 @@ pub struct ListArguments {
     /// Show internal topics too.
     #[arg(short, long)]
     internal: bool,
-    /// Show the disk space of each topic on all nodes, largest first.
+    /// Show the disk space of each topic on all nodes, largest first, and what tiered topics have in the bucket.
     #[arg(short, long)]
     size: bool,
     /// Print JSON, one object per topic.
@@ -45,6 +46,8 @@ pub(crate) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     }
     let sizes = if arguments.size { Some(sizes(&client.admin()).await?) } else { None };
     let size = |topic: &Topic| sizes.as_ref().map(|sizes| sizes.get(&topic.name).copied().unwrap_or(0));
+    let remote = if arguments.size { Remote::of_topics(&client.admin(), &topics).await } else { Remote::default() };
+    let has_tiered = topics.iter().any(|topic| remote.bytes_of(&topic.name).is_some());
     topics.sort_by_key(|topic| Reverse(size(topic)));
     if arguments.json {
         return topics.iter().try_for_each(|topic| {
@@ -55,16 +58,24 @@ pub(crate) async fn run(arguments: ListArguments) -> Result<(), Failure> {
             if let Some(bytes) = size(topic) {
                 object["size_bytes"] = json!(bytes);
             }
+            if let Some(bytes) = remote.bytes_of(&topic.name) {
+                object["remote_bytes"] = json!(bytes);
+            }
             output::object(&object)
         });
     }
     let row = |topic: &Topic| {
         let mut row = vec![topic.name.clone(), topic.partitions.len().to_string(), replicas(topic).to_string()];
         row.extend(size(topic).map(units::human_size));
+        if has_tiered {
+            row.push(remote.bytes_of(&topic.name).map_or_else(|| "-".to_owned(), units::human_size));
+        }
         row
     };
-    let names = ["TOPIC", "PARTITIONS", "REPLICAS", "SIZE"];
-    output::table(if arguments.size { &names } else { &names[..3] }, &topics.iter().map(row).collect::<Vec<_>>())
+    let mut names = vec!["TOPIC", "PARTITIONS", "REPLICAS"];
+    names.extend(arguments.size.then_some("SIZE"));
+    names.extend(has_tiered.then_some("REMOTE"));
+    output::table(&names, &topics.iter().map(row).collect::<Vec<_>>())
 }
 
 /// Adds up the sizes of all replicas of each topic. Standard error names brokers that do not answer.

@@ -7,6 +7,7 @@ mod delete;
 mod describe;
 mod list;
 mod offsets;
+mod remote;
 mod trim;
 
 pub(crate) use list::{ListArguments, run as list};

@@ -1,0 +1,77 @@
+//! The part of `topic describe` about the bucket.
+
+use std::time::Duration;
+
+use highwater_client::admin::RemotePartition;
+use highwater_common::units::{human_duration, human_size};
+use highwater_common::wording;
+use serde_json::{Value, json};
+
+use crate::failure::Failure;
+use crate::output;
+
+/// Returns the field `remote` of a partition.
+pub(super) fn json(partition: &RemotePartition) -> Value {
+    let ms = |duration: Option<Duration>| duration.map(|duration| duration.as_millis());
+    json!({
+        "is_tiered": partition.is_tiered, "is_restoring": partition.is_restoring,
+        "local_bytes": partition.local_bytes, "local_start_offset": partition.local_start,
+        "remote_bytes": partition.remote_bytes, "remote_end_offset": partition.remote_end, "objects": partition.objects,
+        "upload_lag_bytes": partition.waiting_bytes, "upload_lag_ms": ms(partition.waiting_for),
+        "has_backups": partition.backup.is_some(), "backup_age_ms": ms(partition.backup.and_then(|backup| backup.age)),
+        "failure": partition.failure,
+    })
+}
+
+/// Prints a table of the partitions of one topic, if there are any. Standard error has the first failure.
+pub(super) fn print(partitions: &[&RemotePartition]) -> Result<(), Failure> {
+    let Some(first) = partitions.first() else { return Ok(()) };
+    let mut names = vec!["PARTITION", "LOCAL"];
+    if first.is_tiered {
+        names.extend(["REMOTE", "LOCAL-START", "UPLOAD-LAG"]);
+    }
+    names.extend(["LAST-BACKUP", "STATE"]);
+
+    let row = |partition: &&RemotePartition| {
+        let mut row = vec![partition.partition.to_string(), human_size(partition.local_bytes)];
+        if first.is_tiered {
+            row.extend([human_size(partition.remote_bytes), partition.local_start.to_string(), upload_lag(partition)]);
+        }
+        row.extend([last_backup(partition), state(partition).to_owned()]);
+        row
+    };
+    output::table(&names, &partitions.iter().map(row).collect::<Vec<_>>())?;
+
+    let (failed, reasons): (Vec<i32>, Vec<&String>) =
+        partitions.iter().filter_map(|one| Some((one.partition, one.failure.as_ref()?))).unzip();
+    if let Some(reason) = reasons.first() {
+        let (failed, reason) = (wording::ranges(&failed), output::escaped(reason));
+        eprintln!("highwater: work in the bucket fails for partitions {failed}: {reason}");
+    }
+    Ok(())
+}
+
+fn upload_lag(partition: &RemotePartition) -> String {
+    let bytes = human_size(partition.waiting_bytes);
+    match partition.waiting_for {
+        Some(waited) => format!("{bytes} for {}", human_duration(waited)),
+        None => bytes,
+    }
+}
+
+fn last_backup(partition: &RemotePartition) -> String {
+    match partition.backup.map(|backup| backup.age) {
+        Some(Some(age)) => format!("{} ago", human_duration(age)),
+        Some(None) => "pending".to_owned(),
+        None => "off".to_owned(),
+    }
+}
+
+fn state(partition: &RemotePartition) -> &'static str {
+    match partition {
+        RemotePartition { is_restoring: true, .. } => "restoring",
+        RemotePartition { failure: Some(_), .. } => "failing",
+        RemotePartition { is_copy_disabled: true, .. } => "copy disabled",
+        _ => "ok",
+    }
+}
