@@ -19,6 +19,7 @@ use highwater_storage::store::Options;
 
 use crate::chance::Chance;
 use crate::ledger::PartitionId;
+use crate::tiering_thread::TieringThread;
 
 /// Wall-clock time at the start of a run.
 const WALL: i64 = 1_700_000_000_000;
@@ -150,6 +151,10 @@ pub struct Host {
     pub is_off: bool,
     /// Number of frames that its nodes have sent.
     pub frames: u64,
+    /// The settings in its configuration.
+    pub settings: Settings,
+    /// The jobs of its process, if it has a bucket.
+    pub(crate) tiering: Option<TieringThread>,
     /// Size of the disk.
     capacity: u64,
 }
@@ -177,6 +182,8 @@ impl Host {
             configured: None,
             is_off: false,
             frames: 0,
+            settings: coordinator_topics(),
+            tiering: None,
             capacity: u64::MAX,
         }
     }
@@ -270,7 +277,7 @@ impl Host {
             },
             boot: Some(Boot { id: self.disk.boot_count().to_be_bytes(), device: 1 }),
             scrub_bytes_per_second: 5_000,
-            static_config: Arc::new(coordinator_topics()),
+            static_config: Arc::new(self.settings.clone()),
             registration: Registration {
                 listeners: vec![listener],
                 rack: self.rack.clone(),
@@ -286,6 +293,7 @@ impl Host {
         self.lives += 1;
         self.paused_until_us = 0;
         self.answers.clear();
+        self.tiering = None;
         self.effects = Effects::default();
         self.insert(disk);
     }

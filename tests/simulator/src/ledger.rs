@@ -1,6 +1,7 @@
 //! Records that were acknowledged or read. All of them must fit into one log.
 
 use std::collections::BTreeMap;
+use std::ops::RangeBounds;
 
 use uuid::Uuid;
 
@@ -78,10 +79,15 @@ impl Ledger {
         self.partitions.remove(&place);
     }
 
-    /// Checks at the end of a run that the log has all acknowledged records from the log start on.
-    pub fn settle(&self, place: PartitionId, log_start: i64, log: &BTreeMap<i64, String>) -> Result<(), Violation> {
+    /// Checks that a log has all acknowledged records in a range.
+    pub fn find_missing(
+        &self,
+        place: PartitionId,
+        offsets: impl RangeBounds<i64>,
+        log: &BTreeMap<i64, String>,
+    ) -> Result<(), Violation> {
         let Some(partition) = self.partitions.get(&place) else { return Ok(()) };
-        for (offset, value) in partition.acknowledged.range(log_start..) {
+        for (offset, value) in partition.acknowledged.range(offsets) {
             if log.get(offset) != Some(value) {
                 return Err(Violation(format!(
                     "{place:?} offset {offset}: {value} was acknowledged, but the log has {:?}",

@@ -4,6 +4,8 @@
 //! The same seed gives the same run, down to the last event. [`Report::trace`](world::Report) proves it.
 
 pub mod administrator;
+pub mod bucket;
+pub mod bucket_plan;
 mod chance;
 pub mod client;
 pub mod committer;
@@ -23,6 +25,7 @@ pub mod queue_history;
 pub mod registrar;
 pub mod run;
 pub mod session;
+mod tiering_thread;
 pub mod totals;
 pub mod transactor;
 pub mod virtual_time;

@@ -81,8 +81,13 @@ fn live(seeds: std::ops::Range<u64>, run: Run) -> Vec<String> {
     parallel(seeds, lived, |(seed, report, took, is_another)| {
         let speed = report.virtual_seconds as f64 / took.as_secs_f64();
         println!(
-            "seed {seed}: {} s at {speed:.0} x, {} acknowledged, {} read, trace {:016x}, {:?}",
-            report.virtual_seconds, report.acknowledged, report.seen, report.trace, report.faults
+            "seed {seed}: {} s at {speed:.0} x, {} acknowledged, {} read, {} uploads, trace {:016x}, {:?}",
+            report.virtual_seconds,
+            report.acknowledged,
+            report.seen,
+            report.bucket.uploads,
+            report.trace,
+            report.faults
         );
         if let Some(violation) = &report.violation {
             println!("seed {seed}: VIOLATION: {}", violation.0);

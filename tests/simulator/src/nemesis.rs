@@ -70,9 +70,34 @@ pub enum Fault {
     Drain,
     /// An operator removes a node, and later adds a new one with its id.
     Remove,
+    /// The bucket fails all requests.
+    BucketDown,
+    /// It fails those of one host.
+    BucketUnreachable,
+    /// It fails some requests.
+    BucketErrors,
+    /// Requests reach it seconds later, and out of order.
+    BucketSlow,
+    /// Requests reach it once more, seconds later.
+    BucketRepeats,
+    /// The sender gets an error, and the request is carried out before or after that.
+    BucketLosesAnswers,
+    /// What a job reads is too short, or has a flipped bit.
+    BucketDamage,
 }
 
-/// All faults.
+/// The faults of the bucket. They come and go independently of the others.
+pub const BUCKET_MENU: [Fault; 7] = [
+    Fault::BucketDown,
+    Fault::BucketUnreachable,
+    Fault::BucketErrors,
+    Fault::BucketSlow,
+    Fault::BucketRepeats,
+    Fault::BucketLosesAnswers,
+    Fault::BucketDamage,
+];
+
+/// All other faults.
 pub const MENU: [Fault; 31] = [
     Fault::Kill,
     Fault::PowerCut,

@@ -2,6 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use crate::bucket_plan::BucketPlan;
 use crate::ledger::Violation;
 use crate::world::{Report, World};
 
@@ -19,7 +20,10 @@ impl Run {
     pub fn of(self, seed: u64) -> Report {
         // Every third cluster has a spare node, so that partitions can move.
         let nodes = self.nodes.unwrap_or(if seed % 3 == 2 { 4 } else { 3 });
-        let run = || World::new(seed, nodes).run(self.seconds);
+        let run = || match BucketPlan::of(seed) {
+            Some(plan) => World::new(seed, nodes).with_bucket(plan).run(self.seconds),
+            None => World::new(seed, nodes).run(self.seconds),
+        };
         catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
             let text = panic.downcast_ref::<String>().map(String::as_str);
             let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without a message");

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::bucket_plan::BucketCounts;
 use crate::history::Counts;
-use crate::nemesis::{Fault, MENU};
+use crate::nemesis::{BUCKET_MENU, Fault, MENU};
 use crate::queue_history::QueueCounts;
 use crate::world::Report;
 
@@ -30,6 +31,7 @@ pub struct Totals {
     transactions: Counts,
     queues: QueueCounts,
     schemas: u64,
+    bucket: BucketCounts,
     faults: BTreeMap<Fault, u64>,
     /// Violations of single runs, and what is missing in all runs together.
     complaints: Vec<String>,
@@ -49,6 +51,7 @@ impl Totals {
         self.transactions.interleaved += report.transactions.interleaved;
         self.queues += report.queues;
         self.schemas += report.schemas;
+        self.bucket += report.bucket;
         report.faults.iter().for_each(|(fault, count)| *self.faults.entry(*fault).or_default() += count);
         if let Some(violation) = &report.violation {
             self.complain(format!("seed {seed}: {}", violation.0));
@@ -76,12 +79,16 @@ impl Totals {
             self.complain(format!("only {} schemas were registered in {hours} hours", self.schemas));
         }
         if hours >= ALL_HAPPENS_IN_HOURS {
-            let missing: Vec<_> = MENU.iter().filter(|fault| !self.faults.contains_key(fault)).collect();
+            let missing: Vec<_> =
+                MENU.iter().chain(&BUCKET_MENU).filter(|fault| !self.faults.contains_key(fault)).collect();
             if !missing.is_empty() {
                 self.complain(format!("these faults never occurred: {missing:?}"));
             }
             if self.queues.letters == 0 || self.queues.resets == 0 {
                 self.complain("there was no dead letter, or no reset of a queue".to_owned());
+            }
+            if [self.bucket.uploads, self.bucket.reads, self.bucket.deletions, self.bucket.tokens].contains(&0) {
+                self.complain(format!("the bucket was hardly used: {:?}", self.bucket));
             }
             if self.transfers == 0 {
                 self.complain("there was no segment transfer".to_owned());
@@ -96,11 +103,12 @@ impl fmt::Display for Totals {
         let Self { seeds, acknowledged, seen, schemas, transfers, faults, .. } = self;
         let Counts { committed, aborted, unknown, interleaved } = self.transactions;
         let QueueCounts { delivered, settled, letters, resets } = self.queues;
+        let BucketCounts { uploads, manifests, reads, deletions, tokens, switches } = self.bucket;
         let hours = self.seconds as f64 / 3600.0;
         let count: u64 = faults.values().sum();
         write!(
             formatter,
-            "{seeds} seeds, {hours:.1} hours, {acknowledged} records acknowledged, {seen} read, {committed} transactions committed ({interleaved} interleaved), {aborted} aborted, {unknown} without a response, {delivered} deliveries of queues, {settled} settled, {letters} dead letters, {resets} resets, {schemas} schemas, {transfers} segment transfers, {count} faults: {faults:?}"
+            "{seeds} seeds, {hours:.1} hours, {acknowledged} records acknowledged, {seen} read, {committed} transactions committed ({interleaved} interleaved), {aborted} aborted, {unknown} without a response, {delivered} deliveries of queues, {settled} settled, {letters} dead letters, {resets} resets, {schemas} schemas, {transfers} segment transfers, {uploads} uploads, {manifests} manifests, {reads} reads from the bucket, {deletions} deleted objects, {tokens} writes of owner, {switches} times tiering switched off, {count} faults: {faults:?}"
         )
     }
 }

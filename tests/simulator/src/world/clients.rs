@@ -205,6 +205,7 @@ impl World {
             self.topics = known;
             self.note_page_cache();
             self.first_image = image;
+            self.cluster_id = self.node(host).identity().cluster_id;
             if !self.is_scheduled {
                 self.begin_clients();
             }

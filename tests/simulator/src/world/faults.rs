@@ -12,6 +12,7 @@ use crate::host::{DATA, Effects};
 use crate::ledger::{PartitionId, Violation};
 use crate::nemesis::{Fault, Nemesis};
 use crate::network::Weather;
+use crate::tiering_thread::TieringThread;
 
 /// How often a stopping node checks whether it still leads something, 0.1 s apart.
 const HAND_OVERS: u32 = 20;
@@ -41,6 +42,10 @@ impl World {
         self.inside(TICK_US, host, ProcessEvent::Tick);
         self.inside(UPKEEP_US, host, ProcessEvent::Upkeep);
         self.inside(RETENTION_US, host, ProcessEvent::Retain);
+        if self.bucket_plan.is_some() {
+            self.hosts[host].tiering = Some(TieringThread::new());
+            self.inside(SECOND, host, ProcessEvent::Tiering);
+        }
         self.verify(host);
         self.finish_turn(host);
         self.take_violation()
@@ -148,6 +153,7 @@ impl World {
             Fault::Balance => return self.balance().is_ok(),
             Fault::Drain => return self.drain(host).is_ok(),
             Fault::Remove => return self.nodes.len() > COPIES && self.all_nodes_stay() && self.remove(host).is_ok(),
+            _ => unreachable!("{fault:?} is not on the menu"),
         }
         true
     }

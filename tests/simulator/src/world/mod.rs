@@ -1,5 +1,7 @@
 //! The simulated world: the cluster, its clients and its faults, one event after the other.
 
+mod bucket;
+mod bucket_checks;
 mod clients;
 mod faults;
 mod held;
@@ -11,6 +13,7 @@ mod page_cache;
 mod polls;
 mod queue_script;
 mod queues;
+mod reads;
 mod recovery;
 mod registry;
 mod rot;
@@ -18,6 +21,7 @@ mod schedule;
 mod script;
 mod security;
 mod settle;
+mod tiering;
 mod transactions;
 mod wires;
 mod workers;
@@ -29,6 +33,7 @@ use bytes::Bytes;
 use highwater_core::controller;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::security::credentials::{Credential, ScramMechanism};
+use highwater_node::bucket::BucketError;
 use highwater_node::{Clock, Node, Reply};
 use highwater_protocol::ids::Offset;
 use uuid::Uuid;
@@ -36,7 +41,10 @@ use uuid::Uuid;
 pub use self::held::{Held, MOMENT_MS, Traffic};
 pub use self::polls::Meanwhile;
 pub use self::queues::{Settling, queue_of};
+pub use self::tiering::UNTIERED;
 use crate::administrator::Administrator;
+use crate::bucket::{Answer, Responder};
+use crate::bucket_plan::{BucketCounts, BucketPlan};
 use crate::chance::Chance;
 use crate::client::Producer;
 use crate::committer::Committer;
@@ -94,6 +102,10 @@ enum Event {
     Heal,
     /// An operator brings back an earlier directory, or tries this many more times.
     Restore(u32),
+    /// A request reaches the bucket.
+    Bucket(bucket::BucketRequest),
+    /// A fault of the bucket begins or ends.
+    BucketFault,
 }
 
 /// An event of a process.
@@ -121,6 +133,11 @@ enum ProcessEvent {
     Client(Visit),
     /// The node is stopping, and checks this many more times whether it still leads something.
     HandOver(u32),
+    /// The jobs of the bucket and local retention run, as they do each second.
+    Tiering,
+    /// The jobs run because one was woken.
+    TieringWoken,
+    BucketAnswer(Responder, Result<Answer, BucketError>),
 }
 
 /// The simulated world.
@@ -191,6 +208,14 @@ pub struct World {
     last_producer: i64,
     /// Number of segment transfers.
     transfers: u64,
+    /// The cluster's id, once it has topics.
+    cluster_id: Uuid,
+    /// `None` without a bucket.
+    bucket_plan: Option<BucketPlan>,
+    bucket: bucket::BucketServer,
+    bucket_watch: bucket_checks::BucketWatch,
+    bucket_counts: BucketCounts,
+    switches: tiering::Switches,
     /// A violation found where it could not be returned.
     violation: Option<Violation>,
     trace: u64,
@@ -213,6 +238,8 @@ pub struct Report {
     pub queues: QueueCounts,
     /// Number of schema ids.
     pub schemas: u64,
+    /// Numbers of objects in the bucket, and of reads from it.
+    pub bucket: BucketCounts,
     /// Faults by kind.
     pub faults: BTreeMap<Fault, u64>,
     /// A hash of all events. The same seed gives the same hash.
@@ -279,6 +306,12 @@ impl World {
             forgotten: BTreeMap::new(),
             last_producer: 0,
             transfers: 0,
+            cluster_id: Uuid::nil(),
+            bucket_plan: None,
+            bucket: bucket::BucketServer::new(seed),
+            bucket_watch: bucket_checks::BucketWatch::default(),
+            bucket_counts: BucketCounts::default(),
+            switches: tiering::Switches::default(),
             violation: None,
             trace: seed,
         };
@@ -304,6 +337,7 @@ impl World {
             transactions: self.history.counts(),
             queues: self.queue_history.counts,
             schemas: self.registrar.ids(),
+            bucket: self.bucket_counts,
             faults: self.nemesis.counts,
             trace: self.trace,
             violation,
@@ -374,6 +408,10 @@ impl World {
                 self.remember_anew();
                 self.compare_first_passwords()?;
                 self.compare_schemas()?;
+                if self.bucket_plan.is_some() {
+                    self.note_given_up();
+                    self.check_rows()?;
+                }
                 self.compare()
             }
             Event::Operate => {
@@ -394,6 +432,11 @@ impl World {
             }
             Event::Restore(attempts) => {
                 self.restore(attempts);
+                Ok(())
+            }
+            Event::Bucket(request) => self.serve_bucket(request),
+            Event::BucketFault => {
+                self.disturb_bucket();
                 Ok(())
             }
         }
@@ -425,7 +468,6 @@ impl World {
                 self.inside(RETENTION_US, host, ProcessEvent::Retain);
                 // If the disk fails, the partition goes offline.
                 self.with(host, |node, clock, effects| drop(node.apply_retention(clock, effects)));
-                self.with(host, |node, clock, effects| node.apply_local_retention(clock, effects));
                 if !self.is_scheduled {
                     self.consume_again(host)?;
                     self.compact(host);
@@ -460,6 +502,19 @@ impl World {
                 self.with(host, visit);
             }
             ProcessEvent::HandOver(left) => self.hand_over(host, left),
+            ProcessEvent::Tiering => {
+                self.inside(SECOND, host, ProcessEvent::Tiering);
+                self.run_tiering(host);
+                self.with(host, |node, clock, effects| node.apply_local_retention(clock, effects));
+                if !self.is_scheduled && self.bucket.chance.below(3) == 0 {
+                    self.consume_old(host)?;
+                }
+            }
+            ProcessEvent::TieringWoken => self.run_tiering(host),
+            ProcessEvent::BucketAnswer(responder, answer) => {
+                drop(responder.send(answer));
+                self.notice_woken_tiering(host);
+            }
         }
         self.take_violation()
     }
@@ -504,6 +559,7 @@ impl World {
         }
         self.send(host);
         self.poll_answers(host);
+        self.notice_woken_tiering(host);
     }
 
     fn take_violation(&mut self) -> Result<(), Violation> {

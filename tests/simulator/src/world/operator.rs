@@ -24,6 +24,7 @@ impl World {
         self.forget_rot(&image);
         self.forget_lost_disk(&image);
         self.bring_nodes_back(&image);
+        self.switch_tiering(&image);
         for host in 0..self.hosts.len() {
             if self.wants_a_start(host) {
                 self.crash(host, false);

@@ -36,12 +36,14 @@ impl World {
             // During a move, either the old or the new replicas vote.
             let old = all.len() - partition.joining.len();
             forgotten.by_most |= forgotten.by.len() * 2 > old.min(partition.replicas.len());
+            self.bucket_watch.rewritten.extend(forgotten.by_most.then_some(place));
         }
     }
 
     /// Ignores what the clients of a partition were told.
     pub(super) fn forget_told(&mut self, place: PartitionId) {
         self.forgotten.entry(place).or_default().by_most = true;
+        self.bucket_watch.rewritten.insert(place);
     }
 
     /// Whether the correct contents of a partition are unknown.
@@ -59,6 +61,7 @@ impl World {
             self.forgotten.remove(&place);
             self.ledger.forget(place);
             self.watch.forget(place);
+            self.bucket_watch.newest.remove(&place);
             self.queue_history.forget(place);
             self.readers.remove(&place);
             for number in 0..self.producers.len() {

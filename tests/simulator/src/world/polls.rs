@@ -12,7 +12,7 @@ use highwater_storage::reader::LogReader;
 use parking_lot::Mutex;
 
 use super::World;
-use super::faults::is_of_the_disk;
+use super::reads::Fetched;
 use crate::client::{batches, values};
 use crate::ledger::{PartitionId, Violation};
 
@@ -78,7 +78,7 @@ impl World {
 
     /// Reads committed records from an offset on, as a consumer does. Returns the next offset, or `None` if the replica is
     /// not available.
-    fn poll(
+    pub(super) fn poll(
         &mut self,
         host: usize,
         place: PartitionId,
@@ -89,31 +89,31 @@ impl World {
         let partition = self.hosts[host].node().and_then(|node| node.partition(place.0, place.1));
         let Some((view, partition)) = partition.and_then(|one| Some((one.committed()?, one))) else { return Ok(None) };
         let reader = partition.reader();
-        // A replica that received segment files learns only later that the leader has trimmed the beginning.
-        let from = from.max(view.log_start).max(reader.first_offset());
-        let read = || reader.read(from, view.last_stable_offset, READ_BYTES, true, ReadCommitted);
-        let read = match meanwhile {
-            Meanwhile::Idle => read(),
+        let mut from = from.max(view.log_start).max(self.given_up(place));
+        if self.bucket_plan.is_none() {
+            // A replica that received segment files learns only later that the leader has trimmed the beginning.
+            from = from.max(reader.first_offset());
+        }
+        let offsets = from..view.last_stable_offset;
+        let find = || partition.find(offsets.clone(), READ_BYTES, true, ReadCommitted);
+        let located = match meanwhile {
+            Meanwhile::Idle => find(),
             // The first read loads the index.
             Meanwhile::Compacts => reader
                 .read(from, view.last_stable_offset, 1, true, ReadUncommitted)
-                .and_then(|_| self.compacting(host, read)),
+                .and_then(|_| self.compacting(host, find)),
         };
-        let read = read.and_then(|read| read.map(|slice| Ok((slice.read_verified()?, slice.aborted))).transpose());
-        let next = match read {
-            Ok(Some((bytes, aborted))) => {
+        let next = match self.read_found(host, &partition, offsets, located)? {
+            Fetched::Batches { bytes, aborted, .. } => {
                 if meanwhile == Meanwhile::Idle {
-                    aborted.iter().try_for_each(|one| find_marker(reader, view, one))?;
+                    let mut local = aborted.iter().filter(|one| one.marker >= reader.first_offset());
+                    local.try_for_each(|one| find_marker(reader, view, one))?;
                 }
                 deliver(place, view, from, bytes, aborted, found)?
             }
             // There is nothing new, or compaction has removed it.
-            Ok(None) => from.max(view.last_stable_offset),
-            Err(error) if self.is_rotten(host, place) || is_of_the_disk(&error.to_string()) => {
-                self.with(host, |_, _, effects| partition.read_failed(error, effects));
-                return Ok(None);
-            }
-            Err(error) => return Err(Violation(format!("{place:?} on host {host} from {from:?}: {error}"))),
+            Fetched::Nothing => from.max(view.last_stable_offset),
+            Fetched::Unavailable => return Ok(None),
         };
         if self.is_transactional(place) {
             self.history.poll(place, from.0..next.0, found)?;

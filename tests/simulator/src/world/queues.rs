@@ -12,7 +12,7 @@ use highwater_core::queue::{
     Verdict,
 };
 use highwater_core::{controller, data};
-use highwater_node::{Found, Node, coordinator_partition};
+use highwater_node::{Node, coordinator_partition};
 use highwater_protocol::ids::Offset;
 use highwater_protocol::message::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
@@ -22,7 +22,7 @@ use highwater_protocol::message::{AlterShareGroupOffsetsRequest, IncrementalAlte
 use highwater_protocol::queue::deliver_at;
 use highwater_protocol::records::record::{Record, records};
 
-use super::faults::is_of_the_disk;
+use super::reads::Fetched;
 use super::{Meanwhile, SECOND, World};
 use crate::ledger::{PartitionId, Violation};
 use crate::pending_request::{Outcome, PendingRequest};
@@ -147,23 +147,14 @@ impl World {
         };
 
         let end = if wanted.reads_committed { serving.view.last_stable_offset } else { serving.view.high_watermark };
-        let slice = match partition.find_wanted(&wanted, end, READ_BYTES) {
-            Ok(Found::Local(slice)) => Ok(Some(slice)),
-            Ok(Found::Nothing) => Ok(None),
-            Ok(Found::Remote(_) | Found::NotYet) => return Ok(Peeked::Unavailable),
-            Err(error) => Err(error),
-        };
-        let batches = match slice.and_then(|slice| slice.map(|slice| Ok((slice.read_verified()?, slice))).transpose()) {
-            Ok(Some((bytes, slice))) => {
-                let aborted = slice.aborted.iter().map(|one| (one.producer_id, one.first_offset..one.marker)).collect();
-                Batches { bytes, next: slice.next, aborted }
+        let found = partition.find_wanted(&wanted, end, READ_BYTES);
+        let batches = match self.read_found(host, &partition, wanted.offsets.start..end, found)? {
+            Fetched::Batches { bytes, next, aborted, .. } => {
+                let aborted = aborted.iter().map(|one| (one.producer_id, one.first_offset..one.marker)).collect();
+                Batches { bytes, next, aborted }
             }
-            Ok(None) => Batches { bytes: bytes::Bytes::new(), next: end, aborted: Vec::new() },
-            Err(error) if self.is_rotten(host, place) || is_of_the_disk(&error.to_string()) => {
-                self.with(host, |_, _, effects| partition.read_failed(error, effects));
-                return Ok(Peeked::Unavailable);
-            }
-            Err(error) => return Err(Violation(format!("{queue:?} on host {host} cannot read {wanted:?}: {error}"))),
+            Fetched::Nothing => Batches { bytes: bytes::Bytes::new(), next: end, aborted: Vec::new() },
+            Fetched::Unavailable => return Ok(Peeked::Unavailable),
         };
         let config = node.image().topic_config(&partition.key().topic, self.nodes[host], node.static_config());
         let read = Read::of(&batches, &wanted, &config, serving.epoch, serving.view.log_start);

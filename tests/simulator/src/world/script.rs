@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use highwater_core::controller::Request;
-use highwater_core::controller::image::ResourceType;
 use highwater_node::Node;
+use highwater_protocol::message::CreateTopicsRequest;
 use highwater_protocol::message::create_topics_request::CreatableTopic;
-use highwater_protocol::message::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
-use highwater_protocol::message::{CreateTopicsRequest, IncrementalAlterConfigsRequest};
 use highwater_storage::error::StorageError;
 
+use super::tiering::alter_topic;
 use super::{COPIES, Event, ProcessEvent, SECOND, World};
 use crate::host::{Effects, Host};
 use crate::ledger::{PartitionId, Violation};
@@ -87,24 +86,9 @@ impl World {
 
     /// Sets `flush.mode=os` for the first topic.
     pub fn acknowledge_from_page_cache(&mut self) -> Result<(), Violation> {
-        let setting = AlterableConfig {
-            name: "flush.mode".to_owned(),
-            value: Some("os".to_owned()),
-            ..AlterableConfig::default()
-        };
-        let resource = AlterConfigsResource {
-            resource_type: ResourceType::Topic.number(),
-            resource_name: "topic0".to_owned(),
-            configs: vec![setting],
-        };
-        let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
         let Some(host) = self.any() else { return Ok(()) };
         self.with(host, |node, clock, effects| {
-            drop(node.ask_controller(
-                Request::IncrementalAlterConfigs(request, node.static_config().clone()),
-                clock,
-                effects,
-            ));
+            drop(node.ask_controller(alter_topic(node, "topic0", &[("flush.mode", "os")]), clock, effects));
         });
         self.live(1000)
     }

@@ -13,6 +13,7 @@ use highwater_protocol::ids::Offset;
 use highwater_storage::reader::Isolation::ReadUncommitted;
 
 use super::faults::{is_of_the_disk, stands_back};
+use super::reads::Fetched;
 use super::transactions::TIMEOUT_US;
 use super::{Event, Meanwhile, SECOND, World};
 use crate::client::batches;
@@ -46,7 +47,7 @@ impl World {
                 let process = (host, self.hosts[host].lives);
                 let raft_id = raft_ids.get(&place).copied().unwrap_or_default();
                 let before = self.watch.shows(process, raft_id, place, view)?;
-                let mut at = before.high_watermark.max(view.log_start);
+                let mut at = before.high_watermark.max(view.log_start).max(self.given_up(place));
                 while at < view.high_watermark {
                     let Some(bytes) = self.fetch(host, place, view, at, READ_BYTES)? else { break };
                     let watch = &mut self.watch;
@@ -77,7 +78,7 @@ impl World {
         Err(Violation(format!("{place:?} on host {host} is offline, and its disk is not the reason: {reason}")))
     }
 
-    /// Reads a partition on a host. Returns `None` after a simulated disk fault, which the host then knows of.
+    /// Reads a partition on a host. Returns `None` if its records are not available now.
     pub(super) fn fetch(
         &mut self,
         host: usize,
@@ -88,16 +89,12 @@ impl World {
     ) -> Result<Option<Bytes>, Violation> {
         let partition = self.hosts[host].node().and_then(|node| node.partition(place.0, place.1));
         let Some(partition) = partition else { return Ok(None) };
-        let slice = partition.reader().read(from, view.high_watermark, most, true, ReadUncommitted);
-        match slice.and_then(|slice| slice.map(|slice| slice.read_verified()).transpose()) {
-            Ok(bytes) => Ok(Some(bytes.unwrap_or_default())),
-            // Files are synced before they are closed to save descriptors. The next read reports if that failed.
-            Err(error) if self.is_rotten(host, place) || is_of_the_disk(&error.to_string()) => {
-                self.with(host, |_, _, effects| partition.read_failed(error, effects));
-                Ok(None)
-            }
-            Err(error) => Err(Violation(format!("{place:?} on host {host} from {from:?}: {error}"))),
-        }
+        let found = partition.find(from..view.high_watermark, most, true, ReadUncommitted);
+        Ok(match self.read_found(host, &partition, from..view.high_watermark, found)? {
+            Fetched::Batches { bytes, .. } => Some(bytes),
+            Fetched::Nothing => Some(Bytes::new()),
+            Fetched::Unavailable => None,
+        })
     }
 
     /// Ends all faults. The cluster must recover and have everything that it acknowledged, now and once more after all
@@ -106,6 +103,7 @@ impl World {
         self.is_disturbed = false;
         self.is_operated = true;
         self.heal();
+        self.bucket.trouble = None;
         for host in 0..self.hosts.len() {
             // Only a restart repairs a node's replica of the controller.
             let is_broken = self.hosts[host].node().is_some_and(|node| node.controller().state().offline.is_some());
@@ -115,7 +113,8 @@ impl World {
         }
         self.become_whole()?;
         (0..self.hosts.len()).for_each(|host| self.fall(host, false));
-        self.become_whole()
+        self.become_whole()?;
+        if self.bucket_plan.is_some() { self.settle_bucket() } else { Ok(()) }
     }
 
     fn become_whole(&mut self) -> Result<(), Violation> {
@@ -237,7 +236,8 @@ impl World {
             return Ok(None);
         }
         let log = self.records(leader, place, Meanwhile::Idle)?;
-        self.ledger.settle(place, view.log_start.0, &log)?;
+        let log_start = view.log_start.max(self.given_up(place)).0;
+        self.ledger.find_missing(place, log_start.., &log)?;
         let image = self.newest_image().unwrap_or_default();
         for host in 0..self.hosts.len() {
             let is_here = image.partition(place.0, place.1).is_some_and(|one| one.has_replica_on(self.nodes[host]));
@@ -251,7 +251,7 @@ impl World {
                 return Err(Violation(format!("{place:?}: host {host} has other records than the leader {after}")));
             }
         }
-        Ok(Some(view.log_start.0))
+        Ok(Some(log_start))
     }
 
     /// Checks that idle partitions hibernate.
