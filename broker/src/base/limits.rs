@@ -370,6 +370,8 @@ pub(crate) const REMOTE_PIN_TIME: (Duration, Duration) = (Duration::from_secs(5)
 pub(crate) const REMOTE_IDLE_TIME: Duration = Duration::from_secs(60);
 /// Readers wait this long for a block, and get an error from then on.
 pub(crate) const REMOTE_FAILURE_TIME: Duration = Duration::from_secs(30);
+/// A read or search over HTTP waits this long for a trailer and its block.
+pub(crate) const HTTP_BUCKET_WAIT: Duration = Duration::from_secs(60);
 /// The pause between two downloads of the same block.
 pub(crate) const REMOTE_RETRY: Duration = Duration::from_secs(1);
 /// How often a reader that waits for the bucket looks again, if nothing wakes it.

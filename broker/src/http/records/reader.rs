@@ -31,7 +31,7 @@ use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::find_topic;
-use crate::base::limits::{HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
+use crate::base::limits::{HTTP_BUCKET_WAIT, HTTP_CHUNK_BYTES, HTTP_LEADER_RETRY, HTTP_LEADER_WAIT};
 use crate::http::caller::{CLIENT_ID, Caller};
 use crate::http::error::HttpError;
 use crate::http::extract::Query;
@@ -316,15 +316,20 @@ impl Reader {
         behind.iter().zip(starts).map(|(one, start)| ((one.topic.id, one.index), start.unwrap_or(i64::MAX))).collect()
     }
 
-    /// Fetches from one partition. Tries again for some time while its leader is missing.
+    /// Fetches from one partition. Tries again for some time while its leader is missing, or waits for the bucket.
     pub(super) async fn fetch_one(&self, one: &TopicPartition, from: i64, wait: Duration) -> Result<Chunk, HttpError> {
-        let deadline = Instant::now() + wait + HTTP_LEADER_WAIT;
+        let (deadline, bucket_deadline) = (Instant::now() + wait + HTTP_LEADER_WAIT, Instant::now() + HTTP_BUCKET_WAIT);
         loop {
             let fetched = match self.leader(one) {
                 Ok(leader) => self.fetch(leader, &[(one.clone(), from)], wait).await.remove(0),
                 Err(error) => Err(error),
             };
-            if !may_pass(&fetched) || Instant::now() >= deadline {
+            if fetched.as_ref().is_ok_and(|chunk| chunk.offsets.end <= from && from < chunk.end) {
+                if Instant::now() >= bucket_deadline {
+                    let message = format!("{one}: offset {from} is in the bucket, and has not arrived yet: try again");
+                    return Err(HttpError::new(ErrorCode::KafkaStorageError, message));
+                }
+            } else if !may_pass(&fetched) || Instant::now() >= deadline {
                 return fetched;
             }
             sleep(HTTP_LEADER_RETRY).await;
