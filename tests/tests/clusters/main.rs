@@ -17,6 +17,7 @@ mod registry;
 mod resizing;
 mod rolling_restart;
 mod share_consumer;
+mod tiering;
 mod tls_between_nodes;
 mod upgrade;
 mod users_of_a_cluster;

@@ -40,6 +40,7 @@ mod schema_validation;
 mod settings;
 mod share_groups;
 mod tidy;
+mod tiering;
 mod timestamps;
 mod tls;
 mod tokens;
