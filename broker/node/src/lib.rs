@@ -52,6 +52,7 @@ pub use node::queues::{DroppedCounts, QueuesWithLetters};
 pub use node::recover_cluster::StoppedNode;
 pub use peer::directories::Refusal;
 pub use peer::frame as peer_frame;
+pub use peer::groups::{GroupsRequest, GroupsResponse};
 pub use peer::messages as calls;
 pub use peer::messages::{
     Founder, Introduction, LeaderTransfer, NodeUsage, PartitionLag, PartitionOffset, Quorum, QuorumMember,

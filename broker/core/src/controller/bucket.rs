@@ -164,7 +164,7 @@ pub(super) enum BucketChange {
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct StoredBucketChange {
     #[prost(oneof = "BucketChange", tags = "1, 2, 3, 4, 5")]
-    change: Option<BucketChange>,
+    pub(super) change: Option<BucketChange>,
 }
 
 impl From<BucketChange> for Change {

@@ -9,6 +9,7 @@ use super::bucket::StoredBucketChange;
 use super::image::ResourceType;
 use super::operations::{Move, NodeEntry};
 use super::registry::RegistryChange;
+use super::restore::RestoreState;
 use super::subscriptions::SubscriptionChange;
 
 /// Changes that take effect together.
@@ -40,7 +41,7 @@ pub(super) struct Snapshot {
 pub(super) struct Change {
     #[prost(
         oneof = "Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30"
     )]
     pub(super) kind: Option<Kind>,
 }
@@ -116,6 +117,8 @@ pub(super) enum Kind {
     /// This needs `highwater.version` 8.
     #[prost(message, tag = "29")]
     Bucket(StoredBucketChange),
+    #[prost(message, tag = "30")]
+    Restore(RestoreState),
 }
 
 #[derive(Clone, PartialEq, Message)]

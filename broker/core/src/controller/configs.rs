@@ -160,6 +160,19 @@ pub(super) fn incremental_alter(
     (changes, Reply::IncrementalAlterConfigs(response))
 }
 
+/// Returns the changes that give one setting of a resource a value.
+pub(super) fn set(
+    image: &Image,
+    fixed: &Settings,
+    (kind, resource): (ResourceType, &str),
+    name: &str,
+    value: &str,
+) -> Result<Vec<Change>, Rejection> {
+    let operations = vec![Operation { name, operation: SET, value: Some(value) }];
+    let wanted = ResourceUpdate { kind: kind.number(), resource, operations };
+    config_changes((image, fixed), &wanted, false, &mut Rooms::of(image), Settings::clone)
+}
+
 fn collect_changes(
     verdict: Result<Vec<Change>, Rejection>,
     validate_only: bool,

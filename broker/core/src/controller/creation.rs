@@ -13,7 +13,7 @@ use super::configs::{check_delay, check_validation};
 use super::deletion::check_protection;
 use super::image::{Image, ResourceType};
 use super::placement::{Placement, check_new_partition};
-use super::topics::{check_absent, check_name, duplicates};
+use super::topics::{check_absent, check_free_name, check_name, duplicates};
 use super::{Rejection, Reply, error_fields, tiering};
 use crate::config::describe::{BrokerSettings, Source, broker_value, topic_values};
 use crate::config::{Settings, check, check_topic, find, table};
@@ -31,7 +31,28 @@ pub(super) fn create(
     fixed: &Settings,
     placement: Placement<'_>,
 ) -> (Vec<Change>, Reply) {
-    create_all(image, request, ids, fixed, placement, |name| check_name(image, name))
+    create_all(image, request, ids, fixed, placement, |name| check_name(image, name).and(image.check_not_restoring()))
+}
+
+/// Returns the changes that create a topic of a backup, with its id and its target of replicas. Its name may collide with others
+/// of the backup, as those of one request may.
+pub(super) fn create_restored(
+    image: &Image,
+    topic: &CreatableTopic,
+    (id, target_replicas): (Uuid, u32),
+    fixed: &Settings,
+    mut placement: Placement<'_>,
+) -> Result<Vec<Change>, Rejection> {
+    check_free_name(image, &topic.name)?;
+    let new = new_topic(image, topic, fixed, &mut placement)?;
+    let mut changes = vec![Kind::Topic(TopicChange { id: id.as_bytes().to_vec(), target_replicas, ..new }).into()];
+    changes.extend(settings_of(topic));
+    changes.push(Kind::NextReplica(placement.next_replica).into());
+    Ok(changes)
+}
+
+fn settings_of(topic: &CreatableTopic) -> impl Iterator<Item = Change> {
+    topic.configs.iter().map(|config| Change::set(ResourceType::Topic, &topic.name, &config.name, config.value.clone()))
 }
 
 fn create_all(
@@ -63,9 +84,7 @@ fn create_all(
                 results.push(topic_result(image, topic, &change, id, fixed));
                 if !request.validate_only {
                     changes.push(Kind::Topic(change).into());
-                    changes.extend(topic.configs.iter().map(|config| {
-                        Change::set(ResourceType::Topic, &topic.name, &config.name, config.value.clone())
-                    }));
+                    changes.extend(settings_of(topic));
                 }
             }
             Err(rejection) => {

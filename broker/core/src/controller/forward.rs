@@ -22,6 +22,7 @@ use super::image::{Broker, LogEnd, Partition, uuid_of};
 use super::operations::Operation;
 use super::registration::Registration;
 use super::registry::Edit;
+use super::restore::Step;
 use super::security::ClusterSecret;
 use super::security::credentials::{Credential, CredentialEdit};
 use super::subscriptions::{DeletedSubscription, Subscription, SubscriptionChange};
@@ -46,7 +47,7 @@ pub enum ForwardError {
 struct ForwardedRequest {
     #[prost(
         oneof = "RequestKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29"
     )]
     kind: Option<RequestKind>,
 }
@@ -109,6 +110,8 @@ enum RequestKind {
     EditRegistry(Box<Edit>),
     #[prost(message, tag = "28")]
     EditBucket(ForwardedBucketEdit),
+    #[prost(message, tag = "29")]
+    Restore(Box<Step>),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -333,6 +336,7 @@ pub fn encode(request: &Request) -> Vec<u8> {
         }
         Request::EditRegistry(edit) => RequestKind::EditRegistry(edit.clone()),
         Request::EditBucket(edit) => RequestKind::EditBucket(ForwardedBucketEdit { edit: Some(edit.clone()) }),
+        Request::Restore(step, _) => RequestKind::Restore(step.clone()),
         Request::Operate(operation) => RequestKind::Operate(ForwardedOperation { operation: Some(operation.clone()) }),
     };
     ForwardedRequest { kind: Some(kind) }.encode_to_vec()
@@ -421,6 +425,7 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
         }
         RequestKind::EditRegistry(edit) => Request::EditRegistry(edit),
         RequestKind::EditBucket(forwarded) => Request::EditBucket(forwarded.edit.ok_or(ForwardError::Unknown)?),
+        RequestKind::Restore(step) => Request::Restore(step, Arc::clone(fixed)),
         RequestKind::CreateSecret(change) => {
             Request::CreateSecret(ClusterSecret::from_change(&change).ok_or(ForwardError::Unknown)?)
         }

@@ -15,6 +15,7 @@ use super::change::{
 use super::features::{FORMATS, OPERATIONS_LEVEL, SECURITY_LEVEL, Supported, TRANSACTIONS_LEVEL};
 use super::operations::{Mode, Operations};
 use super::registry::Registry;
+use super::restore::{Phase, RestoreState};
 use super::security::Security;
 use super::subscriptions::Subscription;
 use super::topic_summary::TopicSummary;
@@ -201,6 +202,8 @@ pub struct Image {
     pub registry: Registry,
     /// The owner of the bucket, and the folders of deleted topics.
     pub bucket: BucketState,
+    /// The restore of another cluster into this one.
+    pub restore: RestoreState,
 }
 
 impl ResourceType {
@@ -466,6 +469,7 @@ impl Image {
             Some(Kind::SubscriptionDeleted(name)) => self.subscriptions.remove(&name),
             Some(Kind::Registry(change)) => self.registry.fold(change),
             Some(Kind::Bucket(change)) => self.bucket.fold(change),
+            Some(Kind::Restore(state)) => self.restore = state,
             Some(security) => Arc::make_mut(&mut self.security).fold(security),
             None => {}
         }
@@ -503,6 +507,7 @@ impl Image {
         changes.extend(self.subscriptions().map(|stored| Kind::Subscription(Box::new(stored.as_change())).into()));
         changes.extend(self.registry.as_changes());
         changes.extend(self.bucket.as_changes());
+        changes.extend((self.restore.phase() != Phase::None).then(|| Kind::Restore(self.restore.clone()).into()));
         changes
     }
 

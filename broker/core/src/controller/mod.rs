@@ -3,6 +3,7 @@
 //! Its state is the [`Image`], which every broker reads. A request writes at most one command with all its changes, so they
 //! take effect together.
 
+pub mod backup;
 pub mod bucket;
 mod change;
 mod configs;
@@ -24,6 +25,7 @@ mod recovery;
 pub mod registration;
 pub mod registry;
 mod replace_replica;
+pub mod restore;
 mod room;
 pub mod security;
 pub mod subscriptions;
@@ -193,6 +195,8 @@ pub enum Request {
     EditRegistry(Box<registry::Edit>),
     /// Change what the cluster knows about its bucket.
     EditBucket(BucketEdit),
+    /// A step of a restore, with the settings that the broker's process was started with.
+    Restore(Box<restore::Step>, Arc<Settings>),
 }
 
 impl Request {
@@ -322,6 +326,7 @@ impl Machine for ControllerMachine {
             Request::DeleteSubscription { name, id } => subscriptions::delete(image, &name, id),
             Request::EditRegistry(edit) => registry::decide(image, &edit),
             Request::EditBucket(edit) => bucket::decide(image, edit),
+            Request::Restore(step, fixed) => restore::decide(image, *step, &fixed, &self.full_nodes, at.wall),
             Request::AllocateProducerIds => {
                 let first = image.next_producer_id;
                 (vec![Change::next_producer_id(first + PRODUCER_ID_BLOCK)], Reply::ProducerIds(first))

@@ -68,6 +68,12 @@ impl<'a> Placement<'a> {
         self
     }
 
+    /// Lifts the limit of one request, for a topic that has grown by several.
+    pub(super) fn for_any_number_of_partitions(mut self) -> Self {
+        self.capacity.partitions = usize::MAX;
+        self
+    }
+
     /// Starts with the next topic, which has these partitions.
     pub(super) fn start_topic(&mut self, partitions: &[Partition]) {
         self.brokers.iter_mut().for_each(|place| place.of_topic = ReplicaCounts::default());

@@ -17,7 +17,7 @@ use super::{Rejection, Reply};
 
 /// Number of replica numbers, producer id blocks and schema ids to skip, because the lost nodes may have used them without the chosen
 /// one knowing.
-const SKIPPED_IDS: u32 = 1_000_000;
+pub(super) const SKIPPED_IDS: u32 = 1_000_000;
 /// Number of terms that a partition skips when it starts empty. The lost replicas took their terms with them, and clients ignore a
 /// leader whose epoch is below one that they have seen.
 const SKIPPED_TERMS: u64 = 1_000_000;

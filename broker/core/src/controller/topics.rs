@@ -42,17 +42,22 @@ pub fn check_topic_name(name: &str) -> Result<(), (ErrorCode, String)> {
 
 /// Checks the name of a new topic. As in Kafka, the names in one request may collide with each other.
 pub(super) fn check_name(image: &Image, name: &str) -> Result<(), Rejection> {
-    check_topic_name(name)?;
-    if is_internal(name) {
-        return Err((ErrorCode::InvalidRequest, format!("Creation of internal topic {name} is prohibited.")));
-    }
-    check_absent(image, name)?;
+    check_free_name(image, name)?;
     match image.summary.colliding(name) {
         None => Ok(()),
         Some(other) => {
             Err((ErrorCode::InvalidTopicException, format!("Topic '{name}' collides with existing topic: {other}")))
         }
     }
+}
+
+/// Checks that a name is valid, and neither reserved nor in use.
+pub(super) fn check_free_name(image: &Image, name: &str) -> Result<(), Rejection> {
+    check_topic_name(name)?;
+    if is_internal(name) {
+        return Err((ErrorCode::InvalidRequest, format!("Creation of internal topic {name} is prohibited.")));
+    }
+    check_absent(image, name)
 }
 
 pub(super) fn check_absent(image: &Image, name: &str) -> Result<(), Rejection> {

@@ -13,6 +13,7 @@
 //! Offsets that a transaction is about to commit are part of the state, too ([`pending_offsets`]).
 
 mod admin;
+mod backup;
 mod classic;
 mod consumer;
 mod embedded;
@@ -39,6 +40,7 @@ use highwater_protocol::records::marker::TransactionMarker;
 use prost::Message;
 use uuid::Uuid;
 
+pub use self::backup::{Restored, SavedGroup, SavedOffset};
 use self::classic::ClassicGroup;
 pub use self::classic::Join;
 use self::consumer::{ConsumerGroup, ConsumerSoftState};
@@ -248,6 +250,11 @@ impl Machine for GroupMachine {
             Request::DeleteOffsets(request) => {
                 let response = self.delete_offsets(&request, at.config.max_message_bytes, &mut decision);
                 decision.reply(token, Reply::DeleteOffsets(response));
+            }
+            Request::BackUp => decision.reply(token, Reply::BackedUp(self.back_up(&at.cluster.image))),
+            Request::Restore(saved) => {
+                let restored = self.restore(&saved, at, &mut decision);
+                decision.reply(token, Reply::Restored(restored));
             }
             Request::UpdateCluster => {
                 self.update_cluster(&at.cluster.image);

@@ -14,9 +14,9 @@ use highwater_protocol::message::offset_fetch_response::{
 };
 use uuid::Uuid;
 
-use super::ReportedOffset;
 use super::offset_expiry::RetentionStart;
 use super::records::{self, Change};
+use super::{ReportedOffset, SavedOffset};
 use crate::controller::image::Image;
 use crate::machine::LeaderContext;
 
@@ -109,6 +109,22 @@ impl Offsets {
             .filter(|(key, value)| is_there(&key.topic, value.topic_id))
             .map(|(key, value)| ReportedOffset { topic: key.topic, partition: key.partition, committed: value.offset })
             .collect()
+    }
+
+    /// Returns all offsets of a group. The image may not have their topics yet.
+    pub(super) fn back_up(&self, group: &str, image: &Image) -> Vec<SavedOffset> {
+        let saved = |(key, value): (OffsetCommitKey, &OffsetCommitValue)| {
+            let topic_id = if value.topic_id.is_nil() { image.topic(&key.topic)?.id } else { value.topic_id };
+            Some(SavedOffset {
+                topic_id: topic_id.as_bytes().to_vec(),
+                topic: key.topic,
+                partition: key.partition,
+                offset: value.offset,
+                leader_epoch: value.leader_epoch,
+                metadata: value.metadata.clone(),
+            })
+        };
+        self.of(group).filter_map(saved).collect()
     }
 
     /// Returns tombstones for all offsets of a group.

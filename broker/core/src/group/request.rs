@@ -19,6 +19,7 @@ use highwater_protocol::message::{
 };
 use uuid::Uuid;
 
+use super::backup::{Restored, SavedGroup};
 use super::classic::Join;
 use super::consumer::ConsumerHeartbeat;
 use super::share::ShareHeartbeat;
@@ -91,6 +92,10 @@ pub enum Request {
     Delete(String),
     /// OffsetDelete.
     DeleteOffsets(OffsetDeleteRequest),
+    /// Where all groups continue, for a backup.
+    BackUp,
+    /// Sets offsets from a backup. They must fit into one entry.
+    Restore(SavedGroup),
     /// The controller's image changed. Offsets of deleted topics are deleted.
     UpdateCluster,
 }
@@ -136,6 +141,10 @@ pub enum Reply {
     Delete(ErrorCode),
     /// To an OffsetDelete.
     DeleteOffsets(OffsetDeleteResponse),
+    /// The groups that have offsets or queues.
+    BackedUp(Vec<SavedGroup>),
+    /// To a restore.
+    Restored(Restored),
     /// The coordinator uses the new image.
     ClusterUpdated,
     /// The answer of a transaction's coordinator was noted.

@@ -678,6 +678,8 @@ fn reply_text(reply: &Reply, image: &Image) -> String {
         | Reply::DescribeQueues(_)
         | Reply::ResetQueues(_)
         | Reply::DeleteQueues(_) => share::reply_text(reply, image),
+        Reply::BackedUp(groups) => format!("{groups:?}"),
+        Reply::Restored(restored) => format!("{restored:?}"),
         Reply::ClusterUpdated => "cluster updated".to_owned(),
     }
 }

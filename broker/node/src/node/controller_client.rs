@@ -164,6 +164,9 @@ impl Node {
             }
             Some(PeerRequest::QueuesReplaced(messages)) => self.queues_replaced(messages, clock, outbox),
             Some(PeerRequest::LettersWait(messages)) => self.load_queues(messages, clock, outbox),
+            Some(PeerRequest::Groups(request)) => {
+                pending = Some(self.answer_about_groups(std::mem::take(request), clock, outbox))
+            }
             None => {}
         }
         let controller = Arc::clone(self.controller());

@@ -8,6 +8,7 @@ pub(crate) mod deleted_topics;
 pub(crate) mod directory_check;
 pub(crate) mod effects;
 pub(crate) mod full_disks;
+pub(crate) mod group_backup;
 pub(crate) mod hanging;
 pub(crate) mod hosting;
 pub(crate) mod kept_logs;

@@ -8,8 +8,9 @@ pub struct ProducerIds(Mutex<std::ops::Range<i64>>);
 
 impl ProducerIds {
     /// Returns the next id, or `None` if the node needs a new block from the controller.
-    pub fn take(&self) -> Option<i64> {
-        self.0.lock().next()
+    /// Ids below `lowest` may be those of restored records.
+    pub fn take(&self, lowest: i64) -> Option<i64> {
+        self.0.lock().next().filter(|id| *id >= lowest)
     }
 
     /// Adds a block from the controller. The rest of the previous block is dropped.

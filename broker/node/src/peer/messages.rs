@@ -7,6 +7,7 @@ use highwater_storage::log::Snapshot;
 use highwater_storage::transfer::{Manifest, TransferFile};
 use prost::{Message, Oneof};
 
+pub use super::groups::{GroupsRequest, GroupsResponse};
 pub use super::queues::{QueueMessage, QueueMessages, StoreAnswers};
 pub use super::transactions::{
     KnownRequest, KnownResponse, VerifyRequest, VerifyResponse, WriteMarkersRequest, WriteMarkersResponse,
@@ -16,7 +17,7 @@ pub use super::transactions::{
 #[derive(Clone, PartialEq, Message)]
 pub struct RequestEnvelope {
     /// The request.
-    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13")]
+    #[prost(oneof = "PeerRequest", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14")]
     pub request: Option<PeerRequest>,
 }
 
@@ -62,6 +63,9 @@ pub enum PeerRequest {
     /// These queues have unwritten dead letters. There is no response.
     #[prost(message, tag = "13")]
     LettersWait(QueueMessages),
+    /// Back up or restore the groups of a coordinator.
+    #[prost(message, tag = "14")]
+    Groups(GroupsRequest),
 }
 
 /// Asks for a piece of a segment transfer.
@@ -102,7 +106,7 @@ pub struct Piece {
 #[derive(Clone, PartialEq, Message)]
 pub struct ResponseEnvelope {
     /// The response; `None` if the receiver does not know the request or cannot answer it.
-    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11")]
+    #[prost(oneof = "PeerResponse", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12")]
     pub response: Option<PeerResponse>,
 }
 
@@ -142,6 +146,9 @@ pub enum PeerResponse {
     /// The coordinator's answers.
     #[prost(message, tag = "11")]
     QueuesStored(StoreAnswers),
+    /// The coordinator's groups, or what it has restored.
+    #[prost(message, tag = "12")]
+    Groups(GroupsResponse),
 }
 
 /// A node's release, and what is on its disk.

@@ -3,6 +3,7 @@
 pub mod directories;
 pub(crate) mod effects;
 pub mod frame;
+pub(crate) mod groups;
 pub mod messages;
 pub(crate) mod queue;
 pub(crate) mod queues;

@@ -32,6 +32,10 @@ type PendingReply = Result<highwater_node::Reply<Reply>, ErrorCode>;
 fn submit(context: &RequestContext, group_id: &str, request: Request, actions: &mut Actions) -> PendingReply {
     let shell = &context.shell;
     let image = shell.image();
+    if image.is_restoring() {
+        // The group may not have its offsets yet, and its consumers would reset.
+        return Err(ErrorCode::CoordinatorNotAvailable);
+    }
     let topic = image.topic(OFFSETS_TOPIC).ok_or(ErrorCode::NotCoordinator)?;
     let coordinator =
         shell.node.group(topic.id, coordinator_partition(topic, group_id)).ok_or(ErrorCode::NotCoordinator)?;

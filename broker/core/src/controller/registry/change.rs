@@ -96,6 +96,15 @@ impl Registry {
         Step::IdFloor(highest.saturating_add(count)).of(&SubjectName::default())
     }
 
+    /// Whether a change is one that [`Self::as_changes`] makes, and replaces no version.
+    pub(in crate::controller) fn may_restore(&self, change: &RegistryChange) -> bool {
+        match &change.step {
+            Some(Step::Version(new)) => self.version(&change.subject.version(new.number)).is_none(),
+            Some(Step::Deleted(_)) | None => false,
+            Some(Step::Settings(_) | Step::IdFloor(_) | Step::Context(_) | Step::Counters(_)) => true,
+        }
+    }
+
     /// Returns what a step adds to [`Self::bytes`].
     pub(super) fn cost(&self, subject: &SubjectName, step: &Step) -> u64 {
         let entry = ENTRY_BYTES + subject.context.len() + subject.name.len();

@@ -98,6 +98,9 @@ pub fn check_level(image: &Image) -> Result<(), RegistryError> {
 }
 
 pub(in crate::controller) fn decide(image: &Image, edit: &Edit) -> (Vec<Change>, Reply) {
+    if let Err((_, message)) = image.check_not_restoring() {
+        return (Vec::new(), Reply::Rejected { code: CONFLICT, message });
+    }
     match check_level(image).and_then(|()| image.registry.step(edit)) {
         Ok(step) => (step.map(|step| step.of(&edit.subject)).into_iter().collect(), Reply::Accepted),
         Err(error) => {

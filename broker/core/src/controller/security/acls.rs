@@ -357,6 +357,16 @@ pub(in super::super) fn create(image: &Image, request: &CreateAclsRequest) -> (V
     (changes, Reply::CreateAcls(CreateAclsResponse { results, ..CreateAclsResponse::default() }))
 }
 
+/// Returns the change that adds a rule of a backup. Its user may not exist yet.
+pub(in super::super) fn restore(image: &Image, saved: &AclChange) -> Result<Vec<Change>, Rejection> {
+    let Some(acl) = read(saved) else { return invalid("the backup has an ACL of a newer release: upgrade all nodes") };
+    if image.security.acls.contains(&acl) {
+        return Ok(Vec::new());
+    }
+    Room::new(image.security.acls.count, MAX_ACLS, "ACLs").take()?;
+    Ok(vec![Kind::Acl(change(&acl)).into()])
+}
+
 /// DeleteAcls: removes what each filter finds.
 pub(in super::super) fn delete(image: &Image, request: &DeleteAclsRequest) -> (Vec<Change>, Reply) {
     let acls = &image.security.acls;
@@ -503,7 +513,7 @@ fn matching(acl: &Acl) -> DeleteAclsMatchingAcl {
     }
 }
 
-pub(super) fn change(acl: &Acl) -> AclChange {
+pub(in super::super) fn change(acl: &Acl) -> AclChange {
     AclChange {
         resource_type: i32::from(acl.resource_type.number()),
         resource_name: acl.resource_name.clone(),

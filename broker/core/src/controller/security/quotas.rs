@@ -202,7 +202,7 @@ impl Quotas {
         }
     }
 
-    pub(super) fn as_changes(&self) -> Vec<Change> {
+    pub(in super::super) fn as_changes(&self) -> Vec<Change> {
         let of_entity = |(entity, values): (&Entity, &BTreeMap<QuotaKey, Rate>)| {
             values.iter().map(|(key, rate)| change(entity, *key, Some(rate.0))).collect::<Vec<_>>()
         };
@@ -224,7 +224,7 @@ fn change(entity: &Entity, key: QuotaKey, value: Option<f64>) -> Change {
 /// AlterClientQuotas. Each entity is changed as a whole or not at all.
 pub(in super::super) fn alter(image: &Image, request: &AlterClientQuotasRequest) -> (Vec<Change>, Reply) {
     let mut changes = Vec::new();
-    let mut room = Room::new(image.security.quotas.0.size(), MAX_QUOTAS, "users, clients and addresses with quotas");
+    let mut room = room(image);
     let result = |entry: &EntryData| {
         let (error_code, error_message) = match check_level(image).and_then(|()| checked(image, entry, &mut room)) {
             Ok(of_entry) => {
@@ -244,6 +244,20 @@ pub(in super::super) fn alter(image: &Image, request: &AlterClientQuotasRequest)
         changes.clear();
     }
     (changes, Reply::AlterQuotas(AlterClientQuotasResponse { entries, ..AlterClientQuotasResponse::default() }))
+}
+
+/// Returns the change that sets a quota of a backup.
+pub(in super::super) fn restore(image: &Image, saved: QuotaChange) -> Result<Vec<Change>, Rejection> {
+    let parts = [("user", saved.user), ("client-id", saved.client_id), ("ip", saved.ip)];
+    let part = |(kind, subject): (&str, Option<QuotaSubject>)| {
+        Some(EntityData { entity_type: kind.to_owned(), entity_name: subject?.name })
+    };
+    let ops = vec![OpData { key: saved.key, value: saved.value.unwrap_or_default(), remove: false }];
+    checked(image, &EntryData { entity: parts.into_iter().filter_map(part).collect(), ops }, &mut room(image))
+}
+
+fn room(image: &Image) -> Room {
+    Room::new(image.security.quotas.0.size(), MAX_QUOTAS, "users, clients and addresses with quotas")
 }
 
 fn invalid<T>(message: String) -> Result<T, Rejection> {

@@ -58,6 +58,7 @@ impl Edit<'_> {
             owner: self.owner.clone(),
             starts: BTreeMap::new(),
             settings: Ok(DeliverySettings::parse(&given).map_err(invalid)?),
+            missing: BTreeSet::new(),
             given,
             replaced_secret: None,
         };
@@ -79,11 +80,13 @@ impl Edit<'_> {
         new.settings = Ok(DeliverySettings::parse(&given).map_err(invalid)?);
         new.topics = topics_of(&given);
         new.starts.retain(|id, _| image.topic_by_id(*id).is_some_and(|topic| new.topics.contains(&topic.name)));
-        if changed.iter().any(|name| name == SECRET) {
+        if changed.iter().any(|name| name == SECRET) && !old.missing.contains(SECRET) {
             let until_ms = self.now_ms.saturating_add(ROTATION_MS);
             new.replaced_secret = old.given.get(SECRET).map(|secret| (secret.clone(), until_ms));
         }
         new.given = given;
+        let named = self.settings.iter().filter_map(|setting| Some(normalized(&setting.name, None).ok()?.0));
+        new.missing = new.still_missing(old, &named.collect());
         new.owner = self.owner.clone();
         new.revision += 1;
         Ok(Edited { subscription: new, secret, changed })

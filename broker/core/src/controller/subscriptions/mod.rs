@@ -4,12 +4,13 @@
 //! start and draw a secret. The controller stores that revision if it follows the one that it has. So what was checked is
 //! what is stored, and a repeated request changes nothing.
 
+mod backup;
 mod edit;
 mod endpoint;
 mod settings;
 mod stored;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
 
@@ -55,6 +56,8 @@ pub struct Subscription {
     pub starts: BTreeMap<Uuid, Vec<i64>>,
     /// The settings, or why this release cannot use them.
     pub settings: Result<DeliverySettings, String>,
+    /// The secret settings that it lacks since a restore. It stays paused until there are none.
+    pub missing: BTreeSet<String>,
     /// The settings as they were given, secrets included.
     given: Settings,
     /// The secret before the current one, and until when it signs too, in ms since 1970.
@@ -125,6 +128,7 @@ pub fn check(image: &Image, new: &Subscription) -> Result<(), (ErrorCode, String
             "as=schema needs highwater.version 7: upgrade all nodes, then run `highwater cluster upgrade finish`";
         return Err((ErrorCode::UnsupportedVersion, message.to_owned()));
     }
+    new.check_secrets()?;
     check_cycle(image, new)?;
     check_partitions(image, new)?;
 

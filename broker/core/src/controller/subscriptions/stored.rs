@@ -36,6 +36,8 @@ pub(in crate::controller) struct SubscriptionChange {
     replaced_secret: Option<String>,
     #[prost(int64, tag = "11")]
     replaced_secret_until_ms: i64,
+    #[prost(string, repeated, tag = "12")]
+    missing: Vec<String>,
 }
 
 /// Secrets are never printed.
@@ -75,6 +77,7 @@ impl Subscription {
             owner: Owner { principal: change.principal, address, is_administrator: change.is_administrator },
             starts: change.starts.into_iter().map(|topic| (uuid_of(&topic.topic_id), topic.offsets)).collect(),
             settings: DeliverySettings::parse(&change.settings),
+            missing: change.missing.into_iter().collect(),
             given: change.settings,
             replaced_secret: change.replaced_secret.map(|secret| (secret, change.replaced_secret_until_ms)),
         }
@@ -97,6 +100,7 @@ impl Subscription {
                 .collect(),
             replaced_secret,
             replaced_secret_until_ms: until_ms.unwrap_or_default(),
+            missing: self.missing.iter().cloned().collect(),
         }
     }
 }

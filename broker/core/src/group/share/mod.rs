@@ -9,6 +9,7 @@
 
 mod admin;
 mod assignor;
+mod backup;
 mod heartbeat;
 mod queues;
 mod records;

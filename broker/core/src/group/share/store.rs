@@ -67,7 +67,8 @@ impl GroupMachine {
 impl<'a> Draft<'a> {
     /// Returns `None` if the leader has to ask again.
     fn decide(&mut self, StoreRequest { id, fence, operation }: StoreRequest) -> Option<StoreResult> {
-        if self.items >= MAX_ITEMS {
+        // During a restore, a queue would begin before it has its offset.
+        if self.items >= MAX_ITEMS || self.image.is_restoring() {
             return None;
         }
         match operation {

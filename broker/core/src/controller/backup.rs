@@ -1,0 +1,147 @@
+//! What a backup has of the controller's state. It has no secret, and nothing about nodes or replicas.
+//! Fields may be added, but never changed or removed.
+
+use prost::Message;
+use uuid::Uuid;
+
+use super::bucket::{Beginning, DeletedTopic};
+use super::change::{Change, Kind};
+use super::image::{Image, ResourceType, Topic, uuid_of};
+use super::security::acls;
+use super::topics::is_internal;
+use crate::config::remote::{ENABLE, is_true};
+use crate::config::{Settings, find, table};
+
+/// The state of a cluster.
+#[derive(Clone, PartialEq, Message)]
+pub struct SavedState {
+    /// The topics of users, sorted by name.
+    #[prost(message, repeated, tag = "1")]
+    pub topics: Vec<SavedTopic>,
+    /// The deleted topics whose folders remain.
+    #[prost(message, repeated, tag = "2")]
+    pub deleted: Vec<DeletedTopic>,
+    /// ACLs, quotas, settings, schemas and subscriptions, in the order in which they are restored.
+    #[prost(message, repeated, tag = "3")]
+    pub(super) changes: Vec<Change>,
+    /// The names of the users who have a password.
+    #[prost(string, repeated, tag = "4")]
+    pub users: Vec<String>,
+    /// The names of the settings that are left out: those of single nodes, and those that may be secret.
+    #[prost(string, repeated, tag = "5")]
+    pub omitted_settings: Vec<String>,
+    /// The clusters that it was restored from, the newest first.
+    #[prost(bytes = "vec", repeated, tag = "6")]
+    pub(super) origins: Vec<Vec<u8>>,
+    /// The first producer id that no node has got.
+    #[prost(int64, tag = "7")]
+    pub next_producer_id: i64,
+    /// Whether it is in the middle of a restore from its first origin, so that all the rest is incomplete.
+    #[prost(bool, tag = "8")]
+    pub is_restoring: bool,
+}
+
+/// A topic.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct SavedTopic {
+    /// Its id.
+    #[prost(bytes = "vec", tag = "1")]
+    pub id: Vec<u8>,
+    /// Its name.
+    #[prost(string, tag = "2")]
+    pub name: String,
+    /// The number of its partitions.
+    #[prost(uint32, tag = "3")]
+    pub partitions: u32,
+    /// Its replication factor.
+    #[prost(uint32, tag = "4")]
+    pub replicas: u32,
+    /// [`Topic::target_replicas`].
+    #[prost(uint32, tag = "5")]
+    pub target_replicas: u32,
+    /// Its own settings.
+    #[prost(btree_map = "string, string", tag = "6")]
+    pub settings: Settings,
+    /// Where its partitions begin. A restore fills this in.
+    #[prost(message, repeated, tag = "7")]
+    pub beginnings: Vec<Beginning>,
+}
+
+impl SavedState {
+    /// Returns what a backup has of an image.
+    pub fn of(image: &Image) -> Self {
+        let topics = image.topics().filter(|topic| !is_internal(&topic.name));
+        let mut state = Self {
+            topics: topics.map(|topic| SavedTopic::of(image, topic)).collect(),
+            deleted: image.bucket.deleted.values().map(|topic| DeletedTopic::clone(topic)).collect(),
+            users: image.security.credentials.users().map(|(name, _)| name.to_owned()).collect(),
+            origins: image.bucket.origins.iter().map(|id| id.as_bytes().to_vec()).collect(),
+            next_producer_id: image.next_producer_id,
+            is_restoring: image.is_restoring(),
+            ..Self::default()
+        };
+
+        state.changes.extend(image.security.acls.iter().map(|acl| Kind::Acl(acls::change(&acl)).into()));
+        state.changes.extend(image.security.quotas.as_changes());
+        for kind in [ResourceType::Broker, ResourceType::Group, ResourceType::ClientMetrics] {
+            image.configured_resources(kind).for_each(|resource| state.add_settings(image, kind, resource));
+        }
+        state.changes.extend(image.registry.as_changes());
+        let subscriptions = image.subscriptions().map(|subscription| Box::new(subscription.without_secrets()));
+        state.changes.extend(subscriptions.map(|change| Kind::Subscription(change).into()));
+        state
+    }
+
+    /// Returns the clusters that it was restored from, the newest first.
+    pub fn origins(&self) -> Vec<Uuid> {
+        self.origins.iter().map(|id| uuid_of(id)).collect()
+    }
+
+    fn add_settings(&mut self, image: &Image, kind: ResourceType, resource: &str) {
+        for (name, value) in image.settings(kind, resource) {
+            match kind {
+                ResourceType::Broker if !resource.is_empty() => {
+                    self.omitted_settings.push(format!("{name} of node {resource}"));
+                }
+                // Nodes accept unknown settings, such as the password of a plug-in of Kafka.
+                ResourceType::Broker if find(table::BROKER, name).is_none_or(|def| def.sensitive) => {
+                    self.omitted_settings.push(name.clone());
+                }
+                _ => self.changes.push(Change::set(kind, resource, name, Some(value.clone()))),
+            }
+        }
+    }
+}
+
+impl SavedTopic {
+    /// Returns what a backup has of a topic.
+    pub fn of(image: &Image, topic: &Topic) -> Self {
+        let count = |number: usize| u32::try_from(number).expect("the number of replicas is limited");
+        Self {
+            id: topic.id.as_bytes().to_vec(),
+            name: topic.name.clone(),
+            partitions: count(topic.partitions.len()),
+            replicas: count(topic.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(1)),
+            target_replicas: topic.target_replicas,
+            settings: image.settings(ResourceType::Topic, &topic.name).clone(),
+            beginnings: Vec::new(),
+        }
+    }
+
+    /// Returns its id.
+    pub fn uuid(&self) -> Uuid {
+        uuid_of(&self.id)
+    }
+
+    /// Whether it has `remote.storage.enable=true`.
+    pub fn is_tiered(&self) -> bool {
+        self.settings.get(ENABLE).is_some_and(|value| is_true(value))
+    }
+}
+
+impl From<&DeletedTopic> for SavedTopic {
+    fn from(topic: &DeletedTopic) -> Self {
+        let DeletedTopic { id, name, partitions, replicas, settings, .. } = topic.clone();
+        Self { id, name, partitions, replicas, settings, ..Self::default() }
+    }
+}

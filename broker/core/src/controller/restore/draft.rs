@@ -1,0 +1,209 @@
+//! Turns a step into changes. Each item is checked against the image that the items before it have made.
+
+use std::collections::BTreeSet;
+
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Timestamp;
+use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+
+use super::steps::{Action, Begin, Step};
+use super::{Phase, RestoreState};
+use crate::config::Settings;
+use crate::config::remote::BUCKET;
+use crate::controller::backup::SavedTopic;
+use crate::controller::bucket::{Beginnings, BucketChange, Origins, remember_deleted};
+use crate::controller::change::{Change, ConfigChange, Kind};
+use crate::controller::image::{Image, ResourceType, Topic, uuid_of};
+use crate::controller::placement::Placement;
+use crate::controller::recovery::SKIPPED_IDS;
+use crate::controller::security::{acls, quotas};
+use crate::controller::subscriptions::{self, Subscription};
+use crate::controller::topics::{check_name, is_internal};
+use crate::controller::{Rejection, configs, creation, tiering};
+
+/// The old cluster may have given out this many producer ids after its last backup.
+const SKIPPED_PRODUCER_IDS: i64 = 1 << 32;
+
+/// The changes of a step, and the image after them.
+pub(super) struct Draft<'a> {
+    pub(super) image: Image,
+    pub(super) changes: Vec<Change>,
+    /// What this cluster does not accept, each with the reason.
+    pub(super) skipped: Vec<String>,
+    fixed: &'a Settings,
+    full_nodes: &'a [i32],
+    now: Timestamp,
+}
+
+impl<'a> Draft<'a> {
+    pub(super) fn new(image: &Image, fixed: &'a Settings, full_nodes: &'a [i32], now: Timestamp) -> Self {
+        Self { image: image.clone(), changes: Vec::new(), skipped: Vec::new(), fixed, full_nodes, now }
+    }
+
+    /// Makes a step, unless it was made before.
+    pub(super) fn make(&mut self, Step { run, number, action }: Step) -> Result<(), Rejection> {
+        tiering::check_level(&self.image)?;
+        let state = self.image.restore.clone();
+        let phase = match action.ok_or_else(newer_release)? {
+            Action::Topic(topic) => return self.add_single_topic(topic),
+            Action::Begin(begin) if state.phase() == Phase::None => return self.begin(run, begin),
+            _ if state.run != run => return Err(invalid("another restore has begun at the same time")),
+            Action::Cancel(()) if state.phase() == Phase::Running => Phase::Cancelled,
+            Action::Cancel(()) | Action::Begin(_) => return Ok(()),
+            _ if state.phase() == Phase::Cancelled => return Err(invalid("the restore was cancelled")),
+            _ if number <= state.step => return Ok(()),
+            _ if number > state.step + 1 || state.phase() != Phase::Running => {
+                return Err(invalid("the controller lacks an earlier step of the restore: run it again"));
+            }
+            Action::Changes(command) => {
+                command.changes.into_iter().try_for_each(|change| self.add_change(change))?;
+                Phase::Running
+            }
+            Action::Topics(all) => {
+                all.topics.into_iter().try_for_each(|topic| self.add_topic(topic))?;
+                Phase::Running
+            }
+            Action::Finish(()) => Phase::Finished,
+        };
+
+        if phase != Phase::Running {
+            // The old cluster may have given out schema ids after its last backup.
+            self.push(self.image.registry.skip_ids(SKIPPED_IDS.cast_signed()));
+        }
+        self.push(Kind::Restore(RestoreState { step: number.max(state.step), phase: phase.into(), ..state }));
+        Ok(())
+    }
+
+    fn begin(&mut self, run: u64, begin: Begin) -> Result<(), Rejection> {
+        let Begin { origins, next_producer_id, kept, replaced } = begin;
+        let empty: BTreeSet<_> = kept.iter().chain(&replaced).map(|id| uuid_of(id)).collect();
+        let has_new_topic = self.image.topics().any(|topic| !is_internal(&topic.name) && !empty.contains(&topic.id));
+        if has_new_topic || self.image.registry.contexts().next().is_some() {
+            return Err(invalid("a client has just created a topic or a schema: stop all clients, and run this again"));
+        }
+
+        for id in replaced {
+            if let Some(topic) = self.image.topic_by_id(uuid_of(&id)) {
+                // Its folder has to be emptied. Without a name, nobody takes it for the topic of the backup.
+                let nameless = Topic { name: String::new(), ..Topic::clone(topic) };
+                remember_deleted(&self.image, &nameless, self.now).into_iter().for_each(|change| self.push(change));
+            }
+            self.push(Kind::TopicDeleted(id));
+        }
+
+        let first_producer_id = next_producer_id.saturating_add(SKIPPED_PRODUCER_IDS).max(self.image.next_producer_id);
+        let source = origins.first().cloned().unwrap_or_default();
+        self.push(Change::next_producer_id(first_producer_id));
+        self.push(BucketChange::Origins(Origins { cluster_ids: origins }));
+        self.push(Kind::Restore(RestoreState {
+            source,
+            run,
+            step: 0,
+            phase: Phase::Running.into(),
+            first_producer_id,
+        }));
+        Ok(())
+    }
+
+    /// Accepts only the kinds of changes that a backup has.
+    fn add_change(&mut self, change: Change) -> Result<(), Rejection> {
+        let image = &self.image;
+        let (what, checked) = match change.kind.ok_or_else(newer_release)? {
+            // Leaving out a DENY would open something.
+            Kind::Acl(acl) => ("an ACL".to_owned(), Ok(acls::restore(image, &acl)?)),
+            Kind::Quota(quota) => (format!("a quota {}", quota.key), quotas::restore(image, quota)),
+            Kind::Config(config) => {
+                let of = if config.resource.is_empty() { "the cluster" } else { &config.resource };
+                (format!("{} of {of}", config.name), self.setting(&config))
+            }
+            Kind::Subscription(saved) => {
+                let new = Subscription::from_backup(*saved, |_, _, start| start);
+                (format!("subscription {}", new.name), subscription(image, &new))
+            }
+            Kind::Registry(change) if image.registry.may_restore(&change) => {
+                (String::new(), Ok(vec![Kind::Registry(change).into()]))
+            }
+            Kind::Bucket(change) if matches!(change.change, Some(BucketChange::Deleted(_))) => {
+                (String::new(), Ok(vec![Kind::Bucket(change).into()]))
+            }
+            _ => return Err(invalid("the backup has a change that no backup should have")),
+        };
+        match checked {
+            Ok(changes) => changes.into_iter().for_each(|change| self.push(change)),
+            Err((_, why)) => self.skipped.push(format!("{what} ({why})")),
+        }
+        Ok(())
+    }
+
+    /// The new cluster keeps what its operator has set, and its way to the bucket.
+    fn setting(&self, config: &ConfigChange) -> Result<Vec<Change>, Rejection> {
+        let kind = i8::try_from(config.resource_type).ok().and_then(ResourceType::from_number);
+        let kind = kind.filter(|kind| *kind != ResourceType::Topic).ok_or_else(newer_release)?;
+        let value = config.value.as_deref().unwrap_or_default();
+        match self.image.settings(kind, &config.resource).get(&config.name) {
+            _ if [BUCKET, "remote.region"].contains(&config.name.as_str()) => Ok(Vec::new()),
+            Some(own) if own != value => Err(invalid(&format!("it was {value}, and this cluster keeps {own}"))),
+            _ => configs::set(&self.image, self.fixed, (kind, &config.resource), &config.name, value),
+        }
+    }
+
+    fn add_single_topic(&mut self, topic: SavedTopic) -> Result<(), Rejection> {
+        if self.image.topic_by_id(topic.uuid()).is_some() {
+            return Ok(());
+        }
+        self.image.check_not_restoring()?;
+        check_name(&self.image, &topic.name)?;
+        self.add_topic(topic)
+    }
+
+    /// A topic and its beginnings go into one command, so that no replica ever begins empty.
+    fn add_topic(&mut self, topic: SavedTopic) -> Result<(), Rejection> {
+        let id = topic.uuid();
+        let SavedTopic { name, replicas, target_replicas, settings, beginnings, .. } = topic;
+        if id.is_nil() || self.image.topic_by_id(id).is_some() {
+            return Err(invalid(&format!("topic {name} has the id {id}, which is in use")));
+        }
+
+        let possible = u32::try_from(self.image.staying_brokers().count()).unwrap_or(u32::MAX).min(replicas);
+        let wanted = CreatableTopic {
+            name,
+            num_partitions: i32::try_from(beginnings.len()).unwrap_or(i32::MAX),
+            replication_factor: i16::try_from(possible).unwrap_or(i16::MAX),
+            configs: settings
+                .into_iter()
+                .map(|(name, value)| CreatableTopicConfig { name, value: Some(value) })
+                .collect(),
+            ..CreatableTopic::default()
+        };
+        let target = if possible < replicas { replicas.max(target_replicas) } else { target_replicas };
+        let placement = Placement::of(&self.image).avoiding(self.full_nodes).for_any_number_of_partitions();
+        let changes = creation::create_restored(&self.image, &wanted, (id, target), self.fixed, placement)
+            .map_err(|(code, why)| (code, format!("topic {}: {why}", wanted.name)))?;
+
+        changes.into_iter().for_each(|change| self.push(change));
+        self.push(BucketChange::Beginnings(Beginnings { topic_id: id.as_bytes().to_vec(), partitions: beginnings }));
+        Ok(())
+    }
+
+    fn push(&mut self, change: impl Into<Change>) {
+        let change = change.into();
+        self.image.fold(change.clone());
+        self.changes.push(change);
+    }
+}
+
+fn subscription(image: &Image, new: &Subscription) -> Result<Vec<Change>, Rejection> {
+    if image.subscription(&new.name).is_some() {
+        return Err(invalid("this cluster keeps its own of that name, which gets the offsets"));
+    }
+    subscriptions::check(image, new)?;
+    Ok(vec![Kind::Subscription(Box::new(new.as_change())).into()])
+}
+
+fn invalid(message: &str) -> Rejection {
+    (ErrorCode::InvalidRequest, message.to_owned())
+}
+
+fn newer_release() -> Rejection {
+    (ErrorCode::UnsupportedVersion, "the backup comes from a newer release: upgrade all nodes".to_owned())
+}

@@ -1,0 +1,118 @@
+//! The steps of a restore. They wait in the bucket until it has ended, so fields may be added, but never changed or removed.
+
+use prost::{Message, Oneof};
+use uuid::Uuid;
+
+use crate::controller::backup::{SavedState, SavedTopic};
+use crate::controller::bucket::BucketChange;
+use crate::controller::change::{Change, Command, Kind};
+use crate::controller::subscriptions::Subscription;
+
+/// A step ends with the item that makes it this long. The replicas of its partitions make its command a few times longer.
+const STEP_BYTES: usize = 64 * 1024;
+
+/// One request to the controller.
+#[derive(Clone, PartialEq, Message)]
+pub struct Step {
+    #[prost(fixed64, tag = "1")]
+    pub(super) run: u64,
+    #[prost(uint32, tag = "2")]
+    pub(super) number: u32,
+    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8")]
+    pub(super) action: Option<Action>,
+}
+
+#[derive(Clone, PartialEq, Oneof)]
+pub(super) enum Action {
+    #[prost(message, tag = "3")]
+    Begin(Begin),
+    #[prost(message, tag = "4")]
+    Changes(Command),
+    #[prost(message, tag = "5")]
+    Topics(Topics),
+    #[prost(message, tag = "6")]
+    Finish(()),
+    #[prost(message, tag = "7")]
+    Cancel(()),
+    /// One topic in a running cluster. It belongs to no run.
+    #[prost(message, tag = "8")]
+    Topic(SavedTopic),
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Begin {
+    /// The cluster whose backup it is, and then its own origins.
+    #[prost(bytes = "vec", repeated, tag = "1")]
+    pub(super) origins: Vec<Vec<u8>>,
+    #[prost(int64, tag = "2")]
+    pub(super) next_producer_id: i64,
+    /// The topics of the new cluster, which have no records, by id.
+    #[prost(bytes = "vec", repeated, tag = "3")]
+    pub(super) kept: Vec<Vec<u8>>,
+    /// Those whose names the backup has.
+    #[prost(bytes = "vec", repeated, tag = "4")]
+    pub(super) replaced: Vec<Vec<u8>>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Topics {
+    #[prost(message, repeated, tag = "1")]
+    pub(super) topics: Vec<SavedTopic>,
+}
+
+impl Step {
+    /// Returns the first step. `kept` and `replaced` are all topics of the new cluster, which were found empty.
+    pub fn begin(run: u64, source: Uuid, state: &SavedState, kept: &[Uuid], replaced: &[Uuid]) -> Self {
+        let bytes = |ids: &[Uuid]| ids.iter().map(|id| id.as_bytes().to_vec()).collect();
+        let begin = Begin {
+            origins: bytes(&[&[source], &state.origins()[..]].concat()),
+            next_producer_id: state.next_producer_id,
+            kept: bytes(kept),
+            replaced: bytes(replaced),
+        };
+        Self { run, number: 0, action: Some(Action::Begin(begin)) }
+    }
+
+    /// Returns all later steps; the last one opens the groups. The topics must have their beginnings. `clamp` returns the offset
+    /// that takes the place of an old one in a partition.
+    pub fn after_begin(run: u64, state: SavedState, clamp: impl Fn(Uuid, i32, i64) -> i64) -> Vec<Self> {
+        let clamped = |change: Change| match change.kind {
+            Some(Kind::Subscription(saved)) => {
+                Kind::Subscription(Box::new(Subscription::from_backup(*saved, &clamp).as_change())).into()
+            }
+            _ => change,
+        };
+        let deleted = state.deleted.into_iter().map(|topic| BucketChange::Deleted(topic).into());
+
+        // Topics come after the ACLs that protect them, and after the schemas and the defaults that they need.
+        let changes = chunks(state.changes.into_iter().map(clamped).chain(deleted), Message::encoded_len);
+        let changes = changes.into_iter().map(|changes| Action::Changes(Command { changes }));
+        let topics = chunks(state.topics, |topic| topic.encoded_len() + 16 * topic.beginnings.len());
+        let topics = topics.into_iter().map(|topics| Action::Topics(Topics { topics }));
+        let actions = changes.chain(topics).chain([Action::Finish(())]);
+        (1..).zip(actions).map(|(number, action)| Self { run, number, action: Some(action) }).collect()
+    }
+
+    /// Returns the request that gives a restore up, and opens the groups as they are.
+    pub fn cancel(run: u64) -> Self {
+        Self { run, number: 0, action: Some(Action::Cancel(())) }
+    }
+
+    /// Returns the request that restores one topic into a running cluster.
+    pub fn topic(topic: SavedTopic) -> Self {
+        Self { run: 0, number: 0, action: Some(Action::Topic(topic)) }
+    }
+}
+
+fn chunks<T>(items: impl IntoIterator<Item = T>, length: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
+    let (mut chunks, mut bytes) = (Vec::<Vec<T>>::new(), STEP_BYTES);
+    for item in items {
+        if bytes >= STEP_BYTES {
+            chunks.push(Vec::new());
+            bytes = 0;
+        }
+        bytes += length(&item);
+        chunks.last_mut().expect("the first item has begun one").push(item);
+    }
+    chunks
+}

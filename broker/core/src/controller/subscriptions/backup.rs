@@ -1,0 +1,60 @@
+//! A subscription in a backup, which has none of its secrets.
+
+use std::collections::BTreeSet;
+
+use highwater_protocol::error_code::ErrorCode;
+use uuid::Uuid;
+
+use super::endpoint::{SECRET_BYTES, secret_of};
+use super::settings::{SECRET, URL, is_public_setting};
+use super::{Subscription, SubscriptionChange};
+use crate::controller::Rejection;
+
+impl Subscription {
+    /// Returns it as a restore creates it: paused, and without the secret, the headers and the query of its URL.
+    pub(in crate::controller) fn without_secrets(&self) -> SubscriptionChange {
+        let mut saved = Self { is_paused: true, revision: 1, replaced_secret: None, ..self.clone() };
+        saved.missing.extend(saved.given.extract_if(.., |name, _| !is_public_setting(name)).map(|(name, _)| name));
+        if let Some(url) = saved.given.get_mut(URL)
+            && let Some(query) = url.find('?')
+        {
+            url.truncate(query);
+            saved.missing.insert(URL.to_owned());
+        }
+        // The settings are not valid without a secret. This one signs nothing, because it counts as missing.
+        saved.given.insert(SECRET.to_owned(), secret_of(&[0; SECRET_BYTES]));
+        saved.as_change()
+    }
+
+    /// Reads one from a backup. `clamp` returns the offset that takes the place of a start in a partition.
+    pub(in crate::controller) fn from_backup(
+        change: SubscriptionChange,
+        clamp: impl Fn(Uuid, i32, i64) -> i64,
+    ) -> Self {
+        let mut subscription = Self::from_change(Self::from_change(change).without_secrets());
+        for (topic_id, starts) in &mut subscription.starts {
+            (0..).zip(starts).for_each(|(partition, start)| *start = clamp(*topic_id, partition, *start));
+        }
+        subscription
+    }
+
+    /// Returns the settings that it lacks since a restore, after a client has set or removed those in `named`.
+    pub(super) fn still_missing(&self, old: &Self, named: &BTreeSet<String>) -> BTreeSet<String> {
+        // A new URL drops the headers, also those that were just given back.
+        let dropped = old.given.keys().filter(|name| !old.missing.is_empty() && !self.given.contains_key(*name));
+        old.missing.iter().chain(dropped).filter(|name| !named.contains(*name)).cloned().collect()
+    }
+
+    /// Rejects a subscription that would run without its secrets.
+    pub(super) fn check_secrets(&self) -> Result<(), Rejection> {
+        if self.is_paused || self.missing.is_empty() {
+            return Ok(());
+        }
+        let (name, missing) = (&self.name, Vec::from_iter(self.missing.iter().map(String::as_str)).join(", "));
+        let message = format!(
+            "subscription {name} comes from a backup, and lacks {missing}: set each with `highwater subscription alter {name}`, \
+             or unset it there"
+        );
+        Err((ErrorCode::InvalidConfig, message))
+    }
+}

@@ -1,0 +1,77 @@
+//! The queues of a share group in a backup: only the first unfinished offset of each.
+
+use std::collections::BTreeSet;
+
+use super::queues::{GroupQueues, Queue, topic_record};
+use super::records::PartitionId;
+use super::{ShareGroup, check_id};
+use crate::controller::image::Image;
+use crate::group::records::Change;
+use crate::group::{Decision, GroupMachine, Restored, SavedGroup, SavedOffset};
+use crate::machine::LeaderContext;
+use crate::queue::{Origin, QueueId, StoredQueue};
+
+impl GroupMachine {
+    /// Returns nothing if the group is no share group, or that of a deleted subscription.
+    pub(in crate::group) fn back_up_queues(&self, id: &str, image: &Image) -> Option<SavedGroup> {
+        let group = self.share_group(id).ok()?.filter(|group| !group.is_left_behind(id, image))?;
+        let queues = self.queues_of(id);
+        let mut offsets = Vec::new();
+        for topic in queues.topics().filter_map(|topic_id| image.topic_by_id(topic_id)) {
+            offsets.extend(topic.partitions.iter().map(|partition| SavedOffset {
+                topic_id: topic.id.as_bytes().to_vec(),
+                topic: topic.name.clone(),
+                partition: partition.index,
+                offset: first_unfinished(queues, (topic.id, partition.index)),
+                leader_epoch: -1,
+                metadata: String::new(),
+            }));
+        }
+        Some(SavedGroup { id: id.to_owned(), share_origin: Some(group.value.origin), offsets })
+    }
+
+    /// Gives queues a new generation, as a reset does. Members may stay: they have no positions of their own.
+    pub(in crate::group) fn restore_queues(
+        &mut self,
+        saved: &SavedGroup,
+        origin: i32,
+        at: &LeaderContext<'_>,
+        out: &mut Decision,
+    ) -> Restored {
+        let (id, image, generation) = (&saved.id, &at.cluster.image, self.next_generation(at));
+        let topic_ids: BTreeSet<_> = saved.offsets.iter().map(SavedOffset::topic_uuid).collect();
+        let topics: Option<Vec<_>> = topic_ids.into_iter().map(|topic_id| image.topic_by_id(topic_id)).collect();
+        let Some(topics) = topics else { return Restored::Later };
+        match check_id(id).and_then(|()| self.share_group(id)) {
+            Err(_) => return Restored::Taken,
+            Ok(Some(group)) if group.differs_from(id, image) => return Restored::Later,
+            Ok(Some(_)) => {}
+            Ok(None) => {
+                let origin = if origin == i32::from(Origin::Http) { Origin::Http } else { Origin::Members };
+                out.changes.extend(ShareGroup::new(id, origin, generation, image).records(id));
+            }
+        }
+
+        let queues = self.queues_of(id);
+        let new_topics = topics.into_iter().filter(|topic| queues.topic(topic.id).is_none());
+        out.changes.extend(new_topics.map(|topic| topic_record(id, topic, generation, image)));
+        for offset in &saved.offsets {
+            let (topic_id, partition) = (offset.topic_uuid(), offset.partition);
+            let queue = Queue::new(generation, StoredQueue::at(offset.offset));
+            out.changes.push(Change::queue(id, (topic_id, partition), Some(&queue.value())));
+            if queues.queue((topic_id, partition)).is_some() {
+                out.replaced.push(QueueId { group: id.clone(), topic_id, partition });
+            }
+        }
+        self.soft.sweeps.add(id);
+        Restored::Done
+    }
+}
+
+/// Delayed records count, whenever they are due. Records that wait for their dead letters are among the unfinished ranges.
+fn first_unfinished(queues: GroupQueues<'_>, partition: PartitionId) -> i64 {
+    let start =
+        queues.queue(partition).map_or_else(|| queues.first_state(partition).start(), |queue| queue.state.start());
+    let delayed = queues.delayed(partition).and_then(|delayed| delayed.keys().next());
+    delayed.map_or(start, |offset| start.min(*offset))
+}

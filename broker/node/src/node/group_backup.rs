@@ -1,0 +1,66 @@
+//! Reads and sets the offsets of all groups of a coordinator, on whichever node it leads.
+
+use highwater_core::group::{self, OFFSETS_TOPIC, Restored};
+
+use crate::base::clock::Clock;
+use crate::base::outbox::Outbox;
+use crate::node::Node;
+use crate::node::effects::PendingResponse;
+use crate::peer::groups::{GroupsRequest, GroupsResponse};
+use crate::peer::messages::{PeerRequest, PeerResponse};
+
+impl Node {
+    /// Sends a request to the leader of a partition of `__consumer_offsets`. Without an answer, the caller tries again.
+    pub fn ask_about_groups(
+        &self,
+        request: GroupsRequest,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> impl Future<Output = Option<GroupsResponse>> + Send + use<> {
+        let leader = self.image().topic(OFFSETS_TOPIC).and_then(|topic| self.leader(topic.id, request.partition));
+        let pending: PendingResponse = match leader.filter(|leader| leader.node_id != self.identity.node_id) {
+            Some(leader) => {
+                let reply = self.ask_leader(leader, PeerRequest::Groups(request), Some, outbox);
+                Box::pin(async { reply.await.unwrap_or_else(|_| PeerResponse::Groups(GroupsResponse::default())) })
+            }
+            None => self.answer_about_groups(request, clock, outbox),
+        };
+        async move {
+            let PeerResponse::Groups(response) = pending.await else { return None };
+            response.is_complete.then_some(response)
+        }
+    }
+
+    /// Hands a request to a coordinator on this node.
+    pub(crate) fn answer_about_groups(
+        &self,
+        GroupsRequest { partition, restored }: GroupsRequest,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> PendingResponse {
+        let Some(coordinator) = self.image().topic(OFFSETS_TOPIC).and_then(|topic| self.group(topic.id, partition))
+        else {
+            return Box::pin(async { PeerResponse::Groups(GroupsResponse::default()) });
+        };
+        let mut replies = Vec::new();
+        if restored.is_empty() {
+            replies.push((String::new(), coordinator.submit(group::Request::BackUp, clock, outbox)));
+        }
+        for group in restored {
+            replies.push((group.id.clone(), coordinator.submit(group::Request::Restore(group), clock, outbox)));
+        }
+
+        Box::pin(async move {
+            let mut response = GroupsResponse { is_complete: true, ..GroupsResponse::default() };
+            for (id, reply) in replies {
+                match reply.await {
+                    Ok(group::Reply::BackedUp(groups)) => response.groups = groups,
+                    Ok(group::Reply::Restored(Restored::Done)) => {}
+                    Ok(group::Reply::Restored(Restored::Taken)) => response.taken.push(id),
+                    _ => response.is_complete = false,
+                }
+            }
+            PeerResponse::Groups(response)
+        })
+    }
+}

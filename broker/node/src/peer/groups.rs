@@ -1,0 +1,29 @@
+//! Messages by which a backup reads the groups of a coordinator, and a restore sets them.
+
+use highwater_core::group::SavedGroup;
+use prost::Message;
+
+/// Asks a coordinator for all its groups, or restores some.
+#[derive(Clone, PartialEq, Message)]
+pub struct GroupsRequest {
+    /// The partition of `__consumer_offsets`.
+    #[prost(int32, tag = "1")]
+    pub partition: i32,
+    /// The groups to restore. Without any, the response has all groups.
+    #[prost(message, repeated, tag = "2")]
+    pub restored: Vec<SavedGroup>,
+}
+
+/// The coordinator's answer.
+#[derive(Clone, PartialEq, Message)]
+pub struct GroupsResponse {
+    /// Whether it has done all that was asked.
+    #[prost(bool, tag = "1")]
+    pub is_complete: bool,
+    /// All its groups, if they were asked for.
+    #[prost(message, repeated, tag = "2")]
+    pub groups: Vec<SavedGroup>,
+    /// The groups that it cannot restore, because a group of another type has their id.
+    #[prost(string, repeated, tag = "3")]
+    pub taken: Vec<String>,
+}
