@@ -3,6 +3,7 @@
 //! The state machines in `highwater-core` make all decisions about data. Code here only passes requests to them.
 
 mod api;
+mod backup;
 mod base;
 mod bucket;
 pub mod commands;

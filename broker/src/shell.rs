@@ -14,6 +14,7 @@ use highwater_core::txn::Connection;
 use highwater_node::{Clock, Node, Rejection};
 use parking_lot::Mutex;
 
+use crate::backup::Backups;
 use crate::base::actions::Actions;
 use crate::base::broad_requests::BroadRequests;
 use crate::base::budget::{Budget, ConnectionLimits};
@@ -62,6 +63,7 @@ pub(crate) struct Shell {
     /// Sends the requests of subscriptions.
     pub(crate) endpoints: HttpClient,
     pub(crate) deliveries: Deliveries,
+    pub(crate) backups: Backups,
     /// Is set before the first client connects. It is weak, because the function holds the shell.
     pub(crate) own_clients: OnceLock<Weak<OwnClients>>,
 }

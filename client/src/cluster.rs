@@ -640,17 +640,21 @@ impl Client {
         self.call_controller_versioned(|_| request.clone()).await
     }
 
+    /// Returns the connection to the controller, or to another broker if the controller is unreachable.
+    pub(crate) async fn controller_connection(&self) -> Result<Arc<Connection>> {
+        let controller = self.home().unwrap_or_else(|| self.shared.metadata.lock().controller);
+        match self.connection(controller).await {
+            Ok(connection) => Ok(connection),
+            Err(_) => self.any_connection().await,
+        }
+    }
+
     /// Like [`Client::call_controller`], for a request whose fields depend on the version.
     pub(crate) async fn call_controller_versioned<R: Request>(
         &self,
         request: impl Fn(i16) -> R,
     ) -> Result<R::Response> {
-        let controller = self.home().unwrap_or_else(|| self.shared.metadata.lock().controller);
-        let connection = match self.connection(controller).await {
-            Ok(connection) => connection,
-            Err(_) => self.any_connection().await?,
-        };
-        let result = connection.call_versioned(request).await;
+        let result = self.controller_connection().await?.call_versioned(request).await;
         if result.as_ref().is_err_and(Error::is_unanswered) {
             // The next request finds the new controller.
             self.shared.metadata.lock().controller = -1;

@@ -51,3 +51,28 @@ impl BrokerConnection {
         self.0.send(request, version)?.await
     }
 }
+
+/// What a RestoreBackup request asks for.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RestoreOperation {
+    /// List the backups.
+    List = 0,
+    /// Restore a whole cluster.
+    Cluster = 1,
+    /// Restore one topic.
+    Topic = 2,
+    /// Take the bucket over.
+    TakeOver = 3,
+    /// Give up the restore of a cluster.
+    Cancel = 4,
+}
+
+impl RestoreOperation {
+    /// Finds an operation by its number.
+    pub fn from_number(number: i8) -> Option<Self> {
+        [Self::List, Self::Cluster, Self::Topic, Self::TakeOver, Self::Cancel]
+            .into_iter()
+            .find(|one| *one as i8 == number)
+    }
+}

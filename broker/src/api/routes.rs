@@ -90,6 +90,7 @@ const ROUTES: &[Route] = routes! {
     AlterSubscriptions => audited(subscriptions::alter::handle) [AlterConfigs Group, Read Group, Read Topic, Write Topic];
     DescribeSubscriptions => plain(subscriptions::describe::handle) [Describe Group];
     DescribeRemoteStorage => plain(cluster::remote_storage::describe) [Describe Cluster, Describe Topic];
+    RestoreBackup => audited(cluster::restore::handle) [Alter Cluster];
 };
 
 /// Returns the keys that are served.

@@ -301,6 +301,22 @@ pub(crate) const PUSH_RECONCILE_PAUSE: Duration = Duration::from_millis(5);
 /// How long a new subscription waits for the group of a deleted one to go, and how often it looks.
 pub(crate) const GROUP_REMOVAL_WAIT: Duration = Duration::from_secs(2);
 pub(crate) const GROUP_REMOVAL_CHECK: Duration = Duration::from_millis(50);
+/// How often the controller's leader looks whether a backup is due, and the longest pause after one has failed.
+pub(crate) const BACKUP_CHECK: Duration = Duration::from_millis(500);
+pub(crate) const BACKUP_RETRY: Duration = Duration::from_secs(10);
+/// Coordinators that a backup or a restore asks at a time, and how long it waits for one answer.
+pub(crate) const COORDINATOR_REQUESTS: usize = 16;
+pub(crate) const COORDINATOR_WAIT: Duration = Duration::from_secs(10);
+/// Requests to the bucket that a restore has in flight, and the bytes of offsets that it sends a coordinator at once.
+pub(crate) const RESTORE_REQUESTS: usize = 32;
+pub(crate) const RESTORE_GROUP_BYTES: usize = 128 * 1024;
+/// How long a restore waits for a coordinator or for a new owner, and until a new cluster owns its folder.
+pub(crate) const RESTORE_PATIENCE: Duration = Duration::from_secs(90);
+pub(crate) const OWNER_WAIT: Duration = Duration::from_secs(15);
+/// Topics, users or groups that one warning of a restore names, and the clusters and deleted topics of a listing.
+pub(crate) const RESTORE_SUBJECTS: usize = 10_000;
+pub(crate) const LISTED_BACKUPS: usize = 1000;
+pub(crate) const LISTED_DELETED_TOPICS: usize = 1000;
 /// Names in one DescribeSubscriptions request.
 pub(crate) const DESCRIBED_SUBSCRIPTIONS: usize = 1000;
 

@@ -29,6 +29,7 @@ pub use self::running::Running;
 use self::threads::NodeThreads;
 use crate::api::cluster::{operations, warnings};
 use crate::api::served_keys;
+use crate::backup::{self, Backups};
 use crate::base::actions::Actions;
 use crate::base::broad_requests::BroadRequests;
 use crate::base::budget::Budget;
@@ -98,6 +99,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let shell = Arc::new(Shell {
         endpoints: endpoints::client(&config, authorities, &node, bound),
         deliveries: Deliveries::default(),
+        backups: Backups::default(),
         own_clients: OnceLock::new(),
         reads: Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics), RemoteReads::new(&node, Arc::clone(&buckets))),
         buckets,
@@ -264,6 +266,7 @@ fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
     tasks.extend(shell.tokens.start());
     tasks.push(tokio::spawn(Arc::clone(&shell.buckets).watch()));
     tasks.push(tokio::spawn(push::supervise(Arc::clone(shell))));
+    tasks.push(tokio::spawn(backup::back_up(Arc::clone(shell))));
     tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(shell))));
     if shell.config.security.reports_only {
         tasks.push(tokio::spawn(warn_without_enforcement()));

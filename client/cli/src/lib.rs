@@ -38,6 +38,7 @@ mod progress;
 mod quota;
 mod racks;
 mod registry;
+mod restore;
 mod schema;
 mod settings;
 mod subscription;
@@ -101,6 +102,8 @@ pub enum Verb {
     Apply(apply::ApplyArguments),
     /// Print the topics, settings, users, ACLs, quotas, subscriptions and schemas of a cluster, as a file for `apply`.
     Export(apply::ExportArguments),
+    /// List the backups in the cluster's bucket, and restore a whole cluster or one topic.
+    Restore(restore::RestoreArguments),
     /// Find out why a client on this host cannot connect or consume; the exit status is 4 if there are problems.
     Doctor(doctor::DoctorArguments),
     /// Print files for Kubernetes, systemd, Docker Compose, Prometheus and Grafana.
@@ -151,6 +154,7 @@ impl Verb {
             Self::Quota(quota) => block_on(quota::run(quota)),
             Self::Apply(arguments) => block_on(apply::run(arguments)),
             Self::Export(arguments) => block_on(apply::export(arguments)),
+            Self::Restore(arguments) => block_on(restore::run(arguments)),
             Self::Doctor(arguments) => block_on(doctor::run(arguments)),
             Self::Generate(generate) => generate::run(generate),
             Self::Bench(bench) => bench::run(&bench),

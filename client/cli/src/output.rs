@@ -78,7 +78,8 @@ pub(crate) fn shortened(text: &str, characters: usize) -> String {
     text.char_indices().nth(characters).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
 
-fn columns(names: &[&str], rows: &[Vec<String>]) -> String {
+/// Formats a table with a header.
+pub(crate) fn columns(names: &[&str], rows: &[Vec<String>]) -> String {
     let rows: Vec<Vec<String>> = rows.iter().map(|row| row.iter().map(|cell| escaped(cell)).collect()).collect();
     let head: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
     let lines: Vec<&Vec<String>> = std::iter::once(&head).chain(&rows).collect();

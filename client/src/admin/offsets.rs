@@ -101,7 +101,10 @@ impl Admin {
         }
     }
 
-    async fn list_offsets_once(&self, wanted: &[(String, i32, StartFrom)]) -> Result<Vec<Result<ListedOffset>>> {
+    pub(super) async fn list_offsets_once(
+        &self,
+        wanted: &[(String, i32, StartFrom)],
+    ) -> Result<Vec<Result<ListedOffset>>> {
         let mut leaders: BTreeMap<i32, Vec<(usize, i64)>> = BTreeMap::new();
         let mut names: Vec<&str> = wanted.iter().map(|(topic, ..)| topic.as_str()).collect();
         names.sort_unstable();

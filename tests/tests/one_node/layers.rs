@@ -18,7 +18,7 @@ pub(crate) fn sources(folder: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn folders_of_the_process_keep_their_order() {
-    let order = "base config events tls outgoing bucket security read shell+queue+registry push api server peer letters metrics http start commands testing";
+    let order = "base config events tls outgoing bucket security read shell+queue+registry+backup push api server peer letters metrics http start commands testing";
     check("broker/src", "crate", order);
 }
 

@@ -10,5 +10,6 @@ pub(crate) mod operations;
 pub(crate) mod quorum;
 pub(crate) mod reassignments;
 pub(crate) mod remote_storage;
+pub(crate) mod restore;
 pub(crate) mod unregister;
 pub(crate) mod warnings;

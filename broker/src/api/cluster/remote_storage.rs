@@ -86,6 +86,7 @@ impl<'a> RemoteView<'a> {
             Ownership::Foreign { cluster_id } => ("foreign", cluster_id),
         };
         let (failed_at, read_failure) = shell.reads.remote.counts().last_failure.unzip();
+        let backups = shell.backups.status();
         DescribedBucket {
             url: Some(shell.buckets.choice().url).filter(|url| !url.is_empty()),
             is_needed: self.backup_ms.is_some() || self.image.tiered_topics().next().is_some(),
@@ -95,11 +96,11 @@ impl<'a> RemoteView<'a> {
             ownership: ownership.to_owned(),
             owner_cluster_id: owner.unwrap_or_default(),
             foreign_origins: status.foreign_origins,
-            is_restoring: false,
+            is_restoring: self.image.is_restoring(),
             backup_interval_ms: self.backup_ms.map_or(-1, number),
-            backup_age_ms: -1,
-            led_ms: -1,
-            backup_failure: None,
+            backup_age_ms: self.age(backups.saved_at),
+            led_ms: self.age(backups.led_since),
+            backup_failure: backups.failure.map(shortened),
             read_failure: read_failure.map(shortened),
             read_failure_age_ms: failed_at.map_or(-1, |time| milliseconds(time.elapsed())),
         }

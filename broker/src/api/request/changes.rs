@@ -113,6 +113,7 @@ fn node_event(context: &RequestContext, change: &Change) -> Event {
         ApiKey::AlterPartitionReassignments => "changed the replicas of a partition",
         ApiKey::ElectLeaders => "asked for elections",
         ApiKey::AlterSubscriptions => "changed a subscription",
+        ApiKey::RestoreBackup => "ran a restore",
         ApiKey::CreateAcls => "created an ACL",
         ApiKey::DeleteAcls => "deleted an ACL",
         ApiKey::AlterUserScramCredentials => "changed a user",

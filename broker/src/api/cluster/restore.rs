@@ -1,0 +1,69 @@
+//! RestoreBackup (key 32009, only Highwater has it), version 0: lists the backups in the cluster's bucket, restores a cluster or a
+//! topic, cancels a restore, or takes the bucket over.
+
+use highwater_client::embedded::{RestoreOperation, explain_denial};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
+
+use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
+use crate::api::request::{Answer, RequestContext};
+use crate::backup::{Rejection, Restore};
+use crate::base::actions::Actions;
+use crate::security::access::Resource;
+
+pub(crate) fn handle(context: &RequestContext, request: RestoreBackupRequest, _: &mut Actions) -> Answer {
+    let failed = |(code, message): Rejection| RestoreBackupResponse {
+        error_code: code.number(),
+        error_message: Some(format!("{message:.4000}")),
+        ..Default::default()
+    };
+    // Even one topic needs this right: under its new name, other ACLs protect its records.
+    let cluster = Resource::Cluster;
+    if let Err(code) = context.require(Operation::Alter, cluster) {
+        let message = explain_denial(context.session.user(), Operation::Alter, cluster.kind(), cluster.name());
+        return context.respond(&failed((code, message)));
+    }
+    let own_context = context.clone();
+    context.respond_exclusively(async move { operate(&own_context, &request).await.unwrap_or_else(failed) })
+}
+
+async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Result<RestoreBackupResponse, Rejection> {
+    let operation = RestoreOperation::from_number(request.operation).ok_or_else(|| {
+        (ErrorCode::InvalidRequest, format!("unknown operation {}: upgrade the nodes", request.operation))
+    })?;
+    let restore = Restore::new(&context.shell, &request.bucket, request.validate_only)?;
+    let mut response = RestoreBackupResponse { bucket: restore.url().to_owned(), ..Default::default() };
+    let report = match operation {
+        RestoreOperation::List => {
+            let (backups, report) = restore.list().await?;
+            response.backups = backups;
+            report
+        }
+        RestoreOperation::Cluster => restore.cluster(request.cluster_id, &context.session).await?,
+        RestoreOperation::Topic => {
+            restore.topic(request.cluster_id, (&request.topic, request.topic_id), &request.new_name).await?
+        }
+        RestoreOperation::TakeOver => restore.take_over().await?,
+        RestoreOperation::Cancel => restore.cancel().await?,
+    };
+    (response.topics, response.warnings) = report.into_fields();
+    Ok(response)
+}
+
+impl ChangeRequest for RestoreBackupRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let source =
+            if self.cluster_id.is_nil() { "this cluster".to_owned() } else { format!("cluster {}", self.cluster_id) };
+        let (resource, detail) = match RestoreOperation::from_number(self.operation).filter(|_| !self.validate_only) {
+            Some(RestoreOperation::Cluster) => ("cluster".to_owned(), format!("restore {source}")),
+            Some(RestoreOperation::Topic) => {
+                (topic_resource(&self.new_name), format!("restore topic {} of {source}", self.topic))
+            }
+            Some(RestoreOperation::TakeOver) => ("cluster".to_owned(), "take over the bucket".to_owned()),
+            Some(RestoreOperation::Cancel) => ("cluster".to_owned(), "cancel the restore".to_owned()),
+            Some(RestoreOperation::List) | None => return Vec::new(),
+        };
+        vec![change(resource, detail, response.map(|response| response.error_code))]
+    }
+}

@@ -1,0 +1,133 @@
+//! Gathers the offsets of groups from their coordinators, and gives them to those of a new cluster.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::stream::{self, StreamExt as _};
+use highwater_core::controller::image::Image;
+use highwater_core::controller::{Reply, Request};
+use highwater_core::group::{OFFSETS_TOPIC, SavedGroup};
+use highwater_node::{GroupsRequest, GroupsResponse, coordinator_partition};
+use highwater_protocol::error_code::ErrorCode;
+use prost::Message as _;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{Rejection, Restore, silent};
+use crate::base::actions::Actions;
+use crate::base::limits::{
+    CONTROLLER_CHECK, COORDINATOR_REQUESTS, COORDINATOR_WAIT, RESTORE_GROUP_BYTES, RESTORE_PATIENCE,
+};
+use crate::shell::Shell;
+
+/// Returns the groups of each coordinator, or nothing for one that does not answer.
+pub(super) async fn gather(shell: &Shell, image: &Image) -> Vec<Option<Vec<SavedGroup>>> {
+    let partitions = image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| &topic.partitions);
+    let partitions: Vec<i32> = partitions.map(|partition| partition.index).collect();
+    let ask =
+        |partition| async move { Some(ask(shell, GroupsRequest { partition, restored: Vec::new() }).await?.groups) };
+    stream::iter(partitions).map(ask).buffered(COORDINATOR_REQUESTS).collect().await
+}
+
+impl Restore {
+    /// Sets the offsets of groups. Returns the ids of those that cannot get them, because this cluster has another type of group
+    /// under that id.
+    pub(super) async fn set_groups(&self, groups: Vec<SavedGroup>) -> Result<Vec<String>, Rejection> {
+        if groups.is_empty() {
+            return Ok(Vec::new());
+        }
+        let image = self.with_offsets_topic().await?;
+        let topic = image.topic(OFFSETS_TOPIC).ok_or_else(|| silent("the controller"))?;
+        let mut by_partition: BTreeMap<i32, Vec<SavedGroup>> = BTreeMap::new();
+        for group in groups {
+            by_partition.entry(coordinator_partition(topic, &group.id)).or_default().push(group);
+        }
+
+        let requests: Vec<_> =
+            by_partition.into_iter().flat_map(|(partition, groups)| requests(partition, groups)).collect();
+        let mut answers =
+            stream::iter(requests).map(|request| self.insist(request)).buffer_unordered(COORDINATOR_REQUESTS);
+        let mut taken = Vec::new();
+        while let Some(answer) = answers.next().await {
+            taken.extend(answer?.taken);
+        }
+        taken.sort_unstable();
+        taken.dedup();
+        Ok(taken)
+    }
+
+    async fn with_offsets_topic(&self) -> Result<Arc<Image>, Rejection> {
+        let (id, fixed) = (self.shell.node.random_id(), Arc::clone(self.shell.node.static_config()));
+        let reply = self.ask_controller(Request::CreateOffsetsTopic { id, fixed }).await?;
+        self.shell.notifiers.reconciler.notify();
+        let image = self.shell.image();
+        match reply {
+            Reply::CreateTopics(response) if image.topic(OFFSETS_TOPIC).is_none() => {
+                let why = response.topics.into_iter().find_map(|topic| topic.error_message).unwrap_or_default();
+                Err((ErrorCode::CoordinatorNotAvailable, format!("cannot create {OFFSETS_TOPIC}: {why}")))
+            }
+            _ => Ok(image),
+        }
+    }
+
+    /// Repeats a request while the coordinator is being elected, or its image is behind.
+    async fn insist(&self, request: GroupsRequest) -> Result<GroupsResponse, Rejection> {
+        let deadline = Instant::now() + RESTORE_PATIENCE;
+        while Instant::now() < deadline {
+            match ask(&self.shell, request.clone()).await {
+                Some(response) => return Ok(response),
+                None => sleep(CONTROLLER_CHECK).await,
+            }
+        }
+        Err(silent(&format!("the leader of {OFFSETS_TOPIC}-{}", request.partition)))
+    }
+}
+
+async fn ask(shell: &Shell, request: GroupsRequest) -> Option<GroupsResponse> {
+    let mut actions = Actions::default();
+    let response = shell.node.ask_about_groups(request, shell.clock(), &mut actions);
+    actions.run(&shell.notifiers);
+    timeout(COORDINATOR_WAIT, response).await.ok()?
+}
+
+/// Packs groups into requests of a limited size. A large group is spread over several.
+fn requests(partition: i32, groups: Vec<SavedGroup>) -> Vec<GroupsRequest> {
+    let (mut requests, mut restored, mut bytes) = (Vec::new(), Vec::<SavedGroup>::new(), 0);
+    for SavedGroup { id, share_origin, offsets } in groups {
+        for offset in offsets {
+            if restored.last().is_none_or(|last| last.id != id) {
+                restored.push(SavedGroup { id: id.clone(), share_origin, offsets: Vec::new() });
+            }
+            // The key of each record has the group's id.
+            bytes += id.len() + offset.encoded_len();
+            restored.last_mut().expect("it was just added").offsets.push(offset);
+            if bytes >= RESTORE_GROUP_BYTES {
+                requests.push(GroupsRequest { partition, restored: std::mem::take(&mut restored) });
+                bytes = 0;
+            }
+        }
+    }
+    requests.extend((!restored.is_empty()).then_some(GroupsRequest { partition, restored }));
+    requests
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_core::group::SavedOffset;
+
+    use super::*;
+
+    #[test]
+    fn a_large_group_is_spread_over_requests_without_losing_an_offset() {
+        let offset = |partition| SavedOffset { partition, metadata: "m".repeat(4000), ..SavedOffset::default() };
+        let group = |id: &str, count| SavedGroup {
+            id: id.to_owned(),
+            share_origin: None,
+            offsets: (0..count).map(offset).collect(),
+        };
+        let requests = requests(7, vec![group("small", 1), group("large", 500), group("last", 2)]);
+
+        assert!(requests.iter().all(|request| request.encoded_len() < RESTORE_GROUP_BYTES + 8000));
+        let groups = requests.iter().flat_map(|request| &request.restored);
+        assert_eq!(groups.map(|group| group.offsets.len()).sum::<usize>(), 503);
+    }
+}

@@ -1,0 +1,146 @@
+//! The backup of the cluster's state and groups, and the restore of clusters and topics. Records are not handled here: the leader
+//! of each partition uploads them, and carries out the plan that a restore has left in its folder.
+//!
+//! Invariant: a restore only reads the folders of other clusters, and a backup has no secret.
+
+mod catalog;
+mod cluster;
+mod groups;
+mod objects;
+mod partitions;
+mod report;
+mod take_over;
+mod topic;
+mod writer;
+
+use std::sync::Arc;
+
+use highwater_core::controller::restore::Step;
+use highwater_core::controller::{Reply, Request};
+use highwater_node::bucket::{Bucket, BucketError};
+use highwater_node::tiering::Ownership;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Timestamp;
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
+
+pub(crate) use self::report::Report;
+pub(crate) use self::writer::back_up;
+use crate::base::actions::Actions;
+use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT, OWNER_WAIT};
+use crate::shell::Shell;
+
+/// Why a restore has failed: the error code of the response, and a message.
+pub(crate) type Rejection = (ErrorCode, String);
+
+/// What this node does for backups and restores.
+#[derive(Default)]
+pub(crate) struct Backups {
+    status: Mutex<BackupStatus>,
+    /// One restore at a time writes plans.
+    turn: tokio::sync::Mutex<()>,
+}
+
+/// How the backups of state and groups go. All is `None` unless backups are on, and this node leads the controller.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct BackupStatus {
+    /// When the last complete backup by this node began.
+    pub(crate) saved_at: Option<Timestamp>,
+    /// Since when backups are this node's job.
+    pub(crate) led_since: Option<Timestamp>,
+    /// Why the last one failed, or is incomplete.
+    pub(crate) failure: Option<String>,
+}
+
+impl Backups {
+    pub(crate) fn status(&self) -> BackupStatus {
+        self.status.lock().clone()
+    }
+}
+
+/// One request of `highwater restore`.
+pub(crate) struct Restore {
+    shell: Arc<Shell>,
+    bucket: Arc<dyn Bucket>,
+    /// Whether it only reports what it would do.
+    is_dry_run: bool,
+}
+
+impl Restore {
+    /// Finds the bucket. `url` is where the operator expects the backup, or empty.
+    pub(crate) fn new(shell: &Arc<Shell>, url: &str, is_dry_run: bool) -> Result<Self, Rejection> {
+        let url = url.trim().trim_end_matches('/');
+        let wanted = if url.is_empty() { "s3://NAME/PREFIX" } else { url };
+        let advice =
+            format!("start all nodes with `-D remote.bucket={wanted:.1000}`, and with the keys of that bucket");
+        let Some(bucket) = shell.buckets.current() else {
+            let problem = shell.buckets.problem().map(|why| format!("the bucket cannot be used: {why}"));
+            return Err(invalid(problem.unwrap_or_else(|| format!("the cluster has no bucket: {advice}"))));
+        };
+        if !url.is_empty() && url != bucket.url().trim_end_matches('/') {
+            return Err(invalid(format!("a restore reads only the cluster's own bucket, {}: {advice}", bucket.url())));
+        }
+        Ok(Self { shell: Arc::clone(shell), bucket, is_dry_run })
+    }
+
+    /// Waits for earlier restores on this node, and for an image that has all that any node has done so far.
+    async fn take_turn(&self) -> Result<tokio::sync::MutexGuard<'_, ()>, Rejection> {
+        let turn = self.shell.backups.turn.lock().await;
+        self.ask_controller(Request::no_change()).await?;
+        if !self.shell.image().has_tiering() {
+            let advice = "upgrade all nodes, then run `highwater cluster upgrade finish`";
+            return Err((ErrorCode::UnsupportedVersion, format!("a restore needs highwater.version 8: {advice}")));
+        }
+        Ok(turn)
+    }
+
+    /// Waits until the cluster may write into its own folder. A new cluster needs a moment for that.
+    async fn wait_for_own_folder(&self) -> Result<(), Rejection> {
+        let deadline = Instant::now() + OWNER_WAIT;
+        while !matches!(self.shell.node.bucket_status().ownership, Ownership::Ours) {
+            if Instant::now() >= deadline {
+                let why = self.shell.node.bucket_status().failure.map(|why| format!(" ({why})")).unwrap_or_default();
+                let url = self.bucket.url();
+                return Err(invalid(format!(
+                    "this cluster does not own its folder in {url}{why}: see `highwater cluster health`"
+                )));
+            }
+            sleep(CONTROLLER_CHECK).await;
+        }
+        Ok(())
+    }
+
+    async fn make(&self, step: Step) -> Result<(), Rejection> {
+        self.ask_controller(Request::Restore(Box::new(step), Arc::clone(self.shell.node.static_config()))).await?;
+        self.shell.notifiers.reconciler.notify();
+        Ok(())
+    }
+
+    async fn ask_controller(&self, request: Request) -> Result<Reply, Rejection> {
+        let mut actions = Actions::default();
+        let reply = self.shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
+        actions.run(&self.shell.notifiers);
+        match reply.await {
+            Ok(Reply::Rejected { code, message }) => Err((code, message)),
+            Ok(reply) => Ok(reply),
+            Err(_) => Err(silent("the controller")),
+        }
+    }
+}
+
+fn invalid(message: String) -> Rejection {
+    (ErrorCode::InvalidRequest, message)
+}
+
+fn silent(who: &str) -> Rejection {
+    (ErrorCode::RequestTimedOut, format!("{who} does not answer: see `highwater cluster health`, and run this again"))
+}
+
+fn bucket_failed(error: BucketError) -> Rejection {
+    (ErrorCode::KafkaStorageError, error.to_string())
+}
+
+/// Runs work whose time grows with the whole state of a cluster.
+async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    tokio::task::spawn_blocking(work).await.expect("work on a backup must not panic")
+}

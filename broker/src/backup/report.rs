@@ -1,0 +1,86 @@
+//! What a restore tells its operator. It is kept with the script, so fields may be added, but never changed or removed.
+
+use highwater_protocol::message::restore_backup_response::{BackedUpTopic, RestoreWarning};
+use prost::Message;
+use uuid::Uuid;
+
+use crate::base::limits::RESTORE_SUBJECTS;
+
+/// What comes back, and what does not.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Report {
+    #[prost(message, repeated, tag = "1")]
+    pub(super) topics: Vec<ReportedTopic>,
+    #[prost(message, repeated, tag = "2")]
+    warnings: Vec<Warning>,
+}
+
+/// A topic that comes back, under the name that it gets.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct ReportedTopic {
+    #[prost(bytes = "vec", tag = "1")]
+    pub(super) cluster_id: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    pub(super) id: Vec<u8>,
+    #[prost(string, tag = "3")]
+    pub(super) name: String,
+    #[prost(uint32, tag = "4")]
+    pub(super) partitions: u32,
+    #[prost(uint64, optional, tag = "5")]
+    pub(super) bytes: Option<u64>,
+    /// When any of its partitions last uploaded something, or when it was deleted.
+    #[prost(int64, optional, tag = "6")]
+    pub(super) saved_at: Option<i64>,
+    #[prost(bool, tag = "7")]
+    pub(super) is_deleted: bool,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct Warning {
+    #[prost(string, tag = "1")]
+    kind: String,
+    #[prost(string, tag = "2")]
+    message: String,
+    #[prost(string, repeated, tag = "3")]
+    subjects: Vec<String>,
+}
+
+impl Report {
+    /// Adds a warning. `kind` is for scripts, and `docs/operate/backup.md` lists it.
+    pub(super) fn warn(&mut self, kind: &str, message: impl Into<String>) {
+        self.warnings.push(Warning { kind: kind.to_owned(), message: message.into(), subjects: Vec::new() });
+    }
+
+    /// Adds a warning if it is about anything.
+    pub(super) fn warn_about(&mut self, kind: &str, message: &str, subjects: impl IntoIterator<Item = String>) {
+        let mut all = subjects.into_iter();
+        let mut subjects: Vec<String> = all.by_ref().take(RESTORE_SUBJECTS).map(|one| format!("{one:.500}")).collect();
+        match all.count() {
+            0 => {}
+            more => subjects.push(format!("and {more} more")),
+        }
+        if !subjects.is_empty() {
+            self.warnings.push(Warning { kind: kind.to_owned(), message: message.to_owned(), subjects });
+        }
+    }
+
+    /// Returns the fields of a response.
+    pub(crate) fn into_fields(self) -> (Vec<BackedUpTopic>, Vec<RestoreWarning>) {
+        let topics = self.topics.into_iter().map(|topic| BackedUpTopic {
+            cluster_id: Uuid::from_slice(&topic.cluster_id).unwrap_or_default(),
+            topic_id: Uuid::from_slice(&topic.id).unwrap_or_default(),
+            name: topic.name,
+            is_deleted: topic.is_deleted,
+            partitions: topic.partitions.cast_signed(),
+            bytes: topic.bytes.map_or(-1, u64::cast_signed),
+            saved_at_ms: topic.saved_at.unwrap_or(-1),
+        });
+        let warning = |Warning { kind, message, subjects }| RestoreWarning { kind, message, subjects };
+        (topics.collect(), self.warnings.into_iter().map(warning).collect())
+    }
+}
+
+/// Formats milliseconds since the epoch as a time in UTC, to the second.
+pub(super) fn time(ms: i64) -> String {
+    jiff::Timestamp::from_millisecond(ms).map_or_else(|_| ms.to_string(), |time| format!("{time:.0}"))
+}

@@ -1,0 +1,115 @@
+//! Prints what the bucket has, and what a restore would do.
+
+use highwater_client::admin::{BackupReport, ClusterBackup, RestoreWarning, TopicBackup};
+use highwater_common::units::human_size;
+use serde_json::{Value, json};
+
+use crate::failure::Failure;
+use crate::output;
+
+/// Most subjects of a warning in text. JSON has all that the node names.
+const SHOWN_SUBJECTS: usize = 20;
+
+pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failure> {
+    if is_json {
+        let clusters = report.clusters.iter().map(|one| {
+            let ClusterBackup { cluster_id, state, saved_at_ms, taken_over_by, topics, groups, .. } = one;
+            json!({ "cluster_id": cluster_id, "state": state, "saved_at_ms": saved_at_ms, "taken_over_by": taken_over_by,
+                    "topics": topics, "groups": groups })
+        });
+        let deleted = report.topics.iter().map(|TopicBackup { name, id, partitions, saved_at_ms, .. }| {
+            json!({ "topic": name, "id": id, "partitions": partitions, "deleted_at_ms": saved_at_ms })
+        });
+        let (clusters, deleted): (Value, Value) = (clusters.collect(), deleted.collect());
+        let warnings = warning_objects(report);
+        return output::object(
+            &json!({ "bucket": report.bucket, "clusters": clusters, "deleted_topics": deleted, "warnings": warnings }),
+        );
+    }
+
+    eprintln!("backups in {}:", output::escaped(&report.bucket));
+    let row = |one: &ClusterBackup| {
+        vec![one.cluster_id.clone(), time(one.saved_at_ms), one.topics.to_string(), one.groups.to_string(), state(one)]
+    };
+    output::table(
+        &["CLUSTER", "BACKUP", "TOPICS", "GROUPS", "STATE"],
+        &report.clusters.iter().map(row).collect::<Vec<_>>(),
+    )?;
+    if !report.topics.is_empty() {
+        let row = |one: &TopicBackup| {
+            vec![one.name.clone(), one.id.clone(), one.partitions.to_string(), time(one.saved_at_ms)]
+        };
+        output::line("")?;
+        output::table(
+            &["DELETED-TOPIC", "ID", "PARTITIONS", "DELETED"],
+            &report.topics.iter().map(row).collect::<Vec<_>>(),
+        )?;
+    }
+    report.warnings.iter().for_each(|warning| eprintln!("{}", sentence(warning)));
+    Ok(())
+}
+
+/// Prints the topics and the warnings. Before a change, they go where the prompt goes.
+pub(super) fn plan(plan: &BackupReport, precedes_change: bool) -> Result<(), Failure> {
+    let row = |one: &TopicBackup| {
+        let size = one.bytes.map_or_else(|| "-".to_owned(), human_size);
+        vec![one.name.clone(), one.partitions.to_string(), size, time(one.saved_at_ms)]
+    };
+    let rows: Vec<_> = plan.topics.iter().map(row).collect();
+    let table =
+        (!rows.is_empty()).then(|| output::columns(&["TOPIC", "PARTITIONS", "SIZE", "LAST-UPLOAD"], &rows) + "\n");
+    let text = table.into_iter().chain(plan.warnings.iter().map(sentence)).collect::<Vec<_>>().join("\n");
+    if !precedes_change {
+        return output::line(&text);
+    }
+    eprintln!("{text}\n");
+    Ok(())
+}
+
+/// Prints the kinds of warnings that the plan did not have.
+pub(super) fn further_warnings(plan: &BackupReport, report: &BackupReport) {
+    let is_new = |warning: &&RestoreWarning| plan.warnings.iter().all(|known| known.kind != warning.kind);
+    report.warnings.iter().filter(is_new).for_each(|warning| eprintln!("{}", sentence(warning)));
+}
+
+/// Whether nothing is left to change.
+pub(super) fn is_done(plan: &BackupReport) -> bool {
+    plan.warnings.iter().any(|warning| warning.kind == "done")
+}
+
+pub(super) fn object(report: &BackupReport, result: &str) -> Result<(), Failure> {
+    let topics = report.topics.iter().map(|TopicBackup { name, partitions, bytes, saved_at_ms, .. }| {
+        json!({ "topic": name, "partitions": partitions, "bytes": bytes, "saved_at_ms": saved_at_ms })
+    });
+    let (topics, warnings): (Value, _) = (topics.collect(), warning_objects(report));
+    output::object(&json!({ "result": result, "bucket": report.bucket, "topics": topics, "warnings": warnings }))
+}
+
+fn warning_objects(report: &BackupReport) -> Value {
+    let object = |one: &RestoreWarning| json!({ "kind": one.kind, "message": one.message, "subjects": one.subjects });
+    report.warnings.iter().map(object).collect()
+}
+
+fn sentence(RestoreWarning { message, subjects, .. }: &RestoreWarning) -> String {
+    let mut text = format!("{}{}", output::escaped(message), if subjects.is_empty() { '.' } else { ':' });
+    for subject in subjects.iter().take(SHOWN_SUBJECTS) {
+        text += &format!("\n    {}", output::escaped(subject));
+    }
+    if subjects.len() > SHOWN_SUBJECTS {
+        text += "\n    and more, which --dry-run --json lists";
+    }
+    text
+}
+
+fn state(cluster: &ClusterBackup) -> String {
+    match (&cluster.taken_over_by, cluster.state.as_str()) {
+        (Some(newer), _) => format!("taken over by {newer}"),
+        (None, "own") => "this cluster".to_owned(),
+        (None, "recent") => "may be running".to_owned(),
+        (None, other) => other.replace('_', " "),
+    }
+}
+
+fn time(ms: Option<i64>) -> String {
+    ms.map_or_else(|| "-".to_owned(), output::time)
+}

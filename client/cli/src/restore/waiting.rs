@@ -1,0 +1,71 @@
+//! Waits until restored partitions serve clients, and shows how many do.
+
+use std::io::IsTerminal;
+use std::time::{Duration, Instant};
+
+use highwater_client::admin::TopicBackup;
+use highwater_client::{Client, TopicPartition};
+
+use crate::failure::Failure;
+use crate::output;
+use crate::progress::CLEAR;
+
+/// How often the cluster is asked.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How often a line is written if standard error is no terminal, and how often the reason for the wait is looked up.
+const LINE_INTERVAL: Duration = Duration::from_secs(5);
+/// How long the cluster may fail to answer.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+pub(super) async fn until_served(client: &Client, topics: &[TopicBackup]) -> Result<(), Failure> {
+    let partitions =
+        |topic: &TopicBackup| (0..topic.partitions).map(|at| TopicPartition::new(&topic.name, at)).collect::<Vec<_>>();
+    let mut left: Vec<TopicPartition> = topics.iter().flat_map(partitions).collect();
+    let clear = if std::io::stderr().is_terminal() { CLEAR } else { "" };
+    let (total, mut answered, mut written) = (left.len(), Instant::now(), Instant::now());
+    let mut reason = String::new();
+
+    while !left.is_empty() {
+        match client.admin().unserved_partitions(&left).await {
+            Ok(unserved) => (left, answered) = (unserved, Instant::now()),
+            Err(error) if error.is_retriable() && answered.elapsed() < PATIENCE => {}
+            Err(error) => {
+                eprint!("{clear}");
+                return Err(
+                    Failure::from(error).about("the restore goes on by itself, but its progress cannot be seen")
+                );
+            }
+        }
+        let Some(first) = left.first() else { break };
+
+        let is_line_due = written.elapsed() >= LINE_INTERVAL;
+        if is_line_due {
+            (written, reason) = (Instant::now(), why_unserved(client, first).await);
+        }
+        let text = output::escaped(&format!("{} of {total} partitions are back{reason}", total - left.len()));
+        if !clear.is_empty() {
+            eprint!("{clear}{text}");
+        } else if is_line_due {
+            eprintln!("{text}");
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    eprint!("{clear}");
+    Ok(())
+}
+
+/// Asks the leader of a partition why it does not serve.
+async fn why_unserved(client: &Client, TopicPartition { topic, partition }: &TopicPartition) -> String {
+    let metadata = client.metadata(Some(&[topic])).await.ok();
+    let leader = metadata.and_then(|metadata| {
+        Some(metadata.topics.get(topic)?.partitions.get(usize::try_from(*partition).ok()?)?.leader)
+    });
+    let Some(leader) = leader.filter(|leader| *leader >= 0) else {
+        return format!("; {topic}-{partition} has no leader");
+    };
+    let described = client.admin().describe_remote_storage(leader, Some(&[topic]), false).await.unwrap_or_default();
+    match described.partitions.into_iter().find(|one| one.partition == *partition).and_then(|one| one.failure) {
+        Some(why) => format!("; {topic}-{partition} is trying again: {why}"),
+        None => String::new(),
+    }
+}

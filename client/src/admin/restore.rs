@@ -1,0 +1,250 @@
+//! Lists and restores the backups in a cluster's bucket. Only Highwater has this request.
+
+use std::time::Duration;
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
+use uuid::Uuid;
+
+use super::Admin;
+use crate::denial::Needs;
+use crate::embedded::RestoreOperation;
+use crate::error::{Error, Kind, Result, check_code};
+use crate::{StartFrom, TopicPartition};
+
+/// How long a node may take for one request. It reads the bucket a few times for each partition.
+const RESTORE_TIMEOUT: Duration = Duration::from_secs(3600);
+
+/// What to restore. The bucket is always the cluster's own.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// let topic = Restore::Topic { cluster: None, topic: "orders".to_owned(), new_name: "orders-again".to_owned() };
+/// admin.restore(topic, false).await?;
+/// # Ok(()) }
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Restore {
+    /// A whole cluster into this one, which must be empty. The text is its id, or `s3://NAME/PREFIX/ID`.
+    Cluster(String),
+    /// One topic, also a deleted one.
+    Topic {
+        /// The cluster that had it, as for [`Restore::Cluster`], unless that is this one.
+        cluster: Option<String>,
+        /// Its name, or its id if several topics had that name.
+        topic: String,
+        /// The name that it gets.
+        new_name: String,
+    },
+    /// Own the cluster's folder in the bucket, and those of the clusters that it was restored from. They can no longer upload.
+    TakeOver,
+    /// Give up the restore of a cluster, and keep what has come back so far.
+    Cancel,
+}
+
+/// What the bucket has, or what a restore brings back.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// let report = admin.list_backups().await?;
+/// println!("{} has {} clusters and {} deleted topics", report.bucket, report.clusters.len(), report.topics.len());
+/// # Ok(()) }
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct BackupReport {
+    /// The URL of the bucket.
+    pub bucket: String,
+    /// In a listing: the clusters in the bucket, the newest backup first.
+    pub clusters: Vec<ClusterBackup>,
+    /// In a listing, the deleted topics that can be restored. Otherwise the topics that come back.
+    pub topics: Vec<TopicBackup>,
+    /// What does not come back, and what else an operator should know.
+    pub warnings: Vec<RestoreWarning>,
+}
+
+/// A cluster in the bucket.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// let lost = admin.list_backups().await?.clusters.into_iter().find(|cluster| cluster.state == "stopped");
+/// # Ok(()) }
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ClusterBackup {
+    /// Its id.
+    pub cluster_id: String,
+    /// `own`, `recent` (it may be running), `stopped`, `taken_over`, `half_restored`, `no_backup` or `damaged`.
+    pub state: String,
+    /// The time of its backup, in ms since 1970.
+    pub saved_at_ms: Option<i64>,
+    /// The cluster that has taken over from it.
+    pub taken_over_by: Option<String>,
+    /// The number of its topics.
+    pub topics: i32,
+    /// The number of its groups.
+    pub groups: i32,
+}
+
+/// A topic in the bucket.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// for topic in admin.list_backups().await?.topics {
+///     println!("{} with the id {} was deleted", topic.name, topic.id);
+/// }
+/// # Ok(()) }
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct TopicBackup {
+    /// Its name.
+    pub name: String,
+    /// Its id.
+    pub id: String,
+    /// The number of its partitions.
+    pub partitions: i32,
+    /// The size of its objects, if that is known.
+    pub bytes: Option<i64>,
+    /// In ms since 1970: its last upload or, in a listing, when it was deleted.
+    pub saved_at_ms: Option<i64>,
+}
+
+/// Something that an operator should know before a restore.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin, id: String) -> Result<()> {
+/// for warning in admin.restore(Restore::Cluster(id), true).await?.warnings {
+///     println!("{}: {:?}", warning.message, warning.subjects);
+/// }
+/// # Ok(()) }
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct RestoreWarning {
+    /// A name for programs, such as `no_backup`.
+    pub kind: String,
+    /// A sentence.
+    pub message: String,
+    /// The topics, users or whatever else it is about.
+    pub subjects: Vec<String>,
+}
+
+impl Admin {
+    /// Returns the backups in the cluster's bucket, and the deleted topics that can be restored.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// println!("{} clusters", admin.list_backups().await?.clusters.len());
+    /// # Ok(()) }
+    /// ```
+    pub async fn list_backups(&self) -> Result<BackupReport> {
+        self.call_restore(request(RestoreOperation::List, None)?, "listing backups").await
+    }
+
+    /// Starts a restore, or with `dry_run` only reports what it would do. It can be repeated after any failure. Afterwards the
+    /// partitions fetch their records, and [`Admin::unserved_partitions`] shows which of them are not done.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin, id: String) -> Result<()> {
+    /// println!("{} topics come back", admin.restore(Restore::Cluster(id), false).await?.topics.len());
+    /// # Ok(()) }
+    /// ```
+    pub async fn restore(&self, restore: Restore, dry_run: bool) -> Result<BackupReport> {
+        let (request, what) = match restore {
+            Restore::Cluster(source) => (request(RestoreOperation::Cluster, Some(&source))?, "restoring a cluster"),
+            Restore::Topic { cluster, topic, new_name } => {
+                let topic_id = Uuid::try_parse(&topic).unwrap_or_default();
+                let request = request(RestoreOperation::Topic, cluster.as_deref())?;
+                (RestoreBackupRequest { topic, topic_id, new_name, ..request }, "restoring a topic")
+            }
+            Restore::TakeOver => (request(RestoreOperation::TakeOver, None)?, "taking over the bucket"),
+            Restore::Cancel => (request(RestoreOperation::Cancel, None)?, "cancelling the restore"),
+        };
+        self.call_restore(RestoreBackupRequest { validate_only: dry_run, ..request }, what).await
+    }
+
+    /// Returns those of the partitions that do not answer clients right now, for example because they are being restored.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// let is_back = admin.unserved_partitions(&[TopicPartition::new("orders", 0)]).await?.is_empty();
+    /// # Ok(()) }
+    /// ```
+    pub async fn unserved_partitions(&self, partitions: &[TopicPartition]) -> Result<Vec<TopicPartition>> {
+        let wanted: Vec<_> =
+            partitions.iter().map(|one| (one.topic.clone(), one.partition, StartFrom::Latest)).collect();
+        let mut unserved = Vec::new();
+        for (partition, listed) in partitions.iter().zip(self.list_offsets_once(&wanted).await?) {
+            match listed {
+                Ok(_) => {}
+                Err(error) if error.is_retriable() => unserved.push(partition.clone()),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(unserved)
+    }
+
+    /// Asks the controller's leader if it can be reached, so that two operators take turns on one node.
+    async fn call_restore(&self, request: RestoreBackupRequest, what: &str) -> Result<BackupReport> {
+        self.client.metadata(Some(&[])).await?;
+        let connection = self.client.controller_connection().await?;
+        let version = connection.version(ApiKey::RestoreBackup)?;
+        let response = connection.send_with_timeout(&request, version, Some(RESTORE_TIMEOUT))?.await?;
+        let result = check_code(response.error_code, || what.to_owned(), response.error_message.as_deref());
+        result.needs(&self.client, Operation::Alter, "").map(|()| report(response))
+    }
+}
+
+/// `source` is the id of a cluster, or the URL of its folder.
+fn request(operation: RestoreOperation, source: Option<&str>) -> Result<RestoreBackupRequest> {
+    let mut request = RestoreBackupRequest { operation: operation as i8, ..Default::default() };
+    if let Some(source) = source.map(|source| source.trim().trim_end_matches('/')) {
+        let (bucket, id) = source.rsplit_once('/').unwrap_or(("", source));
+        request.bucket = bucket.to_owned();
+        request.cluster_id = Uuid::try_parse(id).ok().filter(|id| !id.is_nil()).ok_or_else(|| {
+            let advice = "write CLUSTER_ID or s3://NAME/PREFIX/CLUSTER_ID; `highwater restore` lists the ids";
+            Error::new(Kind::Config, format!("{source} does not end with the id of a cluster: {advice}"))
+        })?;
+    }
+    Ok(request)
+}
+
+fn report(response: RestoreBackupResponse) -> BackupReport {
+    let known = |number: i64| (number >= 0).then_some(number);
+    let clusters = response.backups.into_iter().map(|one| ClusterBackup {
+        cluster_id: one.cluster_id.to_string(),
+        state: one.state,
+        saved_at_ms: known(one.saved_at_ms),
+        taken_over_by: (!one.taken_over_by.is_nil()).then(|| one.taken_over_by.to_string()),
+        topics: one.topics,
+        groups: one.groups,
+    });
+    let topics = response.topics.into_iter().map(|one| TopicBackup {
+        name: one.name,
+        id: one.topic_id.to_string(),
+        partitions: one.partitions,
+        bytes: known(one.bytes),
+        saved_at_ms: known(one.saved_at_ms),
+    });
+    let warnings = response.warnings.into_iter();
+    BackupReport {
+        bucket: response.bucket,
+        clusters: clusters.collect(),
+        topics: topics.collect(),
+        warnings: warnings
+            .map(|one| RestoreWarning { kind: one.kind, message: one.message, subjects: one.subjects })
+            .collect(),
+    }
+}
