@@ -12,6 +12,7 @@ mod names;
 mod queues;
 mod quotas;
 mod records;
+mod restore;
 mod schemas;
 mod security;
 mod subscriptions;

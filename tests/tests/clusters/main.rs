@@ -15,6 +15,7 @@ mod push;
 mod recovery;
 mod registry;
 mod resizing;
+mod restore;
 mod rolling_restart;
 mod share_consumer;
 mod tiering;

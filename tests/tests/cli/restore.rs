@@ -1,0 +1,321 @@
+//! Backups, and `highwater restore`, with a folder as the bucket.
+
+use std::path::{Path, PathBuf};
+
+use highwater_client::{Client, Record};
+use highwater_tests::caller::Caller;
+use highwater_tests::endpoint::{Endpoint, Reply};
+use highwater_tests::registry::order;
+use highwater_tests::wire::Wire;
+use highwater_tests::{calls, wait};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::test_broker::{CommandOutput, DEADLINE, ERROR, KillOnDrop, NOT_FOUND, TestBroker, USAGE};
+
+const TIERED: &str = "-c remote.storage.enable=true -c local.retention.ms=100";
+
+/// A folder that is the bucket of several clusters.
+struct Bucket(TempDir);
+
+impl Bucket {
+    fn new() -> Self {
+        Self(tempfile::tempdir().expect("a directory"))
+    }
+
+    fn url(&self) -> String {
+        format!("file://{}", self.0.path().display())
+    }
+
+    /// Starts a cluster of one node that backs up each second.
+    fn cluster(&self, settings: &[(&str, &str)]) -> TestBroker {
+        let url = self.url();
+        let common = [
+            ("remote.bucket", url.as_str()),
+            ("remote.backup.ms", "1000"),
+            ("offsets.topic.num.partitions", "2"),
+            ("transaction.state.log.num.partitions", "1"),
+            ("group.initial.rebalance.delay.ms", "0"),
+            ("log.retention.check.interval.ms", "200"),
+        ];
+        TestBroker::with_settings(&[&common, settings].concat())
+    }
+
+    /// Returns the files below a folder.
+    fn files(&self, folder: &str) -> Vec<PathBuf> {
+        fn walk(path: &Path) -> Vec<PathBuf> {
+            match std::fs::read_dir(path) {
+                Ok(entries) => entries.flatten().flat_map(|entry| walk(&entry.path())).collect(),
+                Err(_) => Vec::from_iter(path.is_file().then(|| path.to_owned())),
+            }
+        }
+        walk(&self.0.path().join(folder))
+    }
+}
+
+/// Runs a command whose arguments have no spaces.
+#[track_caller]
+fn run(broker: &TestBroker, command: &str, input: &str) -> CommandOutput {
+    broker.ok(&command.split(' ').collect::<Vec<_>>(), input)
+}
+
+#[track_caller]
+fn fails(broker: &TestBroker, code: i32, command: &str, text: &str) {
+    let stderr = broker.fails(code, &command.split(' ').collect::<Vec<_>>());
+    assert!(stderr.contains(text), "{command}: {stderr}");
+}
+
+fn object(broker: &TestBroker, command: &str) -> Value {
+    run(broker, &format!("{command} --json"), "").objects().remove(0)
+}
+
+fn id_of(broker: &TestBroker) -> String {
+    object(broker, "cluster info")["cluster_id"].as_str().expect("an id").to_owned()
+}
+
+fn topic_id(broker: &TestBroker, topic: &str) -> String {
+    let mut wire = Wire::connect(broker.process.kafka()).expect("connects");
+    calls::metadata(&mut wire, Some(&[topic])).expect("answers")[0].topic_id.to_string()
+}
+
+/// Returns the committed records of a topic, each after its offset.
+fn records(broker: &TestBroker, topic: &str) -> String {
+    run(broker, &format!("consume {topic} -e --committed -f %o:%v,"), "").text().to_owned()
+}
+
+fn subjects(report: &Value, kind: &str) -> Value {
+    let warnings = report["warnings"].as_array().expect("warnings");
+    warnings.iter().find(|warning| warning["kind"] == kind).map_or(Value::Null, |warning| warning["subjects"].clone())
+}
+
+fn now_ms() -> i64 {
+    let since = std::time::UNIX_EPOCH.elapsed().expect("after 1970");
+    since.as_millis().try_into().expect("fits")
+}
+
+/// Waits until the bucket has all that a cluster has now.
+fn wait_for_backup(broker: &TestBroker) {
+    let since = now_ms();
+    let mut wire = Wire::connect(broker.process.kafka()).expect("connects");
+    let request = highwater_protocol::message::DescribeRemoteStorageRequest { topics: None, include_bucket: true };
+    wait::until("all is backed up", DEADLINE, || {
+        let passed_ms = now_ms() - since;
+        let response = wire.call(&request, 0).expect("answers");
+        let topics = response.topics.iter().filter(|topic| !topic.is_copy_disabled && !topic.name.starts_with("__"));
+        let ages = topics.flat_map(|topic| &topic.partitions).map(|partition| partition.backup_age_ms);
+        ages.chain([response.bucket.expect("a bucket").backup_age_ms]).all(|age_ms| (0..passed_ms).contains(&age_ms))
+    });
+}
+
+/// Writes a committed and an aborted transaction, and then a record outside of any.
+fn write_transactions(broker: &TestBroker, topic: &str) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    runtime.block_on(async {
+        let client = Client::builder(broker.process.kafka().to_string()).connect().await.expect("connects");
+        let mut producer = client.producer().transactional("shop").build().await.expect("builds");
+        for value in ["committed", "aborted"] {
+            let transaction = producer.begin().await.expect("begins");
+            transaction.send(Record::new(topic).key(value).value(value)).await.expect("is written");
+            if value == "aborted" { transaction.abort().await } else { transaction.commit().await }.expect("ends");
+        }
+    });
+    run(broker, &format!("produce {topic} -f %k:%v,"), "last:last,");
+}
+
+#[test]
+fn a_cluster_comes_back_with_its_records_groups_queues_and_schemas() {
+    let bucket = Bucket::new();
+    let mut old = bucket.cluster(&[("log.cleaner.backoff.ms", "100")]);
+    run(&old, "topic create plain -c retention.ms=3d", "");
+    run(&old, &format!("topic create tiered {TIERED}"), "");
+    run(&old, "topic create left-out -c remote.log.copy.disable=true", "");
+    run(&old, "topic create jobs -c delivery.delay.enable=true", "");
+    run(&old, "topic create table -c cleanup.policy=compact -c segment.ms=100 -c min.cleanable.dirty.ratio=0", "");
+    for topic in ["plain", "tiered", "left-out"] {
+        run(&old, &format!("produce {topic}"), "a\nb\nc\nd\n");
+    }
+    run(&old, "produce table -f %k:%v,", "k:old,j:kept,k:new,");
+    wait::until("compaction leaves a gap", DEADLINE, || {
+        run(&old, "produce table -f %k:%v,", "filler:filler,");
+        !records(&old, "table").contains("old")
+    });
+    ["table", "tiered"].iter().for_each(|topic| write_transactions(&old, topic));
+    run(&old, "topic alter table --set min.compaction.lag.ms=1d", "");
+    run(&old, "topic trim plain --offset 1 --yes", "");
+
+    run(&old, "consume plain --group readers -n 2", "");
+    run(&old, "consume tiered --group readers -n 1", "");
+    run(&old, "consume left-out --group ahead -n 3", "");
+    run(&old, "produce jobs", "done\n");
+    run(&old, "produce jobs --delay 1h", "later\n");
+    run(&old, "produce jobs", "after\n");
+    assert_eq!(run(&old, "consume jobs --share workers -o start -n 2 -f %v,", "").text(), "done,after,");
+    let (schema_id, _) = Caller::new(old.process.http()).register("plain-value", &order("id"));
+    run(&old, "quota set user:billing produce=1MiB", "");
+    run(&old, "cluster config --set log.retention.ms=5d", "");
+
+    wait_for_backup(&old);
+    let topics = ["plain", "tiered", "table"];
+    let (id, ids, expected) =
+        (id_of(&old), topics.map(|one| topic_id(&old, one)), topics.map(|one| records(&old, one)));
+    let (exported, late_schema) = (run(&old, "export", ""), order("id price?"));
+    old.process.kill();
+
+    let new = bucket.cluster(&[]);
+    run(&new, "topic create plain -p 3", "");
+    let plan = object(&new, &format!("restore {}/{id} --dry-run", bucket.url()));
+    assert_eq!(subjects(&plan, "no_backup"), json!(["left-out"]), "{plan}");
+    assert_eq!(subjects(&plan, "replaced_topics"), json!(["plain"]), "{plan}");
+    assert_eq!(subjects(&plan, "groups_ahead"), json!(["ahead in left-out"]), "{plan}");
+    fails(&new, USAGE, &format!("restore {id}"), "add --yes to restore 5 topics");
+    assert_eq!(run(&new, "topics --json", "").objects().len(), 1, "nothing is changed so far");
+    assert_eq!(object(&new, &format!("restore {id} --yes"))["result"], "restored");
+
+    assert_eq!(topics.map(|one| topic_id(&new, one)), ids);
+    assert_eq!(topics.map(|one| records(&new, one)), expected);
+    assert_eq!(run(&new, "export", "").text(), exported.text());
+    assert_eq!(run(&new, "consume plain --group readers -e -o end -f %v,", "").text(), "d,");
+    assert_eq!(run(&new, "consume tiered --group readers -n 1 -o end -f %v,", "").text(), "b,");
+    run(&new, "produce left-out", "new\n");
+    assert_eq!(run(&new, "consume left-out --group ahead -e -o end -f %v,", "").text(), "new,");
+    assert_eq!(
+        run(&new, "consume jobs --share workers -n 1 -f %v,", "").text(),
+        "after,",
+        "it follows the delayed one"
+    );
+
+    let registry = Caller::new(new.process.http());
+    assert_eq!(registry.register("plain-value", &order("id")), (schema_id, 1));
+    assert!(registry.register("plain-value", &late_schema).0 > 1_000_000, "no id is used again");
+    let mut wire = Wire::connect(new.process.kafka()).expect("connects");
+    assert!(calls::init_producer_id(&mut wire).expect("answers") >= 1 << 32);
+
+    assert_eq!(subjects(&object(&new, &format!("restore {id} --yes")), "done"), json!([]));
+    assert_eq!(run(&new, "consume plain --group readers -e -f %v,", "").text(), "", "a second run moves no group");
+
+    // The restored cluster is lost in its turn.
+    run(&new, "restore --take-over --yes", "");
+    wait_for_backup(&new);
+    let third = bucket.cluster(&[]);
+    fails(&third, ERROR, &format!("restore {id} --yes"), &format!("run `highwater restore {}`", id_of(&new)));
+    run(&third, &format!("restore {} --yes", id_of(&new)), "");
+    assert_eq!(topics.map(|one| records(&third, one)), expected);
+}
+
+#[test]
+fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
+    let (bucket, endpoint) = (Bucket::new(), Endpoint::start(|_| Reply::Status(200)));
+    let address = endpoint.address().to_string();
+    let settings = [("push.allow", address.as_str()), ("remote.delete.delay.ms", "1000")];
+    let live = bucket.cluster(&settings);
+    run(&live, &format!("topic create orders {TIERED}"), "");
+    run(&live, &format!("topic create doomed {TIERED}"), "");
+    let url = format!("{}?key=s3cret", endpoint.url());
+    run(&live, &format!("subscription create billing -t orders --url {url} -H authorization:s3cret"), "");
+    run(&live, "user create ann --new-password-file -", "s3cret\n");
+    run(&live, "subscription pause billing", "");
+    ["orders", "doomed"].iter().for_each(|topic| drop(run(&live, &format!("produce {topic}"), "one\n")));
+    wait::until("the records are tiered", DEADLINE, || {
+        let mut wire = Wire::connect(live.process.kafka()).expect("connects");
+        calls::list_offset(&mut wire, "doomed", 0, -4).expect("answers").offset == 1
+    });
+    wait_for_backup(&live);
+    let id = id_of(&live);
+    for file in bucket.files(&format!("{id}/backup")) {
+        let bytes = std::fs::read(&file).unwrap_or_default();
+        assert!(!String::from_utf8_lossy(&bytes).contains("s3cret"), "{file:?}");
+    }
+
+    let rehearsal = bucket.cluster(&settings);
+    let report = object(&rehearsal, &format!("restore {id} --yes"));
+    assert_eq!(subjects(&report, "running"), json!([]), "{report}");
+    assert_eq!(subjects(&report, "users"), json!(["ann"]));
+    assert_eq!(subjects(&report, "subscriptions"), json!(["billing (headers.authorization, secret, url)"]));
+    let folder = format!("{}/{}", id_of(&rehearsal), topic_id(&live, "doomed"));
+    assert!(!bucket.files(&folder).is_empty());
+    run(&rehearsal, "topic delete doomed --yes", "");
+    wait::until("the rehearsal has emptied its own folder", DEADLINE, || bucket.files(&folder).is_empty());
+    assert_eq!(records(&live, "doomed"), "0:one,");
+
+    fails(&rehearsal, ERROR, "subscription resume billing", "lacks headers.authorization, secret, url");
+    run(&rehearsal, &format!("subscription alter billing --url {url} --set secret=new"), "");
+    fails(&rehearsal, ERROR, "subscription resume billing", "lacks headers.authorization:");
+    assert!(endpoint.calls().is_empty());
+    run(&rehearsal, "subscription alter billing -H authorization:s3cret", "");
+    run(&rehearsal, "subscription resume billing", "");
+    assert_eq!(endpoint.wait_for_accepted(1), ["one"]);
+}
+
+#[test]
+fn a_deleted_topic_comes_back_beside_its_namesake() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[("remote.delete.delay.ms", "4000")]);
+    run(&broker, &format!("topic create orders {TIERED} -c retention.ms=1d"), "");
+    run(&broker, "produce orders", "a\nb\n");
+    wait_for_backup(&broker);
+    let (cluster_id, first) = (id_of(&broker), topic_id(&broker, "orders"));
+    run(&broker, "topic delete orders --yes", "");
+    run(&broker, "produce orders --create", "other\n");
+
+    assert_eq!(object(&broker, "restore")["deleted_topics"][0]["id"], json!(first));
+    fails(
+        &broker,
+        ERROR,
+        "restore --topic orders --as back --yes",
+        &format!("--topic {first} for the one that was deleted"),
+    );
+    fails(&broker, ERROR, &format!("restore --topic {first} --as orders --yes"), "already exists");
+    run(&broker, &format!("restore --topic {first} --as back --yes"), "");
+    assert_eq!(subjects(&object(&broker, &format!("restore --topic {first} --as back --yes")), "done"), json!([]));
+    assert!(run(&broker, "topic describe back", "").text().contains("retention.ms"));
+
+    wait::until("the deleted topic's folder goes", DEADLINE, || {
+        bucket.files(&format!("{cluster_id}/{first}")).is_empty()
+    });
+    assert_eq!((records(&broker, "back"), records(&broker, "orders")), ("0:a,1:b,".to_owned(), "0:other,".to_owned()));
+    fails(&broker, NOT_FOUND, "restore --topic nope --as back2 --yes", "has no topic nope");
+
+    let other = bucket.cluster(&[]);
+    wait_for_backup(&broker);
+    run(&other, &format!("restore {cluster_id} --topic orders --as theirs --yes"), "");
+    assert_eq!(records(&other, "theirs"), "0:other,");
+    fails(&other, ERROR, &format!("restore {cluster_id} --yes"), "this one has records in theirs");
+    fails(&other, ERROR, &format!("restore s3://else/where/{cluster_id} --yes"), "-D remote.bucket=s3://else/where");
+    fails(&other, USAGE, "restore s3://else/where --yes", "does not end with the id of a cluster");
+    fails(&broker, ERROR, &format!("restore {cluster_id} --yes"), "is this cluster itself");
+}
+
+#[test]
+fn a_consumer_that_was_waiting_continues_at_the_restored_offset() {
+    let bucket = Bucket::new();
+    let old = bucket.cluster(&[]);
+    run(&old, "produce orders --create", "a\nb\nc\n");
+    run(&old, "consume orders --group readers -n 2", "");
+    wait_for_backup(&old);
+
+    let new = bucket.cluster(&[]);
+    run(&new, "topic create orders", "");
+    let arguments = "consume orders --group readers -o end -f %v\\n -X heartbeat.interval.ms=100";
+    let mut consumer = KillOnDrop(new.spawn(&arguments.split(' ').collect::<Vec<_>>()));
+    wait::until("it has joined", DEADLINE, || run(&new, "group list --state stable --json", "").objects().len() == 1);
+    run(&new, &format!("restore {} --yes", id_of(&old)), "");
+
+    let lines = std::io::BufRead::lines(std::io::BufReader::new(consumer.0.stdout.take().expect("piped")));
+    let (sender, printed) = std::sync::mpsc::channel();
+    std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| sender.send(line)));
+    while printed.recv_timeout(DEADLINE).expect("it skips no record") != "c" {}
+}
+
+#[test]
+fn a_restore_needs_alter_and_says_if_the_backup_takes_that_away() {
+    let bucket = Bucket::new();
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let old = bucket.cluster(&[authorizer, ("super.users", "User:ANONYMOUS")]);
+    run(&old, "acl allow admin alter cluster", "");
+    wait_for_backup(&old);
+
+    let new = bucket.cluster(&[authorizer, ("allow.everyone.if.no.acl.found", "true")]);
+    let done = run(&new, &format!("restore {} --yes", id_of(&old)), "");
+    assert!(done.stderr.contains("take ALTER on the cluster away from User:ANONYMOUS"), "{}", done.stderr);
+    fails(&new, ERROR, "restore", "ALTER");
+}

@@ -1,0 +1,143 @@
+//! Three nodes lose all their disks, and come back from their bucket.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use highwater_client::admin::{CommittedOffset, NewTopic};
+use highwater_client::{Client, Record};
+use highwater_protocol::message::DescribeRemoteStorageRequest;
+use highwater_tests::cluster::{Cluster, Setup};
+use highwater_tests::process::binary;
+use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
+use highwater_tests::wire::Wire;
+use serde_json::Value;
+
+const NODES: usize = 3;
+const WITHIN: Duration = Duration::from_secs(60);
+const RECORDS: i64 = 200;
+/// Half of the topics are tiered.
+const TOPICS: [&str; 4] = ["plain-1", "plain-2", "tiered-1", "tiered-2"];
+const GROUPS: [(&str, i64); 3] = [("slow", 1), ("fast", 150), ("done", RECORDS)];
+
+fn start(bucket: &Path) -> Cluster {
+    let settings = &[("remote.backup.ms", "1000"), ("group.initial.rebalance.delay.ms", "0")];
+    let mut cluster = Cluster::prepare(Setup { nodes: NODES, has_network: false, disk_bytes: None, settings });
+    let setting = format!("remote.bucket=file://{}", bucket.display());
+    (0..NODES).for_each(|node| cluster.set_arguments(node, &["-D", &setting]));
+    cluster.start_missing();
+    cluster.wait_until_healthy(WITHIN);
+    cluster
+}
+
+/// Fills a cluster, waits for its backup, and replaces all its disks. Returns its id.
+fn fill_and_lose(cluster: &mut Cluster, partitions: i32) -> String {
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    runtime.block_on(fill(&cluster.bootstrap(), partitions));
+    let filled = Instant::now();
+    for node in 0..NODES {
+        let mut wire = Wire::connect(cluster.process(node).kafka()).expect("connects");
+        wait::until("all is backed up", WITHIN, || {
+            let passed_ms = i64::try_from(filled.elapsed().as_millis()).expect("fits");
+            let response = wire.call(&DescribeRemoteStorageRequest { topics: None, include_bucket: true }, 0);
+            let response = response.expect("answers");
+            let topics = response.topics.iter().filter(|topic| TOPICS.contains(&topic.name.as_str()));
+            let partitions = topics.flat_map(|topic| &topic.partitions).map(|one| (one.led_ms, one.backup_age_ms));
+            let mut ages = partitions.chain(response.bucket.map(|bucket| (bucket.led_ms, bucket.backup_age_ms)));
+            ages.all(|(led_ms, age_ms)| led_ms < 0 || (0..passed_ms).contains(&age_ms))
+        });
+    }
+
+    let info: Value = serde_json::from_str(&cluster.operate(&["cluster", "info", "--json"])).expect("JSON");
+    cluster.kill(&[0, 1, 2]);
+    (0..NODES).for_each(|node| cluster.lose_disk(node));
+    info["cluster_id"].as_str().expect("an id").to_owned()
+}
+
+async fn fill(bootstrap: &str, partitions: i32) {
+    let client = Client::builder(bootstrap).connect().await.expect("connects");
+    let producer = client.producer().build();
+    for name in TOPICS {
+        let is_tiered = name.starts_with("tiered").to_string();
+        let topic = NewTopic::new(name).partitions(partitions).config("remote.storage.enable", is_tiered);
+        client.admin().create_topic(topic, false).await.expect("creates");
+        for partition in 0..partitions {
+            let record = |offset: i64| Record::new(name).partition(partition).value(format!("{offset:0>1000}"));
+            let mut sent = Vec::new();
+            for offset in 0..RECORDS {
+                sent.push(producer.enqueue(record(offset)).await.expect("has room"));
+            }
+            for delivery in sent {
+                delivery.await.expect("is written");
+            }
+        }
+        for (group, offset) in GROUPS {
+            let offsets =
+                (0..partitions).map(|partition| CommittedOffset { topic: name.to_owned(), partition, offset });
+            client.admin().alter_group_offsets(group, &offsets.collect::<Vec<_>>()).await.expect("commits");
+        }
+    }
+}
+
+/// Checks that each group gets exactly the records after its offsets, each at its old offset.
+fn check_groups(cluster: &Cluster, partitions: i32) {
+    for (group, offset) in GROUPS {
+        let options = ["--group", group, "-o", "end", "-e", "-f", "%o %v\\n"];
+        let printed = cluster.operate(&[&["consume"], &TOPICS[..], &options].concat());
+        let pairs = printed.lines().filter_map(|line| line.split_once(' '));
+        let pairs: Vec<(i64, i64)> = pairs.filter_map(|(at, value)| at.parse().ok().zip(value.parse().ok())).collect();
+        assert!(pairs.iter().all(|(at, value)| at == value && *at >= offset), "{group}");
+        assert_eq!(i64::try_from(pairs.len()), Ok((RECORDS - offset) * i64::from(partitions) * 4), "{group}");
+    }
+}
+
+#[test]
+fn three_nodes_with_100_partitions_are_back_in_a_minute() {
+    if skips(Size::Long, "release builds, since it measures how long a restore takes") {
+        return;
+    }
+    let bucket = tempfile::tempdir().expect("a directory");
+    let mut cluster = start(bucket.path());
+    let id = fill_and_lose(&mut cluster, 25);
+
+    let lost = Instant::now();
+    cluster.start_missing();
+    cluster.wait_until_healthy(WITHIN);
+    cluster.try_operate(&["restore", &id, "--yes"]).expect("restores");
+    cluster.try_operate(&["restore", "--take-over", "--yes"]).expect("takes over");
+    let took = lost.elapsed();
+    check_groups(&cluster, 25);
+    cluster.wait_until_healthy(WITHIN);
+    println!("100 partitions are back {took:.1?} after the new nodes were started");
+    assert!(took < WITHIN, "{took:?}");
+}
+
+/// The nodes are killed while the restore waits for the first coordinator, which is after its first change.
+#[test]
+fn three_nodes_finish_a_restore_that_a_kill_has_interrupted() {
+    if skips(Size::Long, "three nodes that start three times") {
+        return;
+    }
+    let bucket = tempfile::tempdir().expect("a directory");
+    let mut cluster = start(bucket.path());
+    let id = fill_and_lose(&mut cluster, 2);
+    cluster.start_missing();
+    cluster.wait_until_healthy(WITHIN);
+
+    let mut command = Command::new(binary());
+    command.args(["restore", &id, "--yes", "-b", &cluster.bootstrap()]).stderr(Stdio::piped());
+    let first_run = command.spawn().expect("the binary starts");
+    let has_begun = |node| cluster.process(node).log().iter().any(|line| line.contains("began to restore"));
+    wait::until("the restore begins", WITHIN, || (0..NODES).any(has_begun));
+    cluster.kill(&[0, 1, 2]);
+    let failure = String::from_utf8(first_run.wait_with_output().expect("ends").stderr).expect("text");
+    assert!(failure.contains("the same command continues it"), "{failure}");
+    cluster.start_missing();
+
+    let refused = cluster.try_operate(&["topic", "create", "early"]).expect_err("topics are closed");
+    assert!(refused.contains("is being restored"), "{refused}");
+    let second_run = cluster.operate(&["restore", &id, "--yes"]);
+    assert!(second_run.contains("This continues a restore"), "{second_run}");
+    check_groups(&cluster, 2);
+}
