@@ -25,7 +25,8 @@ fn a_new_replica_copies_only_the_tail_and_serves_all_records() {
     let tiered = "-c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=0";
     cluster.operate(&format!("topic create t -p 1 -r 3 {tiered}").split(' ').collect::<Vec<_>>());
     let client = runtime.block_on(Client::builder(cluster.bootstrap()).connect()).expect("connects");
-    let (producer, value) = (client.producer().build(), |number: usize| number.to_string().repeat(150_000));
+    let (producer, value) =
+        (runtime.block_on(async { client.producer().build() }), |number: usize| number.to_string().repeat(150_000));
     for number in 0..RECORDS {
         runtime.block_on(producer.send(Record::new("t").value(value(number)))).expect("is written");
     }
