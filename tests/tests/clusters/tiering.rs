@@ -22,7 +22,7 @@ fn a_new_replica_copies_only_the_tail_and_serves_all_records() {
     let (s3, runtime) = (S3::start(), Runtime::new().expect("a runtime"));
     let mut cluster =
         Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: s3.settings(&[]) });
-    let tiered = "-c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=0";
+    let tiered = "-c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=0 -c compression.type=uncompressed";
     cluster.operate(&format!("topic create t -p 1 -r 3 {tiered}").split(' ').collect::<Vec<_>>());
     let client = runtime.block_on(Client::builder(cluster.bootstrap()).connect()).expect("connects");
     let (producer, value) =
