@@ -10,7 +10,7 @@ use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset, Timestamp};
 use highwater_protocol::records::batch::BatchHeader;
 use highwater_storage::reader::Isolation;
 
-use super::files::{Backup, SavedManifest, manifest_term, seal};
+use super::files::{Backup, SavedManifest, manifest_term, seal, unseal};
 use super::job::{Job, JobError};
 use super::led::Leadership;
 use super::owner::confirm_owner;
@@ -112,6 +112,30 @@ impl Backups {
     /// Whether the manifest of this term in the bucket is as new as a committed one, or the folder needs none.
     pub(super) fn has_saved(&self, manifest: &Manifest) -> bool {
         self.saved == Some((manifest.log_start, manifest.tiered_to))
+    }
+
+    /// Reads the manifest of this term back, and has it written again if it is not the last one. An earlier write may have
+    /// arrived late, and name objects that are about to be deleted (tiering rule 6).
+    pub(super) async fn check_manifest(
+        &mut self,
+        job: &Job,
+        leader: &Leadership,
+        manifest: &Manifest,
+    ) -> Result<(), JobError> {
+        let key = leader.folder.manifest_key(leader.term);
+        let is_last = |saved: &SavedManifest| {
+            saved.log_start == manifest.log_start.0
+                && saved.rows.iter().eq(manifest.rows())
+                && saved.backup == self.backup
+        };
+        match job.bucket.get(&key, None).await.and_then(|bytes| unseal(&key, bytes)) {
+            Ok(saved) if is_last(&saved) => Ok(()),
+            Ok(_) | Err(BucketError::NotFound(_) | BucketError::Damaged(_)) => {
+                self.saved = None;
+                Err(JobError::Interrupted)
+            }
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Takes the next step of a round, if one is due.

@@ -68,6 +68,8 @@ impl Sweeps {
             backups.is_unused = false;
             return Err(JobError::Interrupted);
         }
+        backups.check_manifest(job, leader, &manifest).await?;
+
         let mut keys: BTreeSet<&str> = listed.iter().map(|one| one.key.as_str()).collect();
         let mut needed: Vec<String> = backups.pieces().map(|piece| folder.key_of(piece)).collect();
         needed.push(folder.manifest_key(leader.term));
