@@ -131,6 +131,7 @@ impl OwnerChecks {
         let origins = image.bucket.origins.iter().copied().filter(|_| owner.takes_over);
         for cluster_id in origins.chain((found != Some(file)).then_some(file.cluster_id)) {
             let saved = SavedOwner { cluster_id: file.cluster_id.as_bytes().to_vec(), token };
+            confirm_controller(job).await?;
             job.bucket.put(&cluster_key(cluster_id, OWNER), seal(&saved)).await?;
         }
 
@@ -142,6 +143,14 @@ impl OwnerChecks {
         }
         Ok(Some(file))
     }
+}
+
+/// Makes sure that this node leads the controller right now. After a long pause it would write a token that the cluster has
+/// forgotten, and all nodes would take the folder for another cluster's.
+async fn confirm_controller(job: &Job) -> Result<(), JobError> {
+    let deadline = job.clock().now.after_ms(rotation_ms(job));
+    job.call(|node, _, outbox| node.controller().confirm_leadership(outbox)).await.await?;
+    if job.clock().now <= deadline { Ok(()) } else { Err(JobError::Interrupted) }
 }
 
 /// Reads `owner` again, before a step that cannot be undone.
