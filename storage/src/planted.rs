@@ -65,4 +65,5 @@ highwater_protocol::plantable! {
     TakenOverInSilence: "a received log is renamed before its journal record is durable",
     DamageCut: "damaged durable entries are removed like a torn tail",
     AsideNotSynced: "the directory of a deleted log is renamed without a sync",
+    OnlyOwnMarkersListed: "an object lists only the aborted transactions whose markers it has",
 }

@@ -43,4 +43,9 @@ highwater_protocol::plantable! {
     StaleSchemaEditStored: "the controller stores a schema that was checked against versions that have changed since",
     ReferencedVersionDeleted: "the controller deletes a version that another one references",
     ImportTakesUsedId: "an import gets an id that holds another schema",
+    EveryUploadCounts: "every upload of a segment gets a row",
+    OldJobCounts: "a job that began in an earlier term may add its row",
+    SnapshotWithoutRows: "a replica that starts from a snapshot has no rows",
+    TieringBeforeUpgrade: "a topic is tiered before all nodes know the commands for that",
+    CutRowDropped: "a row is dropped when the log start moves into its object",
 }

@@ -53,7 +53,10 @@ impl ObjectWriter {
         if start < end && self.reader.first_offset() > start {
             return Err(StorageError::Interrupted);
         }
-        let Some(slice) = slice else { return Ok(None) };
+        let Some(mut slice) = slice else { return Ok(None) };
+        if planted!(OnlyOwnMarkersListed) {
+            slice.aborted.retain(|aborted| aborted.marker < end);
+        }
         let batches = read_past_cache(&slice)?;
         let aborted: Bytes = slice.aborted.iter().flat_map(|aborted| aborted.encode()).collect();
 

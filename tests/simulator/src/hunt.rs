@@ -15,7 +15,7 @@ const ENOUGH: usize = 20;
 /// Which mistakes to hunt, and for how long.
 #[derive(Clone, Debug)]
 pub struct Hunt {
-    /// The names of mistakes with commas between them, `transactions`, `queues`, or `all`.
+    /// The names of mistakes with commas between them, `transactions`, `queues`, `tiering`, or `all`.
     pub name: String,
     /// The first seed.
     pub seed: u64,
@@ -37,7 +37,10 @@ impl Hunt {
         let is_named = |name: &str, bug: Bug| name == "all" || bug.is_about(name) || name == bug.name();
         if let Some(unknown) = self.name.split(',').find(|name| !Bug::all().any(|bug| is_named(name, bug))) {
             let names: Vec<String> = Bug::all().map(Bug::name).collect();
-            println!("there is no mistake {unknown:?}: use all, transactions, queues, or some of {}", names.join(","));
+            println!(
+                "there is no mistake {unknown:?}: use all, transactions, queues, tiering, or some of {}",
+                names.join(",")
+            );
             return false;
         }
         let bugs = Bug::all().filter(|bug| self.name.split(',').any(|name| is_named(name, *bug)));

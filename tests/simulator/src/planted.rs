@@ -113,28 +113,53 @@ const OF_SCHEMAS: &[(Bug, &str)] = &[
     (Bug::Core(core::Bug::ImportTakesUsedId), "registry::an_import"),
 ];
 
+/// The same for tiered storage and backups.
+const OF_TIERING: &[(Bug, &str)] = &[
+    (Bug::Core(core::Bug::EveryUploadCounts), "tiering::uploading::two_uploads"),
+    (Bug::Core(core::Bug::OldJobCounts), "tiering::uploading::a_job_of"),
+    (Bug::Node(node::Bug::UploadSkipsSegments), "tiering::uploading::a_new_leader"),
+    (Bug::Node(node::Bug::DeletedAfterFailure), "tiering::uploading::the_row_of"),
+    (Bug::Node(node::Bug::UnstableUploaded), "tiering::uploading::an_object_lists"),
+    (Bug::Storage(storage::Bug::OnlyOwnMarkersListed), "tiering::uploading::an_object_lists"),
+    (Bug::Core(core::Bug::SnapshotWithoutRows), "tiering::uploading::a_replica_that"),
+    (Bug::Core(core::Bug::TieringBeforeUpgrade), "tiering::uploading::tiering_waits"),
+    (Bug::Node(node::Bug::TrimmedByFoldedRows), "tiering::trimming::a_file_stays_until_its_row_is_committed"),
+    (Bug::Node(node::Bug::TrimmedBeforeCheckpoint), "tiering::trimming::a_file_stays_until_its_row_is_durable"),
+    (Bug::Node(node::Bug::TrimmedWithoutRow), "tiering::trimming::a_bucket_that"),
+    (Bug::Node(node::Bug::BytesCountedTwice), "tiering::trimming::every_leader"),
+    (Bug::Node(node::Bug::UntieredByOldImage), "tiering::trimming::a_leader_with"),
+    (Bug::Node(node::Bug::FirstFileReadInstead), "tiering::reading::a_read_below"),
+    (Bug::Node(node::Bug::BucketTakenForHole), "tiering::reading::a_queue_that"),
+    (Bug::Node(node::Bug::TieredEpochsForgotten), "tiering::reading::an_epoch"),
+    (Bug::Node(node::Bug::DeletedAtOnce), "tiering::deleting::an_object_outlives"),
+    (Bug::Core(core::Bug::CutRowDropped), "tiering::deleting::an_object_stays"),
+    (Bug::Node(node::Bug::ManifestNotReadBack), "tiering::backups::a_manifest"),
+    (Bug::Node(node::Bug::MissedTombstoneIgnored), "tiering::backups::a_backup"),
+    (Bug::Node(node::Bug::UnknownFoldersEmptied), "tiering::deleting::a_folder_stays"),
+    (Bug::Node(node::Bug::OwnerIgnored), "tiering::owners::"),
+    (Bug::Node(node::Bug::OldTokenWritten), "tiering::owners::a_controller"),
+];
+
+/// The mistakes that have a schedule, by subject.
+const SUBJECTS: [(&str, &[(Bug, &str)]); 4] =
+    [("transactions", OF_TRANSACTIONS), ("queues", OF_QUEUES), ("schemas", OF_SCHEMAS), ("tiering", OF_TIERING)];
+
 impl Bug {
     /// All mistakes that a run can make.
     pub fn all() -> impl Iterator<Item = Self> {
         let nodes = node::Bug::ALL.iter().copied().map(Self::Node);
         let others = nodes.chain(OF_STORAGE.into_iter().map(Self::Storage)).filter(|bug| bug.schedule().is_none());
-        others.chain(OF_TRANSACTIONS.iter().chain(OF_QUEUES).chain(OF_SCHEMAS).map(|(bug, _)| *bug))
+        others.chain(SUBJECTS.iter().flat_map(|(_, list)| *list).map(|(bug, _)| *bug))
     }
 
-    /// The test that notices it, if it is a mistake about transactions, queues or schemas.
+    /// The test that notices it, if it has a subject.
     pub fn schedule(self) -> Option<&'static str> {
-        OF_TRANSACTIONS
-            .iter()
-            .chain(OF_QUEUES)
-            .chain(OF_SCHEMAS)
-            .find(|(bug, _)| *bug == self)
-            .map(|(_, schedule)| *schedule)
+        SUBJECTS.iter().flat_map(|(_, list)| *list).find(|(bug, _)| *bug == self).map(|(_, schedule)| *schedule)
     }
 
-    /// Whether it is a mistake about `transactions`, `queues` or `schemas`.
+    /// Whether it is a mistake about `transactions`, `queues`, `schemas` or `tiering`.
     pub fn is_about(self, subject: &str) -> bool {
-        let lists = [("transactions", OF_TRANSACTIONS), ("queues", OF_QUEUES), ("schemas", OF_SCHEMAS)];
-        lists.iter().any(|(name, list)| *name == subject && list.iter().any(|(bug, _)| *bug == self))
+        SUBJECTS.iter().any(|(name, list)| *name == subject && list.iter().any(|(bug, _)| *bug == self))
     }
 
     /// Describes the mistake.

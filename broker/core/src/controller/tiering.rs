@@ -22,6 +22,9 @@ impl Image {
 }
 
 pub(super) fn check_level(image: &Image) -> Result<(), Rejection> {
+    if planted!(TieringBeforeUpgrade) {
+        return Ok(());
+    }
     if image.has_tiering() {
         return Ok(());
     }

@@ -175,6 +175,9 @@ impl Manifest {
 
     /// Whether a command continues this manifest.
     pub(super) fn is_continued_by(&self, tier: &Tier) -> bool {
+        if planted!(EveryUploadCounts) {
+            return true;
+        }
         tier.from == self.tiered_to.0 && tier.to > tier.from
     }
 
@@ -194,6 +197,9 @@ impl Manifest {
     /// Drops the rows below a new log start. Their objects become garbage.
     pub(super) fn move_log_start(&mut self, log_start: Offset) {
         self.log_start = log_start;
+        if planted!(CutRowDropped) {
+            self.rows.retain(|row| row.base_offset >= log_start.0);
+        }
         while let Some(row) = self.rows.pop_front_if(|row| row.next_offset <= log_start.0) {
             self.bytes -= row.bytes();
         }

@@ -361,6 +361,9 @@ impl Machine for DataMachine {
         manifest.tiered_to = Offset(snapshot.tiered_to);
         manifest.restored_to = snapshot.restored_to.map(Offset);
         manifest.extend(snapshot.rows.into_iter());
+        if planted!(SnapshotWithoutRows) {
+            manifest.clear();
+        }
         Ok(Self {
             manifest: Arc::new(manifest),
             is_restoring: snapshot.is_restoring,

@@ -36,11 +36,14 @@ impl DataMachine {
     pub(super) fn decide_remote(
         &self,
         at: &LeaderContext<'_>,
-        term: LeaderEpoch,
+        mut term: LeaderEpoch,
         request: RemoteRequest,
         token: Token,
         out: &mut Outcome<Reply>,
     ) {
+        if planted!(OldJobCounts) || planted!(EveryUploadCounts) {
+            term = at.epoch;
+        }
         // Another leader may have deleted the job's objects in the meantime (tiering rule 2).
         let decided = if term == at.epoch {
             self.remote_entry(at, request)

@@ -32,6 +32,9 @@ impl Node {
         }
         let mut replicas = self.hosting.all_data();
         replicas.retain(|replica| replica.config().tiering.is_enabled);
+        if planted!(TrimmedWithoutRow) {
+            replicas.iter().for_each(|replica| drop(replica.trim(replica.reader().next_offset())));
+        }
 
         let mut missing = self.missing_spare_bytes();
         let mut files = Vec::new();
@@ -70,7 +73,13 @@ impl Node {
         let (Some(committed), Some(log)) = (replica.published_index(), self.store.handle(replica.log_id())) else {
             return;
         };
-        let durable = committed.min(log.checkpointed_index());
+        let mut durable = committed.min(log.checkpointed_index());
+        if planted!(TrimmedByFoldedRows) {
+            durable = log.checkpointed_index();
+        }
+        if planted!(TrimmedBeforeCheckpoint) {
+            durable = committed;
+        }
         let safe = replica.manifest().and_then(|manifest| manifest.end_as_of(durable));
         if safe < Some(below) {
             self.store.sync_soon(log);

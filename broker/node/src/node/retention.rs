@@ -95,6 +95,9 @@ fn with_rows(manifest: &Manifest, local: Vec<SegmentInfo>) -> Vec<SegmentInfo> {
         sealed: true,
     };
     let untiered_part = |segment: SegmentInfo| {
+        if planted!(BytesCountedTwice) {
+            return Some(segment);
+        }
         let (tiered, all) =
             (manifest.tiered_to.0 - segment.base_offset.0, segment.next_offset.0 - segment.base_offset.0);
         match tiered {

@@ -59,6 +59,9 @@ impl dyn Partition {
         isolation: Isolation,
     ) -> Result<Found, StorageError> {
         let (reader, Range { start: mut from, end }) = (self.reader(), offsets);
+        if planted!(FirstFileReadInstead) {
+            from = from.max(reader.first_offset());
+        }
         while from < end {
             let local_start = reader.first_offset();
             if from >= local_start {
@@ -104,6 +107,9 @@ impl dyn Partition {
         let isolation = if wanted.reads_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
         let batch_at = |offset| self.find(offset..readable_end, 0, true, isolation);
         let Range { start, end } = wanted.offsets;
+        if planted!(BucketTakenForHole) && start < self.reader().first_offset() {
+            return batch_at(self.reader().first_offset());
+        }
         let slice = match self.find(start..end, max_bytes, true, isolation)? {
             Found::Local(slice) if slice.next < end && slice.length < max_bytes => slice,
             Found::Remote(range) => return Ok(Found::Remote(RemoteRange { readable_end, ..range })),
@@ -123,6 +129,9 @@ impl dyn Partition {
 
     /// Returns the newest term up to `epoch`, and the offset at which the next term begins; `end` for the last one.
     pub fn epoch_end(&self, epoch: LeaderEpoch, end: Offset) -> Option<(LeaderEpoch, Offset)> {
+        if planted!(TieredEpochsForgotten) {
+            return self.reader().epoch_end(epoch, end);
+        }
         self.reader().epoch_end(epoch, end).or_else(|| self.manifest()?.epoch_end(epoch))
     }
 

@@ -122,6 +122,9 @@ impl Backups {
         leader: &Leadership,
         manifest: &Manifest,
     ) -> Result<(), JobError> {
+        if planted!(ManifestNotReadBack) {
+            return Ok(());
+        }
         let key = leader.folder.manifest_key(leader.term);
         let is_last = |saved: &SavedManifest| {
             saved.log_start == manifest.log_start.0
@@ -225,7 +228,10 @@ impl Backups {
         }
         if leader.replica.config().compacts() {
             // Compaction may have removed the tombstone of a key that the pieces have (tiering rule 9).
-            let has_missed = reader.compacted_below().0 > self.backup.to;
+            let mut has_missed = reader.compacted_below().0 > self.backup.to;
+            if planted!(MissedTombstoneIgnored) {
+                has_missed = false;
+            }
             let bytes: u64 = self.backup.pieces.iter().map(Row::bytes).sum();
             if has_missed || bytes > 2 * reader.bytes() + STALE_BACKUP_BYTES {
                 return None;

@@ -45,6 +45,12 @@ impl DeletedTopics {
             let known = before.get(id).filter(|(revision, _)| *revision == topic.revision);
             self.seen.insert(*id, known.copied().unwrap_or((topic.revision, now)));
         }
+        if planted!(UnknownFoldersEmptied) {
+            let listed = job.bucket.list(&job.cluster_id().to_string()).await?.into_iter().map(|one| one.key);
+            let topic_of = |key: &String| Uuid::parse_str(key.split('/').nth(1)?).ok();
+            let unknown = listed.filter(|key| topic_of(key).is_some_and(|id| image.topic_by_id(id).is_none()));
+            job.bucket.delete(unknown.collect()).await?;
+        }
         drop(image);
 
         for (id, (revision, since)) in &self.seen {

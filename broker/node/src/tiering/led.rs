@@ -176,8 +176,11 @@ fn must_untier(leader: &Leadership) -> bool {
 async fn untier(job: &Job, leader: &Leadership) -> Result<(), JobError> {
     job.call(|node, clock, outbox| node.ask_controller(controller::Request::no_change(), clock, outbox)).await.await?;
     let node = &job.node;
-    let is_current = node.image_includes(node.told_index());
+    let mut is_current = node.image_includes(node.told_index());
     let config = node.image().topic_config(&leader.replica.key().topic, node.identity.node_id, node.static_config());
+    if planted!(UntieredByOldImage) {
+        is_current = true;
+    }
     if !is_current || !config.tiering.drops_rows() {
         return Err(JobError::Interrupted);
     }

@@ -148,6 +148,9 @@ impl OwnerChecks {
 /// Makes sure that this node leads the controller right now. After a long pause it would write a token that the cluster has
 /// forgotten, and all nodes would take the folder for another cluster's.
 async fn confirm_controller(job: &Job) -> Result<(), JobError> {
+    if planted!(OldTokenWritten) {
+        return Ok(());
+    }
     let deadline = job.clock().now.after_ms(rotation_ms(job));
     job.call(|node, _, outbox| node.controller().confirm_leadership(outbox)).await.await?;
     if job.clock().now <= deadline { Ok(()) } else { Err(JobError::Interrupted) }
@@ -182,6 +185,9 @@ async fn read(job: &Job, cluster_id: Uuid) -> Result<Option<OwnerFile>, BucketEr
 }
 
 fn is_ours(job: &Job, found: Option<OwnerFile>) -> bool {
+    if planted!(OwnerIgnored) {
+        return true;
+    }
     let image = job.node.image();
     let known = found.zip(image.bucket.owner.as_ref());
     known.is_some_and(|(file, owner)| file.cluster_id == job.cluster_id() && owner.tokens.contains(&file.token))

@@ -103,6 +103,9 @@ impl Sweeps {
             key.hash(&mut hasher);
             let since = before.get(&hasher.finish()).copied().unwrap_or(now);
             self.garbage.insert(hasher.finish(), since);
+            if planted!(DeletedAtOnce) {
+                due.push(key.to_owned());
+            }
             due.extend((since.after_ms(job.config().delete_delay_ms) <= now).then(|| key.to_owned()));
         }
         if !due.is_empty() {

@@ -24,10 +24,16 @@ use crate::limits::{PART_BYTES, PARTS_IN_FLIGHT, SMALL_UPLOAD_BYTES};
 /// Returns the untiered offsets of the oldest segment, if it may be uploaded now.
 pub(super) fn ready_offsets(job: &Job, leader: &Leadership, view: &View) -> Option<Range<Offset>> {
     let config = Some(leader.replica.config().tiering).filter(TieringConfig::uploads)?;
-    let (from, segments) = (leader.manifest().untiered_from(), leader.replica.reader().segments());
+    let (mut from, segments) = (leader.manifest().untiered_from(), leader.replica.reader().segments());
+    if planted!(UploadSkipsSegments) {
+        from = from.max(segments.iter().rfind(|segment| segment.sealed)?.base_offset);
+    }
     let (segment, later) = segments[segments.partition_point(|segment| segment.next_offset <= from)..].split_first()?;
     // An object lists the aborted transactions among its records, so all of them must have ended (tiering rule 4).
-    let is_stable = segment.sealed && segment.next_offset <= view.last_stable_offset;
+    let mut is_stable = segment.sealed && segment.next_offset <= view.last_stable_offset;
+    if planted!(UnstableUploaded) {
+        is_stable = segment.sealed && segment.next_offset <= view.high_watermark;
+    }
     let is_due = || {
         has_lagged(&config, segment, later, job.clock().wall)
             || job.node.missing_spare_bytes() > 0
@@ -62,6 +68,9 @@ pub(super) async fn tier(job: &Job, leader: &Leadership, offsets: Range<Offset>)
 
     // Whatever the result, the object stays: the next leader may still commit its row (tiering rule 1).
     let tier = Tier { from: from.0, to: offsets.end.0, rows: row.into_iter().collect() };
+    if planted!(DeletedAfterFailure) && leader.submit(job, vec![RemoteRequest::Tier(tier.clone())]).await.is_err() {
+        job.bucket.delete(tier.rows.iter().map(|row| leader.folder.key_of(row)).collect()).await?;
+    }
     leader.submit(job, vec![RemoteRequest::Tier(tier)]).await?;
     if untiered_from < offsets.start {
         tracing::error!(

@@ -79,7 +79,7 @@ impl World {
                 self.check_saved_manifest(key)
             }
             Operation::Put(key, _) => {
-                self.bucket_counts.tokens += u64::from(key.ends_with("/owner"));
+                self.bucket_counts.tokens += u64::from(is_owner(key));
                 self.bucket_counts.uploads += u64::from(place_of(key).is_some());
                 Ok(())
             }
@@ -255,12 +255,16 @@ impl World {
     }
 }
 
+pub(super) fn is_owner(key: &str) -> bool {
+    key.ends_with("/owner")
+}
+
 pub(super) fn is_manifest(key: &str) -> bool {
     key.contains("/manifest-")
 }
 
 /// Returns the partition in whose folder a key is.
-pub(super) fn place_of(key: &str) -> Option<PartitionId> {
+fn place_of(key: &str) -> Option<PartitionId> {
     let [_, topic_id, partition, _] = key.split('/').collect::<Vec<_>>()[..] else { return None };
     Some((Uuid::parse_str(topic_id).ok()?, partition.parse().ok()?))
 }

@@ -213,16 +213,19 @@ impl World {
 
     /// Deletes all records of the partitions that a host leads.
     pub(super) fn trim(&mut self, host: usize) {
-        for (topic, partition) in self.places() {
-            let visit = move |node: &Arc<Node>, clock, effects: &mut Effects| {
-                let Some(replica) = node.data(topic, partition) else { return };
-                let Some(serving) = replica.serving() else { return };
-                let high_watermark = serving.view.high_watermark;
-                let request = data::Request::DeleteRecords { before: Offset(-1), high_watermark };
-                drop(replica.submit(request, clock, effects));
-            };
-            self.inside(0, host, ProcessEvent::Client(Box::new(visit)));
-        }
+        self.places().into_iter().for_each(|place| self.delete_records_before(host, place, Offset(-1)));
+    }
+
+    /// Deletes the records below an offset, or with -1 all, if a host leads their partition.
+    pub fn delete_records_before(&mut self, host: usize, (topic, partition): PartitionId, before: Offset) {
+        let visit = move |node: &Arc<Node>, clock, effects: &mut Effects| {
+            let Some(replica) = node.data(topic, partition) else { return };
+            let Some(serving) = replica.serving() else { return };
+            let high_watermark = serving.view.high_watermark;
+            let request = data::Request::DeleteRecords { before, high_watermark };
+            drop(replica.submit(request, clock, effects));
+        };
+        self.inside(0, host, ProcessEvent::Client(Box::new(visit)));
     }
 
     pub(super) fn heal(&mut self) {

@@ -1,11 +1,14 @@
-//! Messages between nodes that a script holds back, to deliver them later or never.
+//! Messages between nodes, and to the bucket, that a script holds back, to deliver them later or never.
 
 use highwater_core::queue::StoreOperation;
 use highwater_node::calls::{PeerRequest, PeerResponse, QueueMessage, RequestEnvelope, ResponseEnvelope};
 use highwater_node::peer_frame::PeerMessage;
 use prost::Message;
 
+use super::bucket::BucketRequest;
+use super::bucket_checks::{is_manifest, is_owner};
 use super::{Event, ProcessEvent, World};
+use crate::bucket::Operation;
 use crate::ledger::{PartitionId, Violation};
 
 /// Time in which a cluster without faults does all that follows from one request.
@@ -34,6 +37,14 @@ pub enum Traffic {
     Images(usize),
     /// Announcements of leaders to a host.
     Leaders(usize),
+    /// A host writes objects with records.
+    Uploads(usize),
+    /// It reads `owner`.
+    OwnerReads(usize),
+    /// It writes `owner`.
+    OwnerWrites(usize),
+    /// The bucket answers it.
+    BucketAnswers(usize),
 }
 
 /// Messages that were held back. They are lost unless they are delivered.
@@ -72,6 +83,13 @@ impl Traffic {
                     | (Self::Confirmations, Some(PeerResponse::MarkersWritten(_)))
                     | (Self::SearchResults, Some(PeerResponse::Known(_)))
             ),
+            Event::Bucket(BucketRequest { host, operation, .. }) => match operation {
+                Operation::Get(key, _) if is_owner(key) => self == Self::OwnerReads(*host),
+                Operation::Put(key, _) if is_owner(key) => self == Self::OwnerWrites(*host),
+                Operation::Put(key, _) => self == Self::Uploads(*host) && !is_manifest(key),
+                _ => false,
+            },
+            Event::Of(host, _, ProcessEvent::BucketAnswer(..)) => self == Self::BucketAnswers(*host),
             Event::Of(host, _, ProcessEvent::Frame { frame, .. }) => match PeerMessage::decode(frame.clone()) {
                 Ok(PeerMessage::Raft { topic_id, .. }) if topic_id.is_nil() => self == Self::Images(*host),
                 Ok(PeerMessage::Raft { topic_id, partition, .. }) => self == Self::Raft((topic_id, partition)),

@@ -2,6 +2,7 @@
 
 mod bucket;
 mod bucket_checks;
+mod bucket_script;
 mod clients;
 mod faults;
 mod held;

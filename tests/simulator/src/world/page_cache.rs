@@ -41,7 +41,7 @@ impl World {
     }
 
     /// Ignores what the clients of a partition were told.
-    pub(super) fn forget_told(&mut self, place: PartitionId) {
+    pub fn forget_told(&mut self, place: PartitionId) {
         self.forgotten.entry(place).or_default().by_most = true;
         self.bucket_watch.rewritten.insert(place);
     }

@@ -60,12 +60,7 @@ impl World {
     }
 
     /// Reads all committed records of a replica.
-    pub(super) fn records(
-        &mut self,
-        host: usize,
-        place: PartitionId,
-        meanwhile: Meanwhile,
-    ) -> Result<Values, Violation> {
+    pub fn records(&mut self, host: usize, place: PartitionId, meanwhile: Meanwhile) -> Result<Values, Violation> {
         let (mut found, mut at) = (Values::new(), Offset(0));
         loop {
             match self.poll(host, place, at, meanwhile, &mut found)? {

@@ -14,4 +14,5 @@ mod recovery;
 mod registry;
 mod schedule;
 mod story;
+mod tiering;
 mod transactions;

@@ -18,9 +18,14 @@ pub(crate) fn is_small_run() -> bool {
     std::env::var_os("TEST_SIZE").is_none()
 }
 
+/// Whether this is `tests/long`.
+pub(crate) fn is_long_run() -> bool {
+    std::env::var("TEST_SIZE").is_ok_and(|size| size == "long")
+}
+
 /// Runs a story with a few seeds, then with each mistake. A small run has no mistakes.
 pub(crate) fn check<M: Copy + Into<Bug>>(story: Story, nodes: i32, mistakes: &[M]) {
-    let good = if std::env::var("TEST_SIZE").is_ok_and(|size| size == "long") { GOOD } else { 1 };
+    let good = if is_long_run() { GOOD } else { 1 };
     let mistakes = if is_small_run() { &[] } else { mistakes };
     for seed in 0..good {
         if let Err(violation) = told(story, nodes, seed) {

@@ -73,6 +73,7 @@ schedules![
     compaction::rule_compaction_start_deletes_merged_segments,
     transactions::rule_compaction_aborted_records_neither_replace_others_nor_outlive_their_marker,
     transactions::rule_compaction_records_and_aborted_transactions_are_replaced_together,
+    transactions::rule_tiering_object_lists_a_transaction_whose_marker_comes_later,
     transfer::rule_11_received_log_counts_only_after_its_journal_record,
     transfer::rule_11_one_journal_record_installs_a_received_log,
     transfer::rule_11_damaged_bytes_are_not_sent,

@@ -9,6 +9,7 @@ use highwater_protocol::records::marker::{EndedTransaction, Marker, TransactionM
 use highwater_protocol::records::record::Record;
 use highwater_storage::compaction::CompactionOptions;
 use highwater_storage::disk::sim::Interlude;
+use highwater_storage::object::{Block, ObjectWriter, Trailer};
 use highwater_storage::reader::Isolation::ReadCommitted;
 
 use super::*;
@@ -92,6 +93,20 @@ pub(super) fn rule_compaction_aborted_records_neither_replace_others_nor_outlive
     assert_eq!(accepted(&log), [0, 2]);
     compaction(&log)();
     assert_eq!(accepted(&log), [0, 2]);
+}
+
+/// An object ends before the marker. A read of it sees no other object, and no disk.
+#[test]
+pub(super) fn rule_tiering_object_lists_a_transaction_whose_marker_comes_later() {
+    let (_disk, _store, mut log) = fresh("one");
+    written(&mut log);
+    let mut writer = ObjectWriter::new(log.reader(), Offset(0)..Offset(3));
+    let bytes = writer.next_block().unwrap().unwrap().concat();
+    let object = writer.finish().unwrap();
+    let trailer = Trailer::decode(&object.trailer, object.crc).unwrap();
+    let block = Block::decode(bytes.into(), &trailer.blocks_from(Offset(0))[0]).unwrap();
+    let offsets: Vec<i64> = block.committed_batches(Offset(0)).map(|batch| batch.header.base_offset).collect();
+    assert_eq!(offsets, [0, 2]);
 }
 
 /// Compaction replaces a segment while a fetch reads it. With the old records and the new list of aborted transactions, the

@@ -1,0 +1,51 @@
+//! What the newest manifest in the bucket gives a restore.
+
+use highwater_protocol::records::record::Record;
+
+use super::*;
+
+fn backed_up(nodes: i32) -> World {
+    World::new(1, nodes).with_bucket(BucketPlan { backup_ms: Some(1000), ..plan() })
+}
+
+/// A write of a manifest arrived once more, after the next one. The leader did not know, and deleted the piece that the old one
+/// names. A partition without further records had no backup from then on.
+#[test]
+fn a_manifest_that_arrives_late_is_replaced() {
+    check_run(&[(Node::ManifestNotReadBack.into(), "is missing")], || {
+        let (mut world, x) = begin(backed_up(3))?;
+        world.append(x, "a")?;
+        world.live(5000)?;
+        let (key, _) = world.saved_manifest(x).unwrap();
+        let old = world.use_bucket(async |bucket| bucket.get(&key, None).await).unwrap();
+        world.append(x, "b")?;
+        world.live(3000)?;
+        world.use_bucket(async |bucket| bucket.put(&key, old).await).unwrap();
+        ends_with(&mut world, x, &["a", "b"])
+    });
+}
+
+/// While the bucket is down, a key is deleted and compaction removes its tombstone. The backup still has the key.
+#[test]
+fn a_backup_that_has_missed_a_tombstone_starts_again() {
+    check_run(&[(Node::MissedTombstoneIgnored.into(), "other records than the log")], || {
+        let (mut world, _) = begin(backed_up(1))?;
+        let place = world.last_place();
+        world.configure_topic("topic1", &[("delete.retention.ms", "0"), ("segment.ms", "1000")])?;
+        let write = |world: &mut World, key, value| {
+            world.produce(place, std::iter::once(Record::new(Some(key), value, 0)))?;
+            world.live(3000)
+        };
+        write(&mut world, "k", Some("deleted"))?;
+        write(&mut world, "a", Some("a"))?;
+
+        world.fail_bucket(true);
+        write(&mut world, "k", None)?;
+        for key in ["b", "c", "d", "e"] {
+            write(&mut world, key, Some(key))?;
+            world.compact(0);
+        }
+        world.fail_bucket(false);
+        ends_with(&mut world, place, &["a", "b", "c", "d", "e"])
+    });
+}
