@@ -16,8 +16,8 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
 
     let counts = shell.reads.remote.counts();
     page.gauge("highwater_remote_cache_bytes", "Blocks of old records in memory.", counts.cache_bytes);
-    page.counter("highwater_remote_downloads_total", "Downloads for reads of old records.", counts.downloads);
-    page.counter("highwater_remote_downloaded_bytes_total", "Bytes of these downloads.", counts.downloaded_bytes);
+    page.counter("highwater_remote_cache_loads_total", "Downloads for reads of old records.", counts.downloads);
+    page.counter("highwater_remote_cache_loaded_bytes_total", "Bytes of those downloads.", counts.downloaded_bytes);
     page.counter(
         "highwater_remote_evicted_unread_total",
         "Blocks that left the cache before they were read.",
