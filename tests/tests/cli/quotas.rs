@@ -86,7 +86,7 @@ fn an_upgrade_that_is_finished_says_so() {
     assert_eq!(object, expected);
     let object = broker.ok(&["cluster", "upgrade", "finish", "--json"], "").objects().remove(0);
     let unchanged = json!({
-        "level": 7, "was": 7, "transaction_version": { "level": 2, "was": 2 }, "share_version": { "level": 2, "was": 2 },
+        "level": 8, "was": 8, "transaction_version": { "level": 2, "was": 2 }, "share_version": { "level": 2, "was": 2 },
     });
     assert_eq!(object, unchanged, "no confirmation is needed for nothing");
 }
