@@ -99,6 +99,7 @@ export async function startCluster(count) {
     "push.allow=127.0.0.1:*",
     "group.initial.rebalance.delay.ms=0",
     "offsets.topic.num.partitions=4",
+    "log.retention.check.interval.ms=1000",
     `remote.bucket=file://${mkdtempSync(join(folder, "bucket-"))}`,
     FEW_COORDINATORS,
   ];
