@@ -1,6 +1,7 @@
 """The servers of the benchmark: MinIO, a proxy that delays its answers, and nodes."""
 
 import contextlib
+import functools
 import hashlib
 import hmac
 import http.client
@@ -157,11 +158,16 @@ class Node:
     def peak_mib(self) -> float:
         return int(Path(f"/proc/{self.pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
 
+    @functools.cached_property
+    def tiered_log(self) -> Path:
+        return self.directory / "logs" / f"{self.run('topic', 'describe', 'tiered')['id']}-0"
+
     def local_bytes(self) -> int:
+        """Returns the size of the files of the topic `tiered`."""
         total = 0
-        for file in self.directory.glob("logs/*/*"):
+        for file in self.tiered_log.iterdir():
             with contextlib.suppress(FileNotFoundError):
-                total += file.stat().st_blocks * 512
+                total += file.stat().st_size
         return total
 
 

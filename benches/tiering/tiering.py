@@ -12,7 +12,6 @@ directory. Prints each figure beside its goal, and exits with 1 if one misses it
 """
 
 import argparse
-import contextlib
 import itertools
 import os
 import random
@@ -147,7 +146,7 @@ def latency(given: argparse.Namespace, directory: Path) -> list[bool]:
 
     def with_tiering() -> dict[str, float]:
         result = produce("tiered")
-        settle(node, 6 * segment_bytes)
+        settle(node, 2 * segment_bytes)
         return result
 
     with servers.node(given.program, directory / "node") as node:
@@ -203,8 +202,8 @@ def reads(given: argparse.Namespace, directory: Path) -> list[bool]:
     return [report("consumer / bare client, %", shares, 70, False), report("requests per GiB", requests, 300)]
 
 
-def join_seconds(given: argparse.Namespace, first: Node, number: int, others: contextlib.ExitStack) -> float:
-    """Returns the time from the start of a new node until it is in sync. Then takes the partition away from it again."""
+def join_seconds(given: argparse.Namespace, first: Node, number: int) -> float:
+    """Returns the time from the start of a new node until it is in sync. Then removes that node again."""
 
     def in_sync() -> list[int]:
         return list(first.run("topic", "describe", "tiered")["partitions"][0]["isr"])
@@ -213,11 +212,12 @@ def join_seconds(given: argparse.Namespace, first: Node, number: int, others: co
     first.run("cluster", "add", address)
     began = time.monotonic()
     directory = first.directory.with_name(f"node-{number}")
-    others.enter_context(servers.node(given.program, directory, "--id", str(number), "--nodes", f"1=127.0.0.1:9101,{address}"))
-    first.run("partition", "move", "tiered", "0", "--to", f"1,{number}")
-    wait_until("the new node is in sync", lambda: number in in_sync())
-    seconds = time.monotonic() - began
-    first.run("partition", "move", "tiered", "0", "--to", "1", "--wait")
+    with servers.node(given.program, directory, "--id", str(number), "--nodes", f"1=127.0.0.1:9101,{address}"):
+        first.run("partition", "move", "tiered", "0", "--to", f"1,{number}")
+        wait_until("the new node is in sync", lambda: number in in_sync())
+        seconds = time.monotonic() - began
+        first.run("partition", "move", "tiered", "0", "--to", "1", "--wait")
+        first.run("cluster", "remove", str(number), "--wait", "--yes")
     return seconds
 
 
@@ -229,16 +229,16 @@ def join(given: argparse.Namespace, directory: Path) -> list[bool]:
     with (
         servers.small_disk(directory / "disk", disk_bytes) as disk,
         servers.node(given.program, disk, *flags) as first,
-        contextlib.ExitStack() as others,
     ):
         create_tiered(first, "tiered", segment_bytes, local_bytes)
         for size in given.join:
             written += write(first, "tiered", size * MB - written)[0]
             settle(first, local_bytes + segment_bytes)
             os.sync()
-            times = [join_seconds(given, first, next(numbers), others) for _ in range(3)]
+            local = first.local_bytes()
+            times = [join_seconds(given, first, next(numbers)) for _ in range(3)]
             medians.append(statistics.median(times))
-            print(f"{written / MB:.0f} MB in the topic, {first.local_bytes() / MB:.0f} MB of it on the disk:", end=" ")
+            print(f"{written / MB:.0f} MB in the topic, {local / MB:.0f} MB of it on the disk:", end=" ")
             print(f"a node joins in {medians[-1]:.2f} s ({min(times):.2f} to {max(times):.2f})", flush=True)
     return [report("time to join, large / small", [medians[1] / medians[0]], 1.25)]
 
