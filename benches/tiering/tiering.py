@@ -34,7 +34,7 @@ MB, MIB, GIB = 10**6, 1 << 20, 1 << 30
 PAIRS = 7
 RECORD_BYTES = 4000
 # What a node does: the size of its parts and its blocks, and how many of them it has in flight for one partition.
-PART_BYTES, PARTS_IN_FLIGHT = 8 * MIB, 2
+PART_BYTES, PARTS_IN_FLIGHT = 8 * MIB, 3
 BLOCK_BYTES, BLOCKS_IN_FLIGHT = 5 * MIB, 3
 CACHE_MIB = 256
 # Is set once the benchmark is in its own namespaces, to the path of MinIO.
