@@ -100,9 +100,9 @@ impl World {
         };
         let next = match self.read_found(host, &partition, offsets, located)? {
             Fetched::Batches { bytes, aborted, .. } => {
-                if meanwhile == Meanwhile::Idle {
-                    let mut local = aborted.iter().filter(|one| one.marker >= reader.first_offset());
-                    local.try_for_each(|one| find_marker(reader, view, one))?;
+                // An object may come from a replica that has compacted less than this one.
+                if meanwhile == Meanwhile::Idle && from >= reader.first_offset() {
+                    aborted.iter().try_for_each(|one| find_marker(reader, view, one))?;
                 }
                 deliver(place, view, from, bytes, aborted, found)?
             }
