@@ -1,6 +1,8 @@
 //! What the newest manifest in the bucket gives a restore.
 
+use highwater_protocol::records::marker::Marker;
 use highwater_protocol::records::record::Record;
+use highwater_simulator::session::{Call, Protocol, Session};
 
 use super::*;
 
@@ -47,5 +49,31 @@ fn a_backup_that_has_missed_a_tombstone_starts_again() {
         }
         world.fail_bucket(false);
         ends_with(&mut world, place, &["a", "b", "c", "d", "e"])
+    });
+}
+
+/// A topic that is not tiered gets its records back on the disks. The power fails on all hosts when some of them are there.
+#[test]
+fn a_restore_that_is_interrupted_keeps_all_offsets() {
+    check_run(&[], || {
+        let (mut world, x) = begin(backed_up(3))?;
+        configure(&mut world, &[("segment.ms", "1000")])?;
+        let mut producer = Session::new("p", Protocol::Newer, 600_000);
+        world.succeed(&mut producer, Call::Init)?;
+        for word in ["a", "b", "c"] {
+            world.succeed(&mut producer, Call::Write(x, "aborted".to_owned(), "aborted".to_owned()))?;
+            world.append(x, word)?;
+            world.succeed(&mut producer, Call::End(Marker::Abort))?;
+            world.live(3000)?;
+        }
+
+        let restored = restore(&mut world, x, &[])?;
+        wait(&mut world, "the first record", |world| world.local_offsets(0, restored).end > Offset(0))?;
+        ensure(world.serving(restored).is_none(), "the restore has ended too early for the schedule")?;
+        world.fail(&[0, 1, 2], true, 100);
+        world.led(restored)?;
+        ends_with(&mut world, restored, &["a", "b", "c"])?;
+        let (original, copy) = (world.records(0, x, Meanwhile::Idle)?, world.records(0, restored, Meanwhile::Idle)?);
+        ensure(original == copy && world.local_offsets(0, restored).end == Offset(9), "the offsets differ")
     });
 }

@@ -32,7 +32,7 @@ fn an_object_stays_until_all_of_it_is_below_the_log_start() {
     });
 }
 
-/// A topic is deleted, and another gets its name.
+/// A topic is deleted, and another gets its name. The first is restored under a third name.
 #[test]
 fn only_the_folder_of_the_deleted_topic_goes() {
     check(3, &[], |world, _| {
@@ -40,8 +40,10 @@ fn only_the_folder_of_the_deleted_topic_goes() {
         delete_topic(world, "again")?;
         let new = create_tiered(world, "again", "new")?;
         ensure(objects(world, old).len() == 1, "the folder is gone early")?;
+        let restored = restore(world, old, TIERED)?;
         world.live(2 * DELAY_MS)?;
         ensure(world.objects_of(old).is_empty() && world.image().bucket.deleted.is_empty(), "the folder is left")?;
+        world.ends_with(restored, &["old"])?;
         ends_with(world, new, &["new"])
     });
 }

@@ -8,14 +8,18 @@ mod trimming;
 mod uploading;
 
 use highwater_core::controller::Request;
+use highwater_core::controller::backup::SavedTopic;
+use highwater_core::controller::restore::Step;
 use highwater_core::planted::Bug as Core;
 use highwater_node::planted::Bug as Node;
+use highwater_node::tiering::RestorePlan;
 use highwater_protocol::ids::Offset;
 use highwater_protocol::message::DeleteTopicsRequest;
 use highwater_simulator::bucket_plan::BucketPlan;
 use highwater_simulator::ledger::{PartitionId, Violation};
 use highwater_simulator::planted::Bug;
 use highwater_simulator::world::{Meanwhile, Traffic, World};
+use uuid::Uuid;
 
 use crate::schedule::{ELECTION_MS, Verdict, ensure};
 
@@ -131,4 +135,27 @@ fn ends_with(world: &mut World, place: PartitionId, expected: &[&str]) -> Verdic
 fn delete_topic(world: &mut World, name: &str) -> Verdict {
     let request = DeleteTopicsRequest { topic_names: vec![name.to_owned()], ..DeleteTopicsRequest::default() };
     world.control(Request::DeleteTopics(request)).map(drop)
+}
+
+/// Begins to restore a partition as the only one of a new topic, which is tiered if it gets settings.
+fn restore(world: &mut World, source: PartitionId, settings: &[(&str, &str)]) -> Result<PartitionId, Violation> {
+    let target = (Uuid::from_u128(7), 0);
+    let plan = world.use_bucket(async |bucket| {
+        let plan = RestorePlan::find(bucket, world.folder(source)).await.unwrap().expect("there is a manifest");
+        plan.save(bucket, world.folder(target)).await.unwrap();
+        plan
+    });
+    let topic = SavedTopic {
+        id: target.0.as_bytes().to_vec(),
+        name: "restored".to_owned(),
+        partitions: 1,
+        replicas: 3,
+        settings: settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
+        beginnings: vec![plan.beginning(!settings.is_empty())],
+        ..SavedTopic::default()
+    };
+    let fixed = world.node(0).static_config().clone();
+    world.control(Request::Restore(Box::new(Step::topic(topic)), fixed))?;
+    ensure(world.image().topic("restored").is_some(), "the controller rejects the restore")?;
+    Ok(target)
 }
