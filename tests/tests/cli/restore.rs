@@ -131,6 +131,8 @@ fn a_cluster_comes_back_with_its_records_groups_queues_and_schemas() {
     run(&old, "topic create left-out -c remote.log.copy.disable=true", "");
     run(&old, "topic create jobs -c delivery.delay.enable=true", "");
     run(&old, "topic create table -c cleanup.policy=compact -c segment.ms=100 -c min.cleanable.dirty.ratio=0", "");
+    // A backup from before the compaction would have no gap.
+    run(&old, "topic alter table --set remote.log.copy.disable=true", "");
     for topic in ["plain", "tiered", "left-out"] {
         run(&old, &format!("produce {topic}"), "a\nb\nc\nd\n");
     }
@@ -139,8 +141,8 @@ fn a_cluster_comes_back_with_its_records_groups_queues_and_schemas() {
         run(&old, "produce table -f %k:%v,", "filler:filler,");
         !records(&old, "table").contains("old")
     });
+    run(&old, "topic alter table --set min.compaction.lag.ms=1d --unset remote.log.copy.disable", "");
     ["table", "tiered"].iter().for_each(|topic| write_transactions(&old, topic));
-    run(&old, "topic alter table --set min.compaction.lag.ms=1d", "");
     run(&old, "topic trim plain --offset 1 --yes", "");
 
     run(&old, "consume plain --group readers -n 2", "");
@@ -249,7 +251,7 @@ fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
 #[test]
 fn a_deleted_topic_comes_back_beside_its_namesake() {
     let bucket = Bucket::new();
-    let broker = bucket.cluster(&[("remote.delete.delay.ms", "4000")]);
+    let broker = bucket.cluster(&[]);
     run(&broker, &format!("topic create orders {TIERED} -c retention.ms=1d"), "");
     run(&broker, "produce orders", "a\nb\n");
     wait_for_backup(&broker);
@@ -269,6 +271,7 @@ fn a_deleted_topic_comes_back_beside_its_namesake() {
     assert_eq!(subjects(&object(&broker, &format!("restore --topic {first} --as back --yes")), "done"), json!([]));
     assert!(run(&broker, "topic describe back", "").text().contains("retention.ms"));
 
+    run(&broker, "cluster config --set remote.delete.delay.ms=1000", "");
     wait::until("the deleted topic's folder goes", DEADLINE, || {
         bucket.files(&format!("{cluster_id}/{first}")).is_empty()
     });
@@ -317,5 +320,5 @@ fn a_restore_needs_alter_and_says_if_the_backup_takes_that_away() {
     let new = bucket.cluster(&[authorizer, ("allow.everyone.if.no.acl.found", "true")]);
     let done = run(&new, &format!("restore {} --yes", id_of(&old)), "");
     assert!(done.stderr.contains("take ALTER on the cluster away from User:ANONYMOUS"), "{}", done.stderr);
-    fails(&new, ERROR, "restore", "ALTER");
+    fails(&new, ERROR, "restore", "may not change the cluster");
 }

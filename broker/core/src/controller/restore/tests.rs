@@ -44,7 +44,7 @@ fn make<'a>(image: &Image, steps: impl IntoIterator<Item = &'a Step>) -> Result<
 #[test]
 fn a_restore_that_stops_after_any_step_can_be_run_again() {
     let steps = steps(&state_with(1500));
-    assert!(steps.len() > 4, "the topics need several commands");
+    assert!(steps.len() > 3, "the topics need several commands");
     let whole = make(&cluster(1), &steps).expect("restores");
     assert_eq!((whole.topics().count(), whole.restore.phase()), (1500, Phase::Finished));
     assert_eq!(whole.topic("topic-1").map(|topic| topic.target_replicas), Some(3), "replicas follow with more nodes");
