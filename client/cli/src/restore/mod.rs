@@ -35,7 +35,7 @@ pub struct RestoreArguments {
     /// Own the bucket's objects from now on: the cluster that had them can no longer upload, and those not needed are deleted.
     #[arg(long, conflicts_with_all = ["source", "old", "cancel"])]
     take_over: bool,
-    /// Give up the restore of a cluster that cannot be finished, and keep what has come back so far.
+    /// Cancel the restore of a cluster that cannot be finished, and keep what has come back so far.
     #[arg(long, conflicts_with_all = ["source", "old"])]
     cancel: bool,
     /// Print what would come back and what would be missing, and change nothing.
