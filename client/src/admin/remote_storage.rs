@@ -46,7 +46,7 @@ pub struct RemoteStorage {
 pub struct NodeBucket {
     /// The node's `remote.bucket`, if it has one.
     pub url: Option<String>,
-    /// Whether a topic is tiered or being restored, or backups are on.
+    /// Whether a topic is tiered, backups are on, or the cluster is being restored.
     pub is_needed: bool,
     /// Whether the cluster's `highwater.version` allows tiered storage and backups.
     pub has_feature_level: bool,

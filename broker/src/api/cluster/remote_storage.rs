@@ -89,7 +89,9 @@ impl<'a> RemoteView<'a> {
         let backups = shell.backups.status();
         DescribedBucket {
             url: Some(shell.buckets.choice().url).filter(|url| !url.is_empty()),
-            is_needed: self.backup_ms.is_some() || self.image.tiered_topics().next().is_some(),
+            is_needed: self.backup_ms.is_some()
+                || self.image.is_restoring()
+                || self.image.tiered_topics().next().is_some(),
             has_feature_level: self.image.has_tiering(),
             uptime_ms: milliseconds(shell.clocks.uptime()),
             problem: shell.buckets.problem().or(status.failure).map(shortened),
