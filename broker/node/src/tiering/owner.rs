@@ -70,7 +70,7 @@ impl OwnerChecks {
         job.shared.doubts_bucket.set(false);
 
         let before = job.node.bucket_status();
-        let status = match self.check(job).await {
+        let mut status = match self.check(job).await {
             Ok(status) => status,
             Err(JobError::Interrupted) => before.clone(),
             Err(error) => {
@@ -89,7 +89,10 @@ impl OwnerChecks {
         if !is_fine {
             self.pause_ms = back_off_ms(self.doubts).min(OWNER_DOUBT_MS);
         }
-        // The first doubt may come from an image that is a moment behind.
+        // The first doubt may come from an image that is a moment behind. It stops the jobs, and alarms nobody.
+        if self.doubts == 1 && status.failure.is_none() {
+            status.ownership = Ownership::Unknown;
+        }
         if self.doubts == 3 && status.failure.is_none() {
             log_foreign(job, status.ownership);
         }
