@@ -4,7 +4,7 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::receive_records_request::ReceiveTopic;
@@ -20,7 +20,7 @@ use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::registry::{order, with};
 use highwater_tests::sasl::{self, Scram};
 use highwater_tests::wire::Wire;
-use highwater_tests::{calls, wait};
+use highwater_tests::{calls, http, wait};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -373,10 +373,72 @@ fn tiering_begins_once_the_upgrade_from_level_7_is_finished() {
 
     run(&process, &["cluster", "upgrade", "finish", "--yes"]);
     calls::create_topic(&mut wire, "old", 1, &TIERED).expect("answers").expect("creates");
-    produce_lines(&process, &["old"], "a\n");
+    produce_lines(&process, "old", "a\n");
     wait_for_remote(&process, "old", |remote| remote["local_start_offset"] == 1);
     assert_eq!(values(&process, "old"), "0 a");
     run(&process, &["cluster", "health", "--wait", "30"]);
+}
+
+/// The archive has a data directory and its bucket: the tiered topic `old` with an aborted transaction, a deleted tiered topic, and a
+/// backup with the topic `plain` and a group.
+#[test]
+fn the_bucket_of_level_8_is_complete() {
+    if !archive("level-8").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_of_level_8();
+    }
+    let dir = unpacked("level-8");
+    let process = start_with_bucket(dir.path(), "data");
+    assert_eq!(values(&process, "old"), "0 a, 1 b, 4 c");
+    run(&process, &["cluster", "health", "--wait", "30"]);
+    run(&process, &["restore", "--topic", "gone", "--as", "back", "--yes"]);
+    assert_eq!(values(&process, "back"), "0 g");
+    let info: Value = run(&process, &["cluster", "info", "--json"]).parse().expect("JSON");
+
+    // That node has written a new backup into its bucket.
+    let dir = unpacked("level-8");
+    let restored = start_with_bucket(dir.path(), "new");
+    run(&restored, &["restore", info["cluster_id"].as_str().expect("an id"), "--yes"]);
+    assert_eq!(values(&restored, "old"), "0 a, 1 b, 4 c");
+    assert_eq!(values(&restored, "plain"), "0 p, 1 q");
+    assert!(table(&run(&restored, &["group", "lag", "billing"])).contains("plain 0 1 2 1"));
+}
+
+fn write_archive_of_level_8() {
+    let dir = tempfile::tempdir().expect("a directory");
+    std::fs::create_dir(dir.path().join("bucket")).expect("creates");
+    let mut process = start_with_bucket(dir.path(), "data");
+    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    for (topic, settings) in [("old", &TIERED[..]), ("gone", &TIERED), ("plain", &[("retention.ms", "-1")])] {
+        calls::create_topic(&mut wire, topic, 1, settings).expect("answers").expect("creates");
+    }
+    produce_lines(&process, "plain", "p\nq\n");
+    run(&process, &["group", "reset", "billing", "-t", "plain", "--to", "1", "--yes"]);
+    produce_lines(&process, "gone", "g\n");
+    produce_lines(&process, "old", "a\nb\n");
+    wait_for_remote(&process, "old", |remote| remote["local_start_offset"] == 2);
+    let aborted = tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
+        let client = highwater_client::Client::builder(process.kafka().to_string()).connect().await?;
+        let mut producer = client.producer().transactional("aborted").build().await?;
+        let transaction = producer.begin().await?;
+        transaction.send(highwater_client::Record::new("old").value("aborted")).await?;
+        transaction.abort().await
+    });
+    aborted.expect("aborts");
+    wait_for_remote(&process, "old", |remote| remote["local_start_offset"] == 4);
+    produce_lines(&process, "old", "c\n");
+    wait_for_remote(&process, "old", |remote| remote["local_start_offset"] == 5);
+    wait_for_remote(&process, "gone", |remote| remote["local_start_offset"] == 1);
+    run(&process, &["topic", "delete", "gone", "--yes"]);
+
+    let written = Instant::now();
+    wait::until("the backup has everything", Duration::from_secs(60), || {
+        let elapsed = written.elapsed().as_secs();
+        let (_, page) = http::get(process.http(), "/metrics").expect("answers");
+        let age = page.lines().find_map(|line| line.strip_prefix("highwater_backup_age_seconds ")?.parse::<u64>().ok());
+        age.is_some_and(|age| age + 2 < elapsed)
+    });
+    process.kill();
+    pack(dir.path(), "level-8");
 }
 
 /// The settings of a topic whose records leave the disk at once.
@@ -396,17 +458,17 @@ fn start_with_bucket(dir: &Path, data: &str) -> Process {
     Process::start(&Start { dir: &dir.join(data), settings: &settings, kafka: any_port() })
 }
 
-fn produce_lines(process: &Process, arguments: &[&str], lines: &str) {
+fn produce_lines(process: &Process, topic: &str, lines: &str) {
     let mut command = Command::new(binary());
-    command.arg("produce").args(arguments).args(["-b", &process.kafka().to_string()]);
+    command.args(["produce", topic, "-b", &process.kafka().to_string()]);
     let mut producer = command.stdin(Stdio::piped()).spawn().expect("the command runs");
     producer.stdin.take().expect("piped").write_all(lines.as_bytes()).expect("writes");
     assert!(producer.wait().expect("it ends").success());
 }
 
-/// Returns the offsets and values of a topic with one partition.
+/// Returns the offsets and committed values of a topic with one partition.
 fn values(process: &Process, topic: &str) -> String {
-    table(&run(process, &["consume", topic, "-o", "start", "-e", "-f", "%o %v\\n"]))
+    table(&run(process, &["consume", topic, "--committed", "-o", "start", "-e", "-f", "%o %v\\n"]))
 }
 
 fn wait_for_remote(process: &Process, topic: &str, holds: impl Fn(&Value) -> bool) {
@@ -417,7 +479,8 @@ fn wait_for_remote(process: &Process, topic: &str, holds: impl Fn(&Value) -> boo
 }
 
 fn pack(dir: &Path, name: &str) {
-    let packed = Command::new("tar").arg("czSf").arg(archive(name)).arg("-C").arg(dir).arg("data").status();
+    let folders = ["data", "bucket"].into_iter().filter(|folder| dir.join(folder).exists());
+    let packed = Command::new("tar").arg("czSf").arg(archive(name)).arg("-C").arg(dir).args(folders).status();
     assert!(packed.expect("tar runs").success());
 }
 
