@@ -1,5 +1,6 @@
 //! A tiered topic on three nodes.
 
+use std::process::Command;
 use std::time::Duration;
 
 use highwater_client::{Client, Record, StartFrom};
@@ -17,19 +18,55 @@ fn segment_bytes(cluster: &Cluster, node: usize) -> u64 {
     files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
 }
 
+/// Starts three nodes with a tiered topic `t` of one partition.
+fn start(s3: &S3, settings: &[(&'static str, &'static str)]) -> Cluster {
+    let cluster =
+        Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: s3.settings(settings) });
+    let tiered = "-c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=0";
+    let create = format!("topic create t -p 1 -r 3 -c compression.type=uncompressed {tiered}");
+    cluster.operate(&create.split(' ').collect::<Vec<_>>());
+    cluster
+}
+
+fn value(number: usize) -> String {
+    number.to_string().repeat(150_000)
+}
+
+/// Writes about 10 MB.
+async fn write(cluster: &Cluster) -> Client {
+    let client = Client::builder(cluster.bootstrap()).connect().await.expect("connects");
+    let producer = client.producer().build();
+    for number in 0..RECORDS {
+        producer.send(Record::new("t").value(value(number))).await.expect("is written");
+    }
+    client
+}
+
+/// The others kept eight segments for the node that was away, and rejected records.
+#[test]
+fn disks_that_are_short_of_room_keep_no_tiered_files_for_a_stopped_node() {
+    let stat = Command::new("df").args(["--output=avail", "-B1"]).arg(std::env::temp_dir()).output().expect("runs");
+    let free: u64 = String::from_utf8_lossy(&stat.stdout)
+        .lines()
+        .last()
+        .and_then(|line| line.trim().parse().ok())
+        .expect("a number");
+    let (s3, runtime) = (S3::start(), Runtime::new().expect("a runtime"));
+    let mut cluster = start(&s3, &[("log.free.space.floor.bytes", (free / 5 * 3).to_string().leak())]);
+    let stopped = (cluster.leaders("t")[0] + 1) % 3;
+    cluster.stop(stopped);
+
+    runtime.block_on(write(&cluster));
+    wait::until("all disks have only the tail", WITHIN, || (0..3).all(|node| segment_bytes(&cluster, node) < 3 << 20));
+    cluster.start_missing();
+    cluster.process(stopped).wait_for_log("segment transfer finished", WITHIN).expect("it catches up");
+}
+
 #[test]
 fn a_new_replica_copies_only_the_tail_and_serves_all_records() {
     let (s3, runtime) = (S3::start(), Runtime::new().expect("a runtime"));
-    let mut cluster =
-        Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings: s3.settings(&[]) });
-    let tiered = "-c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=0 -c compression.type=uncompressed";
-    cluster.operate(&format!("topic create t -p 1 -r 3 {tiered}").split(' ').collect::<Vec<_>>());
-    let client = runtime.block_on(Client::builder(cluster.bootstrap()).connect()).expect("connects");
-    let (producer, value) =
-        (runtime.block_on(async { client.producer().build() }), |number: usize| number.to_string().repeat(150_000));
-    for number in 0..RECORDS {
-        runtime.block_on(producer.send(Record::new("t").value(value(number)))).expect("is written");
-    }
+    let mut cluster = start(&s3, &[]);
+    let client = runtime.block_on(write(&cluster));
     wait::until("all disks have only the tail", WITHIN, || (0..3).all(|node| segment_bytes(&cluster, node) < 3 << 20));
 
     let new = (cluster.leaders("t")[0] + 1) % 3;

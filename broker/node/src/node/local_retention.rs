@@ -37,6 +37,7 @@ impl Node {
         }
 
         let mut missing = self.missing_spare_bytes();
+        let is_short = missing > 0;
         let mut files = Vec::new();
         for (place, replica) in replicas.iter().enumerate() {
             files.extend(tiered_segments(replica, clock.wall).into_iter().map(|segment| (place, segment)));
@@ -50,7 +51,7 @@ impl Node {
             }
         }
         for (replica, below) in replicas.iter().zip(below) {
-            below.into_iter().for_each(|below| self.trim_tiered(replica, below, outbox));
+            below.into_iter().for_each(|below| self.trim_tiered(replica, below, is_short, outbox));
         }
         self.roll_for_room(&replicas, missing > 0, outbox);
     }
@@ -69,7 +70,7 @@ impl Node {
     }
 
     /// A row counts once it is committed and this replica cannot lose it with its page cache (tiering rule 3).
-    fn trim_tiered(&self, replica: &Arc<Replica<DataMachine>>, below: Offset, outbox: &mut dyn Outbox) {
+    fn trim_tiered(&self, replica: &Arc<Replica<DataMachine>>, below: Offset, is_short: bool, outbox: &mut dyn Outbox) {
         let (Some(committed), Some(log)) = (replica.published_index(), self.store.handle(replica.log_id())) else {
             return;
         };
@@ -85,7 +86,9 @@ impl Node {
             self.store.sync_soon(log);
             outbox.notify_maintenance();
         }
-        if let Some(Err(error)) = safe.map(|safe| replica.trim(below.min(safe))) {
+        // A disk that is short of room keeps nothing for a replica that is away. That one then gets the few files that are left.
+        let trim = |below| if is_short { replica.trim_for_room(below) } else { replica.trim(below) };
+        if let Some(Err(error)) = safe.map(|safe| trim(below.min(safe))) {
             tracing::debug!(replica = %replica.key(), %error, "failed to delete tiered segments");
         }
     }

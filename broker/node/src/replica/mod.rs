@@ -411,6 +411,12 @@ impl<M: Machine> Replica<M> {
         })
     }
 
+    /// The same, whatever other replicas lack.
+    pub(crate) fn trim_for_room(self: &Arc<Self>, below: Offset) -> Result<(), StorageError> {
+        let _freed_after_unlock = self.reader.hold_files(below);
+        self.with_log(|storage| storage.trim(below, Index(u64::MAX)))
+    }
+
     /// Lets Raft forget entries that compaction may rewrite. Returns the first index that Raft keeps.
     pub(crate) fn release_for_compaction(self: &Arc<Self>) -> Index {
         self.with_lock(|inner| {

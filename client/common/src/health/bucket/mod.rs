@@ -80,8 +80,8 @@ fn suggest_tiering(health: &mut Health, remote: &Remote) {
     };
     for full in &mut health.problems {
         if full.kind == Cause::DiskFull && full.brokers.iter().all(works) {
-            full.advice +=
-                ". `highwater topic alter TOPIC --set remote.storage.enable=true` moves old records to the bucket";
+            full.advice += ". For a topic that is not tiered, `highwater topic alter TOPIC --set remote.storage.enable=true` moves old records \
+                 to the bucket";
         }
     }
 }
