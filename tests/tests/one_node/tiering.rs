@@ -299,6 +299,7 @@ fn objects_go_after_their_records_and_the_delay() {
 
     let mut set = |name, value| calls::set_config(&mut node.wire, "t", name, value).expect("answers");
     assert_eq!(set("cleanup.policy", "compact"), Err(ErrorCode::InvalidConfig));
+    assert_eq!(set("remote.copy.lag.bytes", "1"), Err(ErrorCode::InvalidConfig));
     assert_eq!(set("remote.storage.enable", "false"), Err(ErrorCode::InvalidConfig));
     assert_eq!([set("remote.log.delete.on.disable", "true"), set("remote.storage.enable", "false")], [Ok(()); 2]);
     wait::until("all objects are deleted", WITHIN, || node.objects().is_empty());

@@ -23,7 +23,7 @@ use crate::config::address_limits::{ADDRESS_LIMITS, address_limits};
 use crate::config::describe::{BrokerSettings, broker_value};
 use crate::config::schema::SchemaRules;
 use crate::config::share::parse_duration_ms;
-use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, table};
+use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, remote, table};
 
 /// Length limit of a value.
 const VALUE_BYTES: usize = 32_767;
@@ -382,22 +382,21 @@ pub(super) fn check_validation(image: &Image, topic: &Settings) -> Result<(), Re
     check_level(image).map_err(|error| (ErrorCode::UnsupportedVersion, error.message))
 }
 
-/// Rejects a default that would compact a topic with delayed delivery.
+/// Rejects a default that would compact a topic that is tiered or has delayed delivery.
 fn check_default_policy(image: &Image, broker: &Settings) -> Result<(), Rejection> {
     if !broker.get(DEFAULT_POLICY).is_some_and(|policy| compacts(policy)) {
         return Ok(());
     }
-    let is_affected = |name: &&str| {
+    let reason = |name: &str| {
         let topic = image.settings(ResourceType::Topic, name);
-        delays(topic) && !topic.contains_key("cleanup.policy")
+        let setting = delays(topic).then_some(DELAY).or(image.is_tiered(name).then_some(remote::ENABLE));
+        let setting = setting.filter(|_| !topic.contains_key("cleanup.policy"))?;
+        Some(format!(
+            "topic {name} has {setting}=true, and cannot be compacted: set its cleanup.policy to delete first"
+        ))
     };
-    match image.configured_resources(ResourceType::Topic).find(is_affected) {
-        None => Ok(()),
-        Some(name) => Err((
-            ErrorCode::InvalidRequest,
-            format!("topic {name} has {DELAY}=true, and cannot be compacted: set its cleanup.policy to delete first"),
-        )),
-    }
+    let found = image.configured_resources(ResourceType::Topic).find_map(reason);
+    found.map_or(Ok(()), |reason| Err((ErrorCode::InvalidRequest, reason)))
 }
 
 fn delays(topic: &Settings) -> bool {

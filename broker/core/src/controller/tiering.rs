@@ -5,7 +5,7 @@ use highwater_protocol::error_code::ErrorCode;
 use super::Rejection;
 use super::image::{Image, ResourceType};
 use crate::config::Settings;
-use crate::config::remote::{BUCKET, ENABLE, is_true};
+use crate::config::remote::{BUCKET, ENABLE, TieringConfig, is_true};
 
 const DELETE_ON_DISABLE: &str = "remote.log.delete.on.disable";
 
@@ -52,7 +52,8 @@ pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed
         }
     }
     let config = image.config_with(after, -1, fixed);
-    if config.cleanup_policy.contains("compact") {
+    // A node may have started with that default since. It does not apply to the topic, and must not block other changes.
+    if config.cleanup_policy.contains("compact") && (!has(now, ENABLE) || after.contains_key("cleanup.policy")) {
         return invalid(format!(
             "a compacted topic cannot be tiered: {ENABLE}=true needs cleanup.policy=delete. Backups cover compacted topics, too"
         ));
@@ -66,6 +67,17 @@ pub(super) fn check_topic(image: &Image, now: &Settings, after: &Settings, fixed
             return invalid(format!(
                 "local.{name} ({local}) must not be more than {name} ({total}), which covers disk and bucket together: raise \
                  {name}, or set local.{name} to -2"
+            ));
+        }
+    }
+    let TieringConfig { copy_lag_ms, copy_lag_bytes, local_retention_ms, local_retention_bytes, .. } = config.tiering;
+    for (unit, lag, local) in
+        [("ms", copy_lag_ms, local_retention_ms), ("bytes", copy_lag_bytes, local_retention_bytes)]
+    {
+        if after.contains_key(&format!("remote.copy.lag.{unit}")) && (0..lag).contains(&local) {
+            return invalid(format!(
+                "remote.copy.lag.{unit} ({lag}) must not be more than local.retention.{unit} ({local}), because the disks keep \
+                 a segment until it is uploaded: lower it, or set it to -1"
             ));
         }
     }
