@@ -73,6 +73,7 @@ impl Queue {
             let slice = match self.shell.reads.find_wanted(&self.partition(), &wanted, end, limits.max_bytes) {
                 Ok(slice) => slice,
                 Err(Unread::Failed(code)) => return Err(unreadable(code)),
+                Err(Unread::BucketFailed) => return Err(unreadable(ErrorCode::KafkaStorageError)),
                 // The caller may have other queues, which must not wait for the bucket.
                 Err(Unread::Later(change)) => {
                     *self.download.lock() = Some(change);
@@ -128,6 +129,7 @@ impl Queue {
             Ok(None) => None,
             Ok(Some(Records::Remote(_))) | Err(Unread::Later(_)) => return Ok(max_bytes),
             Err(Unread::Failed(code)) => return Err(unreadable(code)),
+            Err(Unread::BucketFailed) => return Err(unreadable(ErrorCode::KafkaStorageError)),
         };
         // Waiting brings no more bytes if the window, a segment or the limit ends the read.
         let is_cut = |slice: &Slice| self.serving().is_ok_and(|serving| slice.next < serving.view.last_stable_offset);

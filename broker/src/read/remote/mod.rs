@@ -67,6 +67,8 @@ pub(crate) struct RemoteSlice {
 pub(crate) enum Unread {
     /// Try again after this.
     Later(Change),
+    /// The bucket cannot deliver the records.
+    BucketFailed,
     Failed(ErrorCode),
 }
 
@@ -189,7 +191,10 @@ impl RemoteReads {
         let (change, now, mut cache) = (self.change(), Instant::now(), self.cache.lock());
         match cache.look_up(&part.key(), now) {
             Lookup::Ready { content, is_ahead } => return Ok((content, is_ahead)),
-            Lookup::Failed(error) => return Err(Unread::Failed(self.report(&error, now))),
+            Lookup::Failed(error) => {
+                self.report(&error, now);
+                return Err(Unread::BucketFailed);
+            }
             Lookup::Missing if cache.len() < REMOTE_ENTRIES => {
                 cache.request(part.key(), false, now);
                 self.download(part);
@@ -199,7 +204,7 @@ impl RemoteReads {
         Err(Unread::Later(change))
     }
 
-    fn report(&self, error: &BucketError, now: Instant) -> ErrorCode {
+    fn report(&self, error: &BucketError, now: Instant) {
         let mut logged_at = self.logged_at.lock();
         if logged_at.is_none_or(|at| now - at >= REMOTE_LOG_INTERVAL) {
             *logged_at = Some(now);
@@ -208,7 +213,6 @@ impl RemoteReads {
         let mut counts = self.counts.lock();
         counts.failed_reads += 1;
         counts.last_failure = Some((now, error.to_string()));
-        ErrorCode::KafkaStorageError
     }
 
     fn folder(&self, of: &ReplicaKey) -> Folder {
@@ -222,6 +226,7 @@ pub(crate) async fn patiently<T>(mut read: impl FnMut() -> Result<T, Unread>) ->
         match read() {
             Ok(found) => return Ok(found),
             Err(Unread::Failed(code)) => return Err(code),
+            Err(Unread::BucketFailed) => return Err(ErrorCode::KafkaStorageError),
             Err(Unread::Later(change)) => change.wait().await,
         }
     }

@@ -197,7 +197,7 @@ impl FetchResult {
         for wanted in wanted {
             let (data, range) = read_partition(rights, wanted, limits, &mut found);
             found.bytes += range.as_ref().map_or(0, |range| range.records.length());
-            found.is_urgent |= is_urgent(&data) || range.as_ref().is_some_and(PartitionSlice::has_more);
+            found.is_urgent |= range.as_ref().is_some_and(PartitionSlice::has_more);
             found.partitions.push((wanted.clone(), data, range));
         }
         found
@@ -293,6 +293,7 @@ fn read_partition(
     let partition = match find_partition(rights, wanted, limits) {
         Ok(partition) => partition,
         Err(code) => {
+            found.is_urgent = true;
             return (
                 PartitionData { error_code: code.number(), aborted_transactions: Some(Vec::new()), ..empty },
                 None,
@@ -304,6 +305,7 @@ fn read_partition(
     let left = limits.max_bytes.saturating_sub(found.bytes);
     match find_records(rights, &partition, wanted, limits, left, found.bytes == 0, &mut data) {
         Ok(read) => {
+            found.is_urgent |= is_urgent(&data);
             let is_at_end = read.as_ref().is_none_or(|(below, records)| records.offsets().end >= *below);
             if is_at_end && partition.acknowledged_end().0 > data.high_watermark {
                 found.unflushed.push(Arc::clone(&partition));
@@ -315,7 +317,14 @@ fn read_partition(
             (data, None)
         }
         // An error response contains no offsets, so that no consumer uses them.
-        Err(Unread::Failed(code)) => (PartitionData { error_code: code.number(), ..empty }, None),
+        Err(Unread::Failed(code)) => {
+            found.is_urgent = true;
+            (PartitionData { error_code: code.number(), ..empty }, None)
+        }
+        // Most clients ask again at once, so this error waits as an empty response does.
+        Err(Unread::BucketFailed) => {
+            (PartitionData { error_code: ErrorCode::KafkaStorageError.number(), ..empty }, None)
+        }
     }
 }
 
