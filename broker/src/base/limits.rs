@@ -362,8 +362,8 @@ pub(crate) const BUCKET_FILE_THREADS: usize = 32;
 /// How long a request to S3 may take with all its tries, and how much longer for each MiB in it or in its answer.
 pub(crate) const BUCKET_REQUEST_TIME: Duration = Duration::from_secs(20);
 pub(crate) const BUCKET_TIME_PER_MIB: Duration = Duration::from_secs(2);
-/// The pauses before its second and third try.
-pub(crate) const BUCKET_RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(250)];
+/// The pauses before its further tries. Some stores take only one write a second for each key.
+pub(crate) const BUCKET_RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 /// How long a read or a write in a folder may take.
 pub(crate) const BUCKET_FILE_TIME: Duration = Duration::from_secs(30);
 /// How long the bucket may take for work on a whole object or folder, such as a copy.

@@ -3,6 +3,7 @@
 use std::error::Error;
 
 use bytes::Bytes;
+use highwater_common::bucket::NAME_IN_ENDPOINT;
 use highwater_node::bucket::BucketError::{self, Damaged, Denied, Failed, NotFound};
 use hyper::{Method, Request, Response, StatusCode};
 
@@ -33,7 +34,11 @@ impl Failure {
     pub(super) fn in_answer(request: &Request<Bytes>, answer: &Response<Bytes>, region: &str) -> Option<Self> {
         let status = answer.status();
         if status.is_success() && request.method() == Method::GET {
-            return None;
+            // `object_store` would take such a page for the whole listing.
+            let body = is_listing(request).then(|| String::from_utf8_lossy(answer.body()))?;
+            let is_cut = element(&body, "IsTruncated") == "true" && element(&body, "NextContinuationToken").is_empty();
+            let why = "the server cuts listings short, because it lacks ListObjectsV2: upgrade it";
+            return is_cut.then(|| Self { error: Failed(why.to_owned()), status: Some(status), code: String::new() });
         }
         // A copy, a completion and a deletion may fail after their status was sent. A missing object counts as deleted.
         let body = String::from_utf8_lossy(answer.body());
@@ -62,7 +67,9 @@ impl Failure {
         let status = Some(answer.status()).filter(|status| !status.is_success())?;
         let code = quoted(element(&String::from_utf8_lossy(answer.body()), "Code"));
         let text = format!("{server} gives the node no credentials: it answered {status} {code}").trim_end().to_owned();
-        let error = if status.is_client_error() { Denied(text) } else { Failed(text) };
+        let is_busy =
+            matches!(status.as_u16(), 408 | 429) || ["Throttling", "IDPCommunicationError"].contains(&code.as_str());
+        let error = if status.is_client_error() && !is_busy { Denied(text) } else { Failed(text) };
         Some(Self { error, status: Some(status), code: String::new() })
     }
 
@@ -83,6 +90,9 @@ fn meaning(request: &Request<Bytes>, status: StatusCode, code: &str, message: &s
     let said = [code, message].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(": ");
     let said = if said.is_empty() { status.to_string() } else { said };
     match (code, status.as_u16()) {
+        ("NoSuchKey", _) if is_listing(request) => {
+            Failed(format!("remote.endpoint has the bucket's name in it: leave that out, or write {NAME_IN_ENDPOINT}"))
+        }
         ("NoSuchKey", _) => NotFound("there is no such object".to_owned()),
         ("NoSuchBucket", _) => Failed(format!("{server} has no such bucket: create it, or correct remote.bucket")),
         ("InvalidRange", _) | (_, 416) => Damaged("it is shorter than it should be".to_owned()),
@@ -110,10 +120,14 @@ fn meaning(request: &Request<Bytes>, status: StatusCode, code: &str, message: &s
     }
 }
 
+fn is_listing(request: &Request<Bytes>) -> bool {
+    request.uri().query().is_some_and(|query| query.contains("list-type"))
+}
+
 fn needed_right(request: &Request<Bytes>) -> &'static str {
     let query = request.uri().query().unwrap_or_default();
     match *request.method() {
-        Method::GET if query.contains("list-type") => "s3:ListBucket",
+        Method::GET if is_listing(request) => "s3:ListBucket",
         Method::GET | Method::HEAD => "s3:GetObject",
         Method::DELETE if query.contains("uploadId") => "s3:AbortMultipartUpload",
         Method::DELETE => "s3:DeleteObject",
@@ -139,4 +153,28 @@ fn element<'a>(xml: &'a str, name: &str) -> &'a str {
 
 fn quoted(text: &str) -> String {
     text.trim().chars().filter(|one| !one.is_control()).take(QUOTED_CHARS).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn listing(status: u16, body: &'static str) -> Option<String> {
+        let request = Request::get("http://s3/logs?list-type=2").body(Bytes::new()).expect("a request");
+        let answer = Response::builder().status(status).body(Bytes::from(body)).expect("an answer");
+        Failure::in_answer(&request, &answer, "us-east-1").map(|failure| failure.to_string())
+    }
+
+    #[test]
+    fn a_listing_that_cannot_be_continued_fails() {
+        assert_eq!(listing(200, "<IsTruncated>false</IsTruncated>"), None);
+        assert_eq!(
+            listing(200, "<IsTruncated>true</IsTruncated><NextContinuationToken>a</NextContinuationToken>"),
+            None
+        );
+        assert!(listing(200, "<IsTruncated>true</IsTruncated>").is_some_and(|why| why.contains("ListObjectsV2")));
+        assert!(
+            listing(404, "<Error><Code>NoSuchKey</Code></Error>").is_some_and(|why| why.contains("remote.endpoint"))
+        );
+    }
 }

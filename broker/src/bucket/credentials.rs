@@ -45,6 +45,10 @@ pub(super) fn builder(asks_instance: bool, variable: Variables<'_>) -> Result<Am
             if value.contains(char::is_control) {
                 return Err(format!("{name} has a line break or another control character in it"));
             }
+            let has_break = |token: Vec<u8>| token.iter().any(u8::is_ascii_control);
+            if *key == Key::ContainerAuthorizationTokenFile && std::fs::read(&value).is_ok_and(has_break) {
+                return Err(format!("the file that {name} names has a line break: remove it, and restart the node"));
+            }
             builder = builder.with_config(*key, value);
         }
         return Ok(builder);

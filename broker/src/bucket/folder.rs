@@ -308,7 +308,10 @@ fn create_folder(path: &Path) -> io::Result<()> {
 }
 
 fn sync_folder(path: &Path) -> io::Result<()> {
-    File::open(path)?.sync_all()
+    File::open(path)?.sync_all().map_err(|error| match error.kind() {
+        ErrorKind::InvalidInput => io::Error::other("this file system cannot sync a folder: use another one"),
+        _ => error,
+    })
 }
 
 fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {

@@ -51,6 +51,7 @@ impl S3 {
         let endpoint =
             endpoint.or_else(|| of_variable("AWS_ENDPOINT_URL_S3")).or_else(|| of_variable("AWS_ENDPOINT_URL"));
         let endpoint = endpoint.map(|(setting, url)| parse_endpoint(setting, &url)).transpose()?;
+        let region = if endpoint.is_some() { region } else { region.to_ascii_lowercase() };
         let url = url_of(name, &region, endpoint.as_deref());
 
         let source = variable("AWS_CA_BUNDLE").map(|path| PemSource::File(path.into(), "ca.crt"));

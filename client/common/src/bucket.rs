@@ -73,13 +73,13 @@ impl BucketUrl {
     }
 }
 
-/// Returns a region as requests name it.
+/// Checks a region. Its capitals stay, because servers other than AWS compare it as text.
 pub fn parse_region(text: &str) -> Result<String, String> {
     let region = text.trim();
     if region.len() > 64 || !region.chars().all(|one| one.is_ascii_alphanumeric() || "-_".contains(one)) {
         return Err(format!("remote.region {region:.64} is not a region: write its code, as in eu-central-1"));
     }
-    Ok(region.to_ascii_lowercase())
+    Ok(region.to_owned())
 }
 
 /// Returns the URL of a server, without `/` at its end. `setting` is where it comes from.
@@ -90,7 +90,11 @@ pub fn parse_endpoint(setting: &str, text: &str) -> Result<String, String> {
     }
     let url = text.replace(NAME_IN_ENDPOINT, "bucket").parse::<Uri>().ok();
     match url.as_ref().and_then(|url| Some((url.scheme_str()?, url.host()?, text.split_once("://")?.1))) {
-        Some((scheme @ ("http" | "https"), host, rest)) if !host.is_empty() => Ok(format!("{scheme}://{rest}")),
+        Some((scheme @ ("http" | "https"), host, rest)) if !host.is_empty() => {
+            // Requests are signed with the host in small letters.
+            let (server, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+            Ok(format!("{scheme}://{}{path}", server.to_ascii_lowercase()))
+        }
         _ => Err(format!("{setting} {text} is not the URL of a server: write https://HOST:PORT or http://HOST:PORT")),
     }
 }
@@ -125,7 +129,7 @@ mod tests {
     #[test]
     fn an_endpoint_needs_its_scheme_and_has_no_keys() {
         let parse = |text| parse_endpoint("remote.endpoint", text);
-        assert_eq!(parse(" HTTP://minio:9000/ ").as_deref(), Ok("http://minio:9000"));
+        assert_eq!(parse(" HTTP://MinIO:9000/ ").as_deref(), Ok("http://minio:9000"));
         assert_eq!(parse("https://{bucket}.example").as_deref(), Ok("https://{bucket}.example"));
         for text in ["minio:9000", "s3://logs", "https://", "https://key:hush@minio"] {
             assert!(!parse(text).expect_err(text).contains("hush"));

@@ -10,6 +10,7 @@ use super::backup::Backups;
 use super::job::{Job, JobError, back_off_ms};
 use super::led::Leadership;
 use super::owner::{confirm_owner, owned_clusters};
+use crate::base::bucket::BucketError;
 use crate::limits::SWEEP_MS;
 
 /// The state of a partition's sweeps.
@@ -84,6 +85,14 @@ impl Sweeps {
 
         self.delete_due(job, keys).await?;
         let Some((first, last)) = lost.first().zip(lost.last()) else { return Ok(()) };
+        // The advice gives up records, so a listing alone is not enough for it.
+        match job.bucket.get(&folder.key_of(first), Some(first.trailer())).await {
+            Err(BucketError::NotFound(_)) => {}
+            Err(error) => return Err(error.into()),
+            Ok(_) => {
+                return Err(JobError::Stuck(format!("the bucket has {}, and does not list it", folder.key_of(first))));
+            }
+        }
         Err(JobError::Stuck(format!(
             "the bucket lacks {} objects with offsets from {} to {}, such as {}: put them back, and check its lifecycle rules. \
              Trimming the partition to offset {} gives up all records before that",
