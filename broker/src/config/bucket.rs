@@ -30,7 +30,13 @@ pub(super) fn check(given: &RawConfig) -> Result<(), ConfigError> {
         };
         checked.map_err(ConfigError::BadValue)?;
     }
-    Ok(())
+    let has_bucket = given.kafka.get(BUCKET).is_some_and(|url| !url.trim().is_empty());
+    match given.foreign.encryption.as_ref().filter(|_| has_bucket) {
+        Some(name) => Err(ConfigError::BadValue(format!(
+            "{name} is true, but Highwater does not encrypt objects: turn on the encryption of the bucket, and remove this setting"
+        ))),
+        None => Ok(()),
+    }
 }
 
 impl Config {

@@ -58,6 +58,8 @@ pub struct KafkaOnlySettings {
     without_effect: BTreeSet<String>,
     /// Names of settings that do not exist.
     unknown: BTreeSet<String>,
+    /// The setting, as written, with which a plug-in for tiered storage would encrypt objects.
+    pub(super) encryption: Option<String>,
     /// The file that contains Java's login configuration.
     pub(super) login_file: Option<PathBuf>,
     /// `advertised.host.name` of Kafka 2 and older.
@@ -96,6 +98,9 @@ impl KafkaOnlySettings {
         if !self.without_effect.is_empty() {
             tracing::info!(names = %joined(&self.without_effect), "ignoring settings for Apache Kafka's JVM and scripts");
         }
+        if let Some(name) = &self.encryption {
+            tracing::warn!(name, "ignoring a plug-in's setting: Highwater does not encrypt what it writes to a bucket");
+        }
         if !self.unknown.is_empty() {
             tracing::warn!(names = %joined(&self.unknown), "ignoring unknown settings for Apache Kafka");
         }
@@ -108,6 +113,7 @@ impl KafkaOnlySettings {
         self.cluster_signs.sort();
         self.without_effect.extend(other.without_effect);
         self.unknown.extend(other.unknown);
+        self.encryption = other.encryption.or(self.encryption.take());
         self.login_file = other.login_file.or(self.login_file.take());
     }
 }
@@ -116,7 +122,11 @@ impl RawConfig {
     /// Adds a setting written for Apache Kafka, unless it is set already. `written` is its name as written, for
     /// messages.
     pub(super) fn take_foreign(&mut self, key: &str, value: &str, written: &str) {
-        let is_pointless = WITHOUT_EFFECT.iter().any(|start| written.starts_with(start));
+        let is_for_plug_in = ["rsm.config.", "rlmm.config."].iter().any(|start| key.starts_with(start));
+        let is_pointless = is_for_plug_in || WITHOUT_EFFECT.iter().any(|start| written.starts_with(start));
+        if key == "rsm.config.encryption.enabled" && value.trim().eq_ignore_ascii_case("true") {
+            self.foreign.encryption = Some(written.to_owned());
+        }
         if shows_cluster(key, value) {
             self.foreign.cluster_signs.push(format!("{written}={value}"));
         }
@@ -138,7 +148,7 @@ impl RawConfig {
             _ if is_pointless => drop(self.foreign.without_effect.insert(written.to_owned())),
             _ => drop(self.foreign.unknown.insert(written.to_owned())),
         }
-        self.foreign.is_present |= !is_pointless;
+        self.foreign.is_present |= is_for_plug_in || !is_pointless;
     }
 
     /// Combines the two settings with which Kafka 2 and older set the advertised address.
