@@ -11,7 +11,9 @@ use highwater_node::bucket::BucketError;
 use highwater_storage::object::{Block, Trailer};
 use uuid::Uuid;
 
-use crate::base::limits::{REMOTE_FAILURE_TIME, REMOTE_IDLE_TIME, REMOTE_PIN_TIME, REMOTE_RETRY, REMOTE_TRAILERS};
+use crate::base::limits::{
+    REMOTE_ENTRIES, REMOTE_FAILURE_TIME, REMOTE_IDLE_TIME, REMOTE_PIN_TIME, REMOTE_RETRY, REMOTE_TRAILERS,
+};
 
 /// Names a block or a trailer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -38,8 +40,6 @@ pub(super) enum Lookup {
     /// A download is on its way, or has just failed.
     Pending,
     Failed(BucketError),
-    /// The reader has to start a download.
-    Missing,
 }
 
 #[derive(Default)]
@@ -53,13 +53,15 @@ struct Entry {
     touched: Instant,
     /// When the first of the downloads began that have not succeeded.
     tried_since: Option<Instant>,
+    /// Why the last of them has failed.
+    failure: Option<BucketError>,
     /// It was downloaded before anybody asked for it.
     is_ahead: bool,
 }
 
 enum State {
     Loading,
-    Failed(BucketError, Instant),
+    Failed(Instant),
     Ready { content: Content, since: Instant, progress: Progress },
 }
 
@@ -72,24 +74,28 @@ enum Progress {
 }
 
 impl Cache {
-    pub(super) fn len(&self) -> usize {
-        self.entries.len()
+    /// Whether a reader has to start a download.
+    pub(super) fn needs_download(&self, key: &Key, now: Instant) -> bool {
+        match self.entries.get(key) {
+            Some(entry) => matches!(entry.state, State::Failed(at) if now - at >= REMOTE_RETRY),
+            None => self.entries.len() < REMOTE_ENTRIES,
+        }
     }
 
-    /// Looks for a reader, which keeps the entry in the cache.
+    /// Looks for a reader, which keeps the entry in the cache. A failure counts until another download has succeeded.
     pub(super) fn look_up(&mut self, key: &Key, now: Instant) -> Lookup {
-        let Some(entry) = self.entries.get_mut(key) else { return Lookup::Missing };
+        let Some(entry) = self.entries.get_mut(key) else { return Lookup::Pending };
         entry.touched = now;
+        if let State::Ready { content, progress, .. } = &mut entry.state {
+            *progress = Progress::Begun.max(*progress);
+            return Lookup::Ready { content: content.clone(), is_ahead: entry.is_ahead };
+        }
+
         let is_late = entry.tried_since.is_some_and(|since| now - since >= REMOTE_FAILURE_TIME);
-        match &mut entry.state {
-            State::Ready { content, progress, .. } => {
-                *progress = Progress::Begun.max(*progress);
-                Lookup::Ready { content: content.clone(), is_ahead: entry.is_ahead }
-            }
-            State::Failed(_, at) if now - *at >= REMOTE_RETRY => Lookup::Missing,
-            State::Failed(BucketError::Failed(_), _) | State::Loading if !is_late => Lookup::Pending,
-            State::Failed(error, _) => Lookup::Failed(error.clone()),
-            State::Loading => {
+        match &entry.failure {
+            None | Some(BucketError::Failed(_)) if !is_late => Lookup::Pending,
+            Some(error) => Lookup::Failed(error.clone()),
+            None => {
                 let seconds = REMOTE_FAILURE_TIME.as_secs();
                 Lookup::Failed(BucketError::Failed(format!("the bucket has not delivered an object for {seconds} s")))
             }
@@ -106,8 +112,9 @@ impl Cache {
 
     /// Notes that a download is about to wait for its turn.
     pub(super) fn request(&mut self, key: Key, is_ahead: bool, now: Instant) {
-        let tried_since = self.entries.get(&key).and_then(|entry| entry.tried_since);
-        self.entries.insert(key, Entry { state: State::Loading, touched: now, tried_since, is_ahead });
+        let (tried_since, failure) =
+            self.entries.remove(&key).map_or((None, None), |one| (one.tried_since, one.failure));
+        self.entries.insert(key, Entry { state: State::Loading, touched: now, tried_since, failure, is_ahead });
     }
 
     /// Drops a download that has not begun, if its readers have left. Returns whether it did.
@@ -131,9 +138,9 @@ impl Cache {
         match result {
             Ok(content) => {
                 entry.state = State::Ready { content, since: now, progress: Progress::Unread };
-                (entry.touched, entry.tried_since) = (now, None);
+                (entry.touched, entry.tried_since, entry.failure) = (now, None, None);
             }
-            Err(error) => entry.state = State::Failed(error, now),
+            Err(error) => (entry.state, entry.failure) = (State::Failed(now), Some(error)),
         }
     }
 

@@ -26,7 +26,7 @@ use uuid::Uuid;
 
 use self::cache::{Cache, Content, Key, Lookup};
 use self::downloads::{Part, Usage};
-use crate::base::limits::{REMOTE_BLOCKS_AHEAD, REMOTE_CHECK, REMOTE_ENTRIES, REMOTE_LOG_INTERVAL};
+use crate::base::limits::{REMOTE_BLOCKS_AHEAD, REMOTE_CHECK, REMOTE_LOG_INTERVAL};
 use crate::bucket::Buckets;
 
 /// The reads of a node from its bucket.
@@ -189,19 +189,18 @@ impl RemoteReads {
     /// Returns a part, and whether it was read ahead.
     fn content(self: &Arc<Self>, part: Part<'_>) -> Result<(Content, bool), Unread> {
         let (change, now, mut cache) = (self.change(), Instant::now(), self.cache.lock());
+        if cache.needs_download(&part.key(), now) {
+            cache.request(part.key(), false, now);
+            self.download(part);
+        }
         match cache.look_up(&part.key(), now) {
-            Lookup::Ready { content, is_ahead } => return Ok((content, is_ahead)),
+            Lookup::Ready { content, is_ahead } => Ok((content, is_ahead)),
+            Lookup::Pending => Err(Unread::Later(change)),
             Lookup::Failed(error) => {
                 self.report(&error, now);
-                return Err(Unread::BucketFailed);
+                Err(Unread::BucketFailed)
             }
-            Lookup::Missing if cache.len() < REMOTE_ENTRIES => {
-                cache.request(part.key(), false, now);
-                self.download(part);
-            }
-            Lookup::Missing | Lookup::Pending => {}
         }
-        Err(Unread::Later(change))
     }
 
     fn report(&self, error: &BucketError, now: Instant) {
