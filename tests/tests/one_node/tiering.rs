@@ -213,7 +213,7 @@ fn a_slow_bucket_delays_only_its_own_readers() {
 
     node.s3.set(|call| if is_read_of_first_block(call) { Fault::Hold } else { Fault::None });
     let (nothing, first) = ((ErrorCode::None, vec![]), (ErrorCode::None, vec![0]));
-    assert_eq!(node.fetch(&[("t", 0, 0)]), [nothing.clone()]);
+    assert_eq!(node.fetch(&[("t", 0, 0)]).remove(0), nothing);
     node.s3.wait_for("the download", is_read_of_first_block);
     assert_eq!(node.fetch(&[("t", 0, 0), ("local", 0, 0)]), [nothing, first]);
     assert_eq!(node.fetch(&[("t", 0, 4)]), [(ErrorCode::None, vec![4])]);
