@@ -161,7 +161,8 @@ impl Root {
 
     fn stage(self: &Arc<Self>, target: PathBuf) -> io::Result<Staged> {
         let uploads = self.path.join(UPLOADS);
-        create_folder(&uploads)?;
+        create_folder(&uploads).map_err(never_missing)?;
+        self.was_seen.store(true, Ordering::Relaxed);
         self.sweep(&uploads);
         let path = uploads.join(format!("{:016x}", random()));
         let file = File::create_new(&path).map_err(never_missing)?;
