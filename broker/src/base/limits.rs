@@ -370,6 +370,8 @@ pub(crate) const BUCKET_FILE_TIME: Duration = Duration::from_secs(30);
 pub(crate) const BUCKET_SLOW_TIME: Duration = Duration::from_secs(300);
 /// Most bytes of one read from the bucket.
 pub(crate) const BUCKET_OBJECT_BYTES: usize = 1 << 30;
+/// Most bytes of an answer to the read of a smaller range, which may be an error.
+pub(crate) const BUCKET_ERROR_BYTES: usize = 64 * 1024;
 /// A file of an upload to a folder is deleted once nobody has written to it for this long.
 pub(crate) const BUCKET_STAGING_TIME: Duration = Duration::from_secs(3600);
 /// The first and the longest pause between two tests of a bucket that fails.

@@ -3,6 +3,7 @@
 //! Each request signs the SHA-256 of its body, which every server checks. Newer checksums are cheaper, but some servers
 //! reject them and others ignore them.
 
+use std::future::ready;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -14,12 +15,13 @@ use highwater_core::config::Settings;
 use highwater_node::bucket::{BucketError, BucketReply, Listed};
 use object_store::aws::{AmazonS3, AmazonS3ConfigKey};
 use object_store::path::Path;
-use object_store::{GetOptions, MultipartUpload, ObjectStore, ObjectStoreExt, RetryConfig};
+use object_store::{GetOptions, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, RetryConfig};
 
 use super::answers::Failure;
 use super::credentials::{self, Variables};
 use super::store::{Parts, Result, Store};
 use super::transport::Transport;
+use crate::base::limits::BUCKET_SLOW_TIME;
 use crate::config::PemSource;
 use crate::config::bucket::asks_instance;
 use crate::outgoing::Authorities;
@@ -119,16 +121,13 @@ impl Store for S3 {
     }
 
     async fn list(&self, folder: &str) -> Result<Vec<Listed>> {
-        let mut objects = self.client.list(Some(&self.path_of(folder)?));
-        let mut listed = Vec::new();
-        while let Some(object) = objects.try_next().await.map_err(cause)? {
-            listed.extend(self.key_of(&object.location).map(|key| Listed { key, bytes: object.size }));
-        }
-        Ok(listed)
+        let listed = |object: ObjectMeta| self.key_of(&object.location).map(|key| Listed { key, bytes: object.size });
+        let objects = self.client.list(Some(&self.path_of(folder)?));
+        all_pages(objects.try_filter_map(|object| ready(Ok(listed(object)))).try_collect()).await
     }
 
     async fn list_folders(&self) -> Result<Vec<String>> {
-        let listing = self.client.list_with_delimiter(Some(&self.path_of("")?)).await.map_err(cause)?;
+        let listing = all_pages(self.client.list_with_delimiter(Some(&self.path_of("")?))).await?;
         Ok(listing.common_prefixes.iter().filter_map(|folder| self.key_of(folder)).collect())
     }
 
@@ -144,6 +143,12 @@ impl Store for S3 {
         self.lacks_bulk_delete.store(true, Ordering::Relaxed);
         Ok(())
     }
+}
+
+/// Waits for a listing, whose pages might never end.
+async fn all_pages<T>(listing: impl Future<Output = object_store::Result<T>>) -> Result<T> {
+    let endless = |_| BucketError::Failed(format!("the listing has not ended after {BUCKET_SLOW_TIME:?}"));
+    tokio::time::timeout(BUCKET_SLOW_TIME, listing).await.map_err(endless)?.map_err(cause)
 }
 
 async fn delete(client: &AmazonS3, paths: Vec<Path>) -> object_store::Result<()> {

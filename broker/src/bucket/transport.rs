@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use hyper::body::Body;
+use hyper::header::RANGE;
 use hyper::{Method, Request, Response};
 use object_store::ClientOptions;
 use object_store::client::{self, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService};
@@ -15,7 +16,8 @@ use tokio::time::{Instant, sleep};
 
 use super::answers::Failure;
 use crate::base::limits::{
-    BUCKET_OBJECT_BYTES, BUCKET_REQUEST_TIME, BUCKET_RETRY_PAUSES, BUCKET_SLOW_TIME, BUCKET_TIME_PER_MIB,
+    BUCKET_ERROR_BYTES, BUCKET_OBJECT_BYTES, BUCKET_REQUEST_TIME, BUCKET_RETRY_PAUSES, BUCKET_SLOW_TIME,
+    BUCKET_TIME_PER_MIB,
 };
 use crate::outgoing::{Authorities, HttpClient, RequestError, SystemNetwork, read_body};
 
@@ -47,12 +49,9 @@ impl Transport {
         let server = request.uri().authority().map_or("", |server| server.as_str());
         // Requests for credentials have no signature.
         let is_for_bucket = request.headers().contains_key("x-amz-content-sha256");
-        let answer = self.exchange(request, deadline).await.map_err(|error| {
-            let purpose = if is_for_bucket { "" } else { "cannot get credentials from " };
-            let advice =
-                if error.to_string().contains("certificate") { "; AWS_CA_BUNDLE names a private CA" } else { "" };
-            Failure::unanswered(format!("{purpose}{server}: {error}{advice}"))
-        })?;
+        let purpose = if is_for_bucket { "" } else { "cannot get credentials from " };
+        let unanswered = |error| Failure::unanswered(format!("{purpose}{server}: {}", explained(&error)));
+        let answer = self.exchange(request, deadline).await.map_err(unanswered)?;
         let failure = match is_for_bucket {
             true => Failure::in_answer(request, &answer, &self.region),
             false => Failure::of_credentials(server, &answer),
@@ -62,10 +61,24 @@ impl Transport {
 
     async fn exchange(&self, request: &Request<Bytes>, deadline: Instant) -> Result<Response<Bytes>, RequestError> {
         let (head, body) = self.client.begin(request.clone(), deadline).await?.into_parts();
-        let bytes = body.size_hint().lower().min(BUCKET_OBJECT_BYTES as u64);
-        let body = read_body(body, deadline + time_for(bytes), BUCKET_OBJECT_BYTES).await?;
+        // A server that ignores the range must not fill the memory with whole objects.
+        let limit = range_bytes(request).map_or(BUCKET_OBJECT_BYTES, |bytes| bytes.max(BUCKET_ERROR_BYTES));
+        let bytes = body.size_hint().lower().min(limit as u64);
+        let body = read_body(body, deadline + time_for(bytes), limit).await?;
         Ok(Response::from_parts(head, body))
     }
+}
+
+fn explained(error: &RequestError) -> String {
+    match error.to_string() {
+        text if text.contains("its certificate") => format!("{text}; AWS_CA_BUNDLE names a private CA"),
+        text => text.replace("ssl.truststore", "AWS_CA_BUNDLE"),
+    }
+}
+
+fn range_bytes(request: &Request<Bytes>) -> Option<usize> {
+    let (first, last) = request.headers().get(RANGE)?.to_str().ok()?.strip_prefix("bytes=")?.split_once('-')?;
+    Some(last.parse::<usize>().ok()? - first.parse::<usize>().ok()? + 1)
 }
 
 fn time_to_answer(request: &Request<Bytes>) -> Duration {
