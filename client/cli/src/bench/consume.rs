@@ -29,6 +29,8 @@ use crate::progress::Progress;
 /// The first bytes of a response. They contain its error codes and the length of its records.
 const HEAD_BYTES: usize = 512;
 const SCRATCH_BYTES: usize = 1 << 20;
+/// How long fetches may return nothing, as they do while a node downloads records from its bucket.
+const BUCKET_WAIT: Duration = Duration::from_secs(30);
 const CORRELATION: std::ops::Range<usize> = 8..12;
 const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
@@ -176,6 +178,7 @@ impl<'a> Load<'a> {
         let mut plan = Vec::new();
         for partition in self.partitions.clone() {
             let (mut offset, last) = (self.offset(partition, EARLIEST)?, self.offset(partition, LATEST)?);
+            let mut progressed = Instant::now();
             while offset < last && (self.arguments.once || plan.is_empty() || Instant::now() < self.end) {
                 let mut request = self.request(partition, offset)?;
                 let sent = Instant::now();
@@ -183,11 +186,14 @@ impl<'a> Load<'a> {
                 let (fetched, next) = self.receive_whole(offset)?;
                 self.count(sent, fetched);
                 if next <= offset {
+                    if progressed.elapsed() < BUCKET_WAIT {
+                        continue;
+                    }
                     return Err(Failure::error(format!(
                         "partition {partition} returned no batch at offset {offset}, although it ends at {last}"
                     )));
                 }
-                offset = next;
+                (offset, progressed) = (next, Instant::now());
                 plan.push((request, fetched));
             }
         }
