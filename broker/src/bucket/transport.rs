@@ -71,7 +71,9 @@ impl Transport {
 
 fn explained(error: &RequestError) -> String {
     match error.to_string() {
-        text if text.contains("its certificate") => format!("{text}; AWS_CA_BUNDLE names a private CA"),
+        text if text.contains("UnknownIssuer") => {
+            "its certificate is from a CA that this host does not trust: name that CA in AWS_CA_BUNDLE".to_owned()
+        }
         text => text.replace("ssl.truststore", "AWS_CA_BUNDLE"),
     }
 }
