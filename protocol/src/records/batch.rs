@@ -343,6 +343,15 @@ pub fn stamp_create_time(bytes: &mut [u8]) {
     stamp_crc(bytes);
 }
 
+/// Lets a batch end at a later offset, as if compaction had removed its last records, and computes its CRC again.
+pub fn stamp_last_offset_delta(bytes: &mut [u8], delta: i32) {
+    // The attributes lie between the CRC and this field.
+    if let Some(field) = bytes.get_mut(OUTSIDE_CRC + 6..OUTSIDE_CRC + 10) {
+        field.copy_from_slice(&delta.to_be_bytes());
+    }
+    stamp_crc(bytes);
+}
+
 /// Updates the CRC in the header of a batch.
 pub fn stamp_crc(bytes: &mut [u8]) {
     let crc = crc32c::crc32c(bytes.get(CRC_END..).unwrap_or_default());

@@ -1,13 +1,11 @@
 //! Carries out the plan of a restored partition, on its leader. After a failure, the next job continues from what is committed.
 
-use std::ops::Range;
-
 use bytes::BytesMut;
 use futures_util::future::try_join_all;
 use highwater_core::data::RemoteRequest;
 use highwater_core::data::manifest::{Row, Tier};
 use highwater_protocol::ids::{LeaderEpoch, Offset};
-use highwater_protocol::records::batch::stamp;
+use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_last_offset_delta};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_storage::object::{Block, ObjectError, Trailer};
 
@@ -60,28 +58,54 @@ async fn copy_object(job: &Job, source: Folder, target: Folder, row: &Row) -> Re
     Ok(own)
 }
 
-/// Appends the committed records at their old offsets. Empty batches take the place of all others.
+/// Appends the committed records at their old offsets.
 async fn copy_records(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<(), JobError> {
     let _slot = if plan.bytes() <= SMALL_UPLOAD_BYTES as u64 { None } else { Some(job.upload_slot().await) };
-    let mut next = leader.view()?.high_watermark;
-    for row in &plan.objects()[plan.objects().partition_point(|row| row.next_offset <= next.0)..] {
+    let from = leader.view()?.high_watermark;
+    let mut copies = Copies { next: from, held: None, ready: Vec::new() };
+    for row in &plan.objects()[plan.objects().partition_point(|row| row.next_offset <= from.0)..] {
         let key = plan.source(leader.folder).key_of(row);
-        for info in trailer(job, &key, row).await?.blocks_from(next) {
+        for info in trailer(job, &key, row).await?.blocks_from(from) {
             let bytes = job.bucket.get(&key, Some(info.range())).await?;
             let block = Block::decode(bytes, info).map_err(|error| damaged(&key, &error))?;
-            let mut requests = Vec::new();
-            for batch in block.committed_batches(next) {
-                requests.extend(empty_batches(next..Offset(batch.header.base_offset)));
-                requests.push(RemoteRequest::Copy(BytesMut::from(&batch.bytes[..])));
-                next = batch.header.next_offset();
-                if requests.len() >= COPIED_BATCHES {
-                    append(job, leader, std::mem::take(&mut requests)).await?;
+            for batch in block.committed_batches(from) {
+                copies.fill_to(Offset(batch.header.base_offset));
+                copies.held = Some(BytesMut::from(&batch.bytes[..]));
+                if copies.ready.len() >= COPIED_BATCHES {
+                    append(job, leader, std::mem::take(&mut copies.ready)).await?;
                 }
             }
-            append(job, leader, requests).await?;
+            append(job, leader, std::mem::take(&mut copies.ready)).await?;
         }
     }
-    append(job, leader, empty_batches(next..plan.next_offset())).await
+    copies.fill_to(plan.next_offset());
+    append(job, leader, copies.ready).await
+}
+
+/// Batches that follow each other without a hole, as a log needs them.
+struct Copies {
+    /// The offset after the ready ones.
+    next: Offset,
+    /// The batch that begins there. It ends where the next one begins.
+    held: Option<BytesMut>,
+    ready: Vec<RemoteRequest>,
+}
+
+impl Copies {
+    /// The offsets of markers, aborted records and holes of compaction go to the batch before them. An empty batch takes them only if
+    /// there is none: kafka-go goes back to the start after a response without any other, and KafkaJS does not get past it.
+    fn fill_to(&mut self, end: Offset) {
+        while self.next < end {
+            let offsets = i32::try_from(end.0 - self.next.0).unwrap_or(i32::MAX);
+            let mut batch = self.held.take().unwrap_or_else(|| BatchBuilder::empty(offsets));
+            if BatchHeader::decode(&batch).is_ok_and(|header| header.last_offset_delta < offsets - 1) {
+                stamp_last_offset_delta(&mut batch, offsets - 1);
+            }
+            stamp(&mut batch, self.next, LeaderEpoch::default());
+            self.ready.push(RemoteRequest::Copy(batch));
+            self.next.0 += i64::from(offsets);
+        }
+    }
 }
 
 async fn append(job: &Job, leader: &Leadership, requests: Vec<RemoteRequest>) -> Result<(), JobError> {
@@ -89,18 +113,6 @@ async fn append(job: &Job, leader: &Leadership, requests: Vec<RemoteRequest>) ->
         return Err(JobError::Stuck(reason));
     }
     leader.submit(job, requests).await.map(drop)
-}
-
-fn empty_batches(Range { mut start, end }: Range<Offset>) -> Vec<RemoteRequest> {
-    let mut requests = Vec::new();
-    while start < end {
-        let offsets = i32::try_from(end.0 - start.0).unwrap_or(i32::MAX);
-        let mut batch = BatchBuilder::empty(offsets);
-        stamp(&mut batch, start, LeaderEpoch::default());
-        requests.push(RemoteRequest::Copy(batch));
-        start.0 += i64::from(offsets);
-    }
-    requests
 }
 
 async fn trailer(job: &Job, key: &str, row: &Row) -> Result<Trailer, BucketError> {
