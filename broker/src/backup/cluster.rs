@@ -144,7 +144,9 @@ impl Restore {
             return Err(invalid(format!("cluster {source} is only half restored: run `highwater restore {origin}`")));
         }
 
-        report.warn("time", format!("The backup is of {}. What came later is missing", time(backup.saved_at)));
+        // Each partition has a rhythm of its own.
+        let (at, earliest) = (time(backup.saved_at), time(backup.saved_at.saturating_sub(backup.interval_ms)));
+        report.warn("time", format!("The backup is of {at}. Records from {earliest} on may be missing"));
         if let Some(newer) = self.successor(source).await.map_err(bucket_failed)? {
             match self.state_of(newer).await {
                 Ok(of_newer) if !of_newer.state.is_restoring => {

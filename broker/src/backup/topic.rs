@@ -56,7 +56,10 @@ impl Restore {
         if let Some(saved_at) = report.topics[0].saved_at {
             report.warn(
                 "time",
-                format!("The topic last uploaded at {}. Records that came later are missing", time(saved_at)),
+                format!(
+                    "The last backup of the topic is of {}. Later records are missing; other partitions may end an interval earlier",
+                    time(saved_at)
+                ),
             );
         }
         report_replicas(topics, &after, &mut report);

@@ -58,7 +58,7 @@ pub struct RemoteStatus {
     pub waiting_bytes: u64,
     /// Since when a segment has been ready without any being uploaded. This and all below only on the leader.
     pub waiting_since: Option<Timestamp>,
-    /// All records that were committed before then are in the bucket, except those of open transactions.
+    /// All records that were committed before then are in the bucket.
     pub backed_up_at: Option<Timestamp>,
     /// Since when the jobs know that this replica leads.
     pub led_since: Option<Timestamp>,

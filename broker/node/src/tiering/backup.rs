@@ -31,8 +31,10 @@ pub(super) struct Backups {
     is_broken: bool,
     round: Option<Round>,
     next_round: Option<Monotonic>,
-    /// The start of the last finished round, until a manifest has it.
+    /// The time that the last finished round has reached, until a manifest has it.
     finished_at: Option<Timestamp>,
+    /// The oldest end of the log that an open transaction has kept the backup from reaching.
+    unreached: Option<LogEnd>,
     /// The log start and `tiered_to` of this term's manifest in the bucket. `None` if the pieces have changed since.
     saved: Option<(Offset, Offset)>,
     pub(super) backed_up_at: Option<Timestamp>,
@@ -43,7 +45,14 @@ struct Round {
     backup: Backup,
     /// The last stable offset when it began.
     until: Offset,
-    began_at: Timestamp,
+    began_at: LogEnd,
+}
+
+/// The high watermark at some time.
+#[derive(Clone, Copy)]
+struct LogEnd {
+    offset: Offset,
+    at: Timestamp,
 }
 
 impl Backups {
@@ -61,7 +70,8 @@ impl Backups {
         if self.round.is_some() || !is_complete || self.needs_manifest(job, leader, &manifest) {
             return true;
         }
-        self.backed_up_at = Some(job.clock().wall);
+        let end = LogEnd { offset: view.high_watermark, at: job.clock().wall };
+        self.backed_up_at = self.time_reached(view.last_stable_offset, end).or(self.backed_up_at);
         self.next_round = interval_ms(job, leader).map(|ms| job.clock().now.after_ms(ms));
         false
     }
@@ -148,7 +158,7 @@ impl Backups {
         }
         let (view, manifest) = (leader.view()?, leader.manifest());
         if self.round.as_mut().is_none_or(|round| !round.backup.cut_below(&manifest)) {
-            self.round = Some(self.begin_round(job, leader, &manifest, view.last_stable_offset));
+            self.round = Some(self.begin_round(job, leader, &manifest, &view));
         }
         let round = self.round.as_mut().expect("it has begun");
 
@@ -161,8 +171,10 @@ impl Backups {
         }
         if round.backup.to >= round.until.0 {
             round.backup.last_crc = last_crc(job, leader, Offset(round.backup.to)).await?;
-            let Round { backup, began_at, .. } = self.round.take().expect("it has begun");
-            (self.backup, self.is_broken, self.saved, self.finished_at) = (backup, false, None, Some(began_at));
+            let Round { mut backup, until, began_at } = self.round.take().expect("it has begun");
+            self.finished_at = self.time_reached(until, began_at).or(self.finished_at);
+            backup.complete_at = self.finished_at.map_or(self.backup.complete_at, |time| time.0);
+            (self.backup, self.is_broken, self.saved) = (backup, false, None);
         }
         Ok(())
     }
@@ -176,7 +188,7 @@ impl Backups {
         let from = manifest.untiered_from().0;
         let mut backup = self.backup.clone();
         if !backup.cut_below(&manifest) {
-            backup = Backup { from, to: from, ..Backup::default() };
+            backup = Backup { from, to: from, complete_at: backup.complete_at, ..Backup::default() };
         }
         let saved = SavedManifest {
             log_start: manifest.log_start.0,
@@ -207,14 +219,26 @@ impl Backups {
         self.round.is_some() || self.next_round.is_none_or(|due| due <= now || due > now.after_ms(interval_ms))
     }
 
-    fn begin_round(&mut self, job: &Job, leader: &Leadership, manifest: &Manifest, until: Offset) -> Round {
+    fn begin_round(&mut self, job: &Job, leader: &Leadership, manifest: &Manifest, view: &View) -> Round {
         self.next_round = interval_ms(job, leader).map(|ms| job.clock().now.after_ms(ms));
         let from = manifest.untiered_from().0;
         let mut backup = self.backup.clone();
         if self.continuable(leader, manifest).is_none() || !backup.cut_below(manifest) {
             backup = Backup { from, to: from, ..Backup::default() };
         }
-        Round { backup, until, began_at: job.clock().wall }
+        let began_at = LogEnd { offset: view.high_watermark, at: job.clock().wall };
+        Round { backup, until: view.last_stable_offset, began_at }
+    }
+
+    /// Returns the latest time at which the log ended below an offset, if that is news. An open transaction holds back the records
+    /// of all producers, so its partition's backup grows old.
+    fn time_reached(&mut self, offset: Offset, end: LogEnd) -> Option<Timestamp> {
+        let earlier = self.unreached.take_if(|unreached| unreached.offset <= offset);
+        if end.offset <= offset {
+            return Some(end.at);
+        }
+        self.unreached.get_or_insert(end);
+        earlier.map(|earlier| earlier.at)
     }
 
     /// Returns the offset from which new pieces can continue the backup. `None` if all has to be uploaded again.

@@ -60,6 +60,9 @@ pub struct Backup {
     /// The objects, in order.
     #[prost(message, repeated, tag = "4")]
     pub pieces: Vec<Row>,
+    /// The bucket has all records that were committed before this time; 0 before the first round.
+    #[prost(int64, tag = "5")]
+    pub complete_at: i64,
 }
 
 impl Folder {

@@ -75,9 +75,11 @@ impl RestorePlan {
         Offset(self.manifest.next_offset)
     }
 
-    /// When the manifest last changed. A partition without new records has an old one.
+    /// The time up to which the bucket is known to have all records. A partition without new records has an old one.
     pub fn saved_at(&self) -> Timestamp {
-        Timestamp(self.manifest.saved_at)
+        let last = self.objects().last().map(|row| row.age().0.min(row.uploaded_at));
+        let complete_at = Some(self.manifest.backup.complete_at).filter(|time| *time > 0);
+        Timestamp(complete_at.or(last).unwrap_or(self.manifest.saved_at))
     }
 
     /// The objects that exist, in order.

@@ -23,7 +23,7 @@ const LATE_BACKUP: Duration = Duration::from_secs(5 * 60);
 const MANY_OBJECTS: i32 = 10_000;
 const TOO_MANY_OBJECTS: i32 = 90_000;
 
-pub(super) const BACKUP_ADVICE: &str = "A restore would lose everything since then. Check the bucket and the network to it; `highwater cluster events --level warn` has the failures";
+pub(super) const BACKUP_ADVICE: &str = "A restore would lose everything since then. Check the bucket and the network to it; `highwater cluster events --level warn` has the failures. A transaction that stays open holds back the backup of its partitions: see `highwater txn list`";
 
 pub(super) fn restoring(remote: &Remote) -> Option<Problem> {
     let restoring: Vec<_> = remote.partitions.values().filter(|partition| partition.is_restoring).collect();
