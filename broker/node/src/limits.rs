@@ -201,11 +201,9 @@ pub const COPIED_BATCHES: usize = 2000;
 pub const ROWS_AHEAD: usize = 2;
 /// The longest pause between two looks for garbage. It is a quarter of `remote.delete.delay.ms` if that is less.
 pub const SWEEP_MS: u64 = 6 * 3_600_000;
-/// The same for two tokens of `owner`.
-pub const OWNER_ROTATION_MS: u64 = 3_600_000;
-/// The longest pause between two reads of `owner`.
-pub const OWNER_CHECK_MS: u64 = 60_000;
-/// The same while the bucket fails, or is not the cluster's.
+/// The same for two tokens of `owner`. A copy of the disks that is younger than this can replace the newer backup.
+pub const OWNER_ROTATION_MS: u64 = 60_000;
+/// The longest pause between two reads of `owner` while the bucket fails, or is not the cluster's.
 pub const OWNER_DOUBT_MS: u64 = 10_000;
 /// Tiered segments are deleted early while the free space is below twice the floor, and a tenth of the disk up to this.
 pub const SPARE_DISK_BYTES: u64 = 2 << 30;

@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::files::{cluster_key, seal, unseal};
 use super::job::{Job, JobError, back_off_ms};
 use crate::base::bucket::{Bucket, BucketError};
-use crate::limits::{OWNER_CHECK_MS, OWNER_DOUBT_MS, OWNER_ROTATION_MS};
+use crate::limits::{OWNER_DOUBT_MS, OWNER_ROTATION_MS};
 use crate::node::remote_status::{BucketStatus, Ownership};
 
 const OWNER: &str = "owner";
@@ -85,7 +85,7 @@ impl OwnerChecks {
         }
         self.doubts = if is_fine { 0 } else { self.doubts + 1 };
         self.checked_at = job.clock().now;
-        self.pause_ms = OWNER_CHECK_MS.min(rotation_ms(job) / 2);
+        self.pause_ms = rotation_ms(job) / 2;
         if !is_fine {
             self.pause_ms = back_off_ms(self.doubts).min(OWNER_DOUBT_MS);
         }
