@@ -88,7 +88,8 @@ impl Restore {
         backup.state.topics.iter_mut().for_each(|topic| topic.beginnings = survey.beginnings(topic.uuid()));
         let state = backup.state.clone();
         let clamp = move |topic_id, partition, offset| survey.clamp(topic_id, partition, offset).unwrap_or(0);
-        let script = Script { steps: compute(move || Step::after_begin(run, state, clamp)).await, groups, report };
+        let steps = compute(move || Step::after_begin(run, state, clamp)).await;
+        let script = Script { steps, groups, report, saved_at: backup.saved_at };
         let key = script_key(after.cluster_id, run);
         let script = objects::write(&*self.bucket, &key, script).await.map_err(bucket_failed)?;
 
@@ -111,7 +112,7 @@ impl Restore {
         if self.is_dry_run { Ok(script.report) } else { self.carry_out(script).await }
     }
 
-    async fn carry_out(&self, Script { mut steps, groups, mut report }: Script) -> Result<Report, Rejection> {
+    async fn carry_out(&self, Script { mut steps, groups, mut report, .. }: Script) -> Result<Report, Rejection> {
         let last = steps.pop();
         let (shares, consumers) = groups.into_iter().partition(|group| group.share_origin.is_some());
 

@@ -68,6 +68,9 @@ pub(super) struct Script {
     pub(super) groups: Vec<SavedGroup>,
     #[prost(message, required, tag = "3")]
     pub(super) report: Report,
+    /// The time of the backup.
+    #[prost(int64, tag = "4")]
+    pub(super) saved_at: i64,
 }
 
 /// An object that each leader of the controller writes under its own term.

@@ -134,8 +134,8 @@ impl Survey {
         report.warn_about("missing_objects", "The objects with these offsets are gone from the bucket", missing);
         let expiring =
             topics.iter().filter_map(|topic| self.name(topic, |found| found.is_some_and(|found| found.expires)));
-        let message =
-            "Retention deletes the oldest records of these at once. To keep those, restore each with --topic first";
+        let message = "Retention deletes the oldest records of these at once. If that is the default of the new nodes, raise it first. \
+             Otherwise get those records back with --topic, after this restore and before --take-over";
         report.warn_about("retention", message, expiring);
     }
 

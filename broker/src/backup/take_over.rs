@@ -2,11 +2,12 @@
 
 use highwater_core::controller::Request;
 use highwater_core::controller::bucket::BucketEdit;
+use highwater_core::controller::image::Image;
 use highwater_node::tiering::Ownership;
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::{Instant, sleep};
 
-use super::objects::{StateObject, read_newest};
+use super::objects::{Script, StateObject, read, read_newest, script_key};
 use super::report::{Report, time};
 use super::{Rejection, Restore, bucket_failed, invalid};
 use crate::base::limits::{CONTROLLER_CHECK, RESTORE_PATIENCE};
@@ -44,6 +45,12 @@ impl Restore {
         }
     }
 
+    /// Returns the time of the backup that this cluster was restored from.
+    async fn restored_at(&self, image: &Image) -> Option<i64> {
+        let script = read::<Script>(&*self.bucket, script_key(image.cluster_id, image.restore.run)).await;
+        script.ok().map(|script| script.saved_at)
+    }
+
     async fn consequences(&self) -> Result<Report, Rejection> {
         let (image, mut report) = (self.shell.image(), Report::default());
         let (mut origins, mut running) = (Vec::new(), Vec::new());
@@ -56,14 +63,33 @@ impl Restore {
             let backup =
                 read_newest::<StateObject>(&*self.bucket, successor.unwrap_or(origin)).await.map_err(bucket_failed)?;
             if let Some(backup) = backup.filter(|backup| backup.is_recent(self.shell.clock().wall.0)) {
+                if origin == image.restore.source()
+                    && self.restored_at(&image).await.is_some_and(|at| at < backup.saved_at)
+                {
+                    return Err(invalid(format!(
+                        "cluster {} is running: it has written a backup at {}, after the one that was restored. A take-over would \
+                         delete its records. In a rehearsal, do not take over. Otherwise stop that cluster, and run this again \
+                         once `highwater restore` shows it as stopped",
+                        successor.unwrap_or(origin),
+                        time(backup.saved_at)
+                    )));
+                }
                 running.push(format!("{} (backup of {})", successor.unwrap_or(origin), time(backup.saved_at)));
             }
         }
 
-        let is_ours = matches!(self.shell.node.bucket_status().ownership, Ownership::Ours);
-        if !is_ours {
+        let ownership = self.shell.node.bucket_status().ownership;
+        if let Some(topic) = image.tiered_topics().next().filter(|_| ownership == Ownership::Missing) {
+            let message = format!(
+                "{} has no owner of this cluster, so it is probably another bucket than before. Then it lacks the old records of \
+                 tiered topics such as {topic}, and new ones would go to the wrong place: correct remote.bucket instead",
+                self.bucket.url()
+            );
+            report.warn("missing_objects", message);
+        }
+        if ownership != Ownership::Ours {
             let message = "This cluster does not own its own folder. Whichever cluster does stops uploading, and what it has \
-                           written there is deleted. If the bucket is a folder, first make sure that all nodes have mounted it";
+                           written there is deleted, also if it is newer than these disks. If the bucket is a folder, first make sure that all nodes have mounted it";
             report.warn("own_folder", message);
         } else if origins.is_empty() {
             report.warn("done", "This cluster owns all its folders already");

@@ -41,7 +41,9 @@ impl Restore {
         topic.beginnings = vec![Beginning::default(); topic.partitions as usize];
         let (after, _) = image.rehearse([&Step::topic(topic.clone())], self.shell.node.static_config())?;
 
-        self.wait_for_own_folder().await?;
+        if !self.is_dry_run {
+            self.wait_for_own_folder().await?;
+        }
         if deleted_at.is_some() && cluster_id == image.cluster_id && !self.is_dry_run {
             self.ask_controller(Request::EditBucket(BucketEdit::Keep(source.topic_id.as_bytes().to_vec()))).await?;
         }

@@ -74,7 +74,7 @@ fn describe(remote: &Remote, cluster_id: &str, fault: Fault, nodes: Vec<i32>) ->
         Fault::CopiedDisks => (
             format!("for {who}, another cluster with the same id owns the bucket {url}"),
             format!(
-                "One of the two was started from a copy of the other's disks, or this bucket is an old copy. Stop the copy. {TAKE_OVER}"
+                "One of the two was started from a copy of the other's disks or by recover-cluster, or this bucket is an old copy. If two are running, stop one. The backup may be newer than these disks: `highwater restore` on new nodes shows its time. {TAKE_OVER}"
             ),
         ),
         Fault::DamagedOwner => (
@@ -84,7 +84,7 @@ fn describe(remote: &Remote, cluster_id: &str, fault: Fault, nodes: Vec<i32>) ->
         Fault::TakenOver(other) => (
             format!("for {who}, cluster {other} owns the bucket {url}"),
             format!(
-                "It was restored from this one, and has taken over. Move the clients there, and stop this cluster. {TAKE_OVER}"
+                "It was restored from this one, and has taken over. If that was meant, move the clients there, and stop this cluster. If it was a rehearsal, stop it now, because it deletes this cluster's records after its remote.delete.delay.ms, and take the bucket back here. {TAKE_OVER}"
             ),
         ),
     };
