@@ -7,6 +7,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use highwater_core::controller::image::{Image, Partition};
 use highwater_core::controller::operations::{PartitionId, Rejection};
+use highwater_core::controller::topics::is_internal;
 use highwater_core::controller::{Reply, Request};
 use highwater_node::{Node, NodeUsage};
 use highwater_protocol::error_code::ErrorCode;
@@ -122,9 +123,21 @@ fn check(
         _ if partition.has_majority(can_vote) && !has_unknown_voters(partition) => {
             "a majority of the replicas is available, and will elect a leader without losing records".to_owned()
         }
+        (NodeOperation::RecoverEmpty, _) if has_backup(shell, image, &topic.name) => format!(
+            "an empty partition would replace its backup. First get the records back with `highwater restore --topic {0} --as NEW`. \
+             Then set remote.log.copy.disable=true on {0}, run this again, and unset it",
+            topic.name
+        ),
         _ => return Ok((id, raft_id)),
     };
     Err(refused(reason))
+}
+
+/// Whether a topic's leaders back it up. The controller protects tiered topics itself.
+fn has_backup(shell: &Shell, image: &Image, topic: &str) -> bool {
+    let config = image.topic_config(topic, shell.config.node_id, shell.node.static_config()).tiering;
+    let is_backed_up = shell.node.remote_config().backup_ms.is_some() && image.bucket.owner.is_some();
+    is_backed_up && !is_internal(topic) && !config.is_copy_disabled && !config.is_enabled
 }
 
 /// Whether a partition has lost a disk in the middle of a move. Only its leader knew whether the old or the new replicas vote.
