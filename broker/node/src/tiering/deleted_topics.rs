@@ -63,8 +63,8 @@ impl DeletedTopics {
 }
 
 async fn empty(job: &Job, topic_id: Uuid, revision: u32) -> Result<(), JobError> {
-    let mut keys = Vec::new();
-    for cluster_id in owned_clusters(job).await? {
+    let (clusters, mut keys) = (owned_clusters(job).await?, Vec::new());
+    for &cluster_id in &clusters {
         let listed = job.bucket.list(&cluster_key(cluster_id, &topic_id.to_string())).await?;
         keys.extend(listed.into_iter().map(|one| one.key));
     }
@@ -76,6 +76,10 @@ async fn empty(job: &Job, topic_id: Uuid, revision: u32) -> Result<(), JobError>
     }
     if !keys.is_empty() {
         job.bucket.delete(keys).await?;
+    }
+    // The topic may have objects in the folder of a cluster that is yet to be taken over.
+    if job.node.image().bucket.origins.iter().any(|origin| !clusters.contains(origin)) {
+        return Ok(());
     }
     job.edit_bucket(BucketEdit::Emptied(topic_id.as_bytes().to_vec())).await
 }
