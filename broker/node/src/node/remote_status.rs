@@ -75,6 +75,7 @@ pub(crate) struct JobStatus {
     pub(crate) backed_up_at: Option<Timestamp>,
     pub(crate) led_since: Option<Timestamp>,
     pub(crate) failure: Option<String>,
+    pub(crate) missing_objects: Option<String>,
 }
 
 /// Written by the jobs.
@@ -95,13 +96,18 @@ impl Node {
         self.remote.bucket.lock().clone()
     }
 
+    /// Says which objects are gone, if the leader of a partition on this node has found that.
+    pub fn missing_objects(&self) -> Option<String> {
+        self.remote.led.lock().values().find_map(|status| status.missing_objects.clone())
+    }
+
     /// Returns where the records of a replica are. Asks neither disk nor bucket.
     pub fn remote_status(&self, replica: &Arc<Replica<DataMachine>>) -> RemoteStatus {
         let (manifest, segments) = (replica.manifest().unwrap_or_default(), replica.reader().segments());
         let is_tiered = replica.config().tiering.is_enabled;
         let waiting =
             segments.iter().filter(|one| is_tiered && one.sealed && one.next_offset > manifest.untiered_from());
-        let JobStatus { waiting_since, backed_up_at, led_since, failure } =
+        let JobStatus { waiting_since, backed_up_at, led_since, failure, .. } =
             self.remote.led.lock().get(&replica.key().partition_id()).cloned().unwrap_or_default();
         RemoteStatus {
             local_bytes: segments.iter().map(|segment| segment.bytes).sum(),

@@ -109,7 +109,8 @@ impl LedPartition {
         self.status.waiting_since = has_segment.then(|| self.status.waiting_since.unwrap_or(clock.wall));
         self.status.backed_up_at = self.backups.backed_up_at;
         let failure = self.status.failure.clone().or_else(|| self.sweeps.failure.clone());
-        job.node.remote.led.lock().insert(self.id(), JobStatus { failure, ..self.status.clone() });
+        let missing_objects = self.sweeps.failure.clone().filter(|_| self.sweeps.lacks_objects);
+        job.node.remote.led.lock().insert(self.id(), JobStatus { failure, missing_objects, ..self.status.clone() });
 
         let has_work = view.is_restoring
             || has_segment

@@ -22,11 +22,20 @@ pub(super) struct Sweeps {
     /// When each object was first found to be garbage, by a hash of its key: a day of backups leaves thousands.
     garbage: BTreeMap<u64, Monotonic>,
     pub(super) failure: Option<String>,
+    /// Whether that failure is that objects with rows are gone.
+    pub(super) lacks_objects: bool,
 }
 
 impl Sweeps {
     pub(super) fn new(job: &Job) -> Self {
-        Self { swept_at: job.clock().now, has_run: false, failures: 0, garbage: BTreeMap::new(), failure: None }
+        Self {
+            swept_at: job.clock().now,
+            has_run: false,
+            failures: 0,
+            garbage: BTreeMap::new(),
+            failure: None,
+            lacks_objects: false,
+        }
     }
 
     /// A partition that has never used the bucket is looked at once in a term.
@@ -41,7 +50,7 @@ impl Sweeps {
 
     pub(super) async fn run(&mut self, job: &Job, leader: &Leadership, backups: &mut Backups) {
         match self.sweep(job, leader, backups).await {
-            Ok(()) => (self.has_run, self.failures, self.failure) = (true, 0, None),
+            Ok(()) => (self.has_run, self.failures, self.failure, self.lacks_objects) = (true, 0, None, false),
             Err(JobError::Interrupted) => self.failures += 1,
             Err(error) => {
                 job.log_failure(leader.replica.key(), &error);
@@ -93,12 +102,13 @@ impl Sweeps {
                 return Err(JobError::Stuck(format!("the bucket has {}, and does not list it", folder.key_of(first))));
             }
         }
+        self.lacks_objects = true;
         Err(JobError::Stuck(format!(
-            "the bucket lacks {} objects with offsets from {} to {}, such as {}: put them back, and check its lifecycle rules. \
+            "the bucket lacks objects with offsets from {} to {}, {} in all, such as {}: put them back, and check its lifecycle rules. \
              Trimming the partition to offset {} gives up all records before that",
-            lost.len(),
             first.base_offset,
             last.next_offset - 1,
+            lost.len(),
             folder.key_of(first),
             last.next_offset
         )))

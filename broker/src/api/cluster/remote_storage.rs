@@ -85,7 +85,9 @@ impl<'a> RemoteView<'a> {
             Ownership::Missing => ("missing", None),
             Ownership::Foreign { cluster_id } => ("foreign", cluster_id),
         };
-        let (failed_at, read_failure) = shell.reads.remote.counts().last_failure.unzip();
+        // Nobody has to run into missing objects before they count.
+        let missing = shell.node.missing_objects().map(|why| (std::time::Instant::now(), why));
+        let (failed_at, read_failure) = missing.or_else(|| shell.reads.remote.counts().last_failure).unzip();
         let backups = shell.backups.status();
         DescribedBucket {
             url: Some(shell.buckets.choice().url).filter(|url| !url.is_empty()),
