@@ -97,11 +97,14 @@ impl Copies {
     fn fill_to(&mut self, end: Offset) {
         while self.next < end {
             let offsets = i32::try_from(end.0 - self.next.0).unwrap_or(i32::MAX);
-            let mut batch = self.held.take().unwrap_or_else(|| BatchBuilder::empty(offsets));
+            let mut batch = self.held.take().unwrap_or_else(|| {
+                let mut empty = BatchBuilder::empty(offsets);
+                stamp(&mut empty, self.next, LeaderEpoch::default());
+                empty
+            });
             if BatchHeader::decode(&batch).is_ok_and(|header| header.last_offset_delta < offsets - 1) {
                 stamp_last_offset_delta(&mut batch, offsets - 1);
             }
-            stamp(&mut batch, self.next, LeaderEpoch::default());
             self.ready.push(RemoteRequest::Copy(batch));
             self.next.0 += i64::from(offsets);
         }
