@@ -175,6 +175,9 @@ fn a_cluster_comes_back_with_its_records_groups_queues_and_schemas() {
 
     assert_eq!(topics.map(|one| topic_id(&new, one)), ids);
     assert_eq!(topics.map(|one| records(&new, one)), expected);
+    let table =
+        calls::batches(&mut Wire::connect(new.process.kafka()).expect("connects"), "table", 0, 0).expect("answers");
+    assert!(table[1..].iter().all(|batch| batch.header.count > 0), "some clients do not get past an empty batch");
     assert_eq!(run(&new, "export", "").text(), exported.text());
     assert_eq!(run(&new, "consume plain --group readers -e -o end -f %v,", "").text(), "d,");
     assert_eq!(run(&new, "consume tiered --group readers -n 1 -o end -f %v,", "").text(), "b,");
@@ -238,6 +241,8 @@ fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
     run(&rehearsal, "topic delete doomed --yes", "");
     wait::until("the rehearsal has emptied its own folder", DEADLINE, || bucket.files(&folder).is_empty());
     assert_eq!(records(&live, "doomed"), "0:one,");
+    wait_for_backup(&live);
+    fails(&rehearsal, ERROR, "restore --take-over --yes", &format!("cluster {id} is running"));
 
     fails(&rehearsal, ERROR, "subscription resume billing", "lacks headers.authorization, secret, url");
     run(&rehearsal, &format!("subscription alter billing --url {url} --set secret=new"), "");
@@ -246,6 +251,31 @@ fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
     run(&rehearsal, "subscription alter billing -H authorization:s3cret", "");
     run(&rehearsal, "subscription resume billing", "");
     assert_eq!(endpoint.wait_for_accepted(1), ["one"]);
+}
+
+/// The backup stopped at the transaction, and said that it was of just now.
+#[test]
+fn a_backup_grows_old_while_a_transaction_is_open() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[]);
+    run(&broker, "topic create orders", "");
+    wait_for_backup(&broker);
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let client = runtime.block_on(Client::builder(broker.process.kafka().to_string()).connect()).expect("connects");
+    let mut producer = runtime.block_on(client.producer().transactional("shop").build()).expect("builds");
+    let transaction = runtime.block_on(producer.begin()).expect("begins");
+    runtime.block_on(transaction.send(Record::new("orders").value("open"))).expect("is written");
+
+    let mut wire = Wire::connect(broker.process.kafka()).expect("connects");
+    let request = highwater_protocol::message::DescribeRemoteStorageRequest { topics: None, include_bucket: false };
+    wait::until("four backups are missed", DEADLINE, || {
+        let topics = wire.call(&request, 0).expect("answers").topics;
+        topics.iter().any(|topic| topic.name == "orders" && topic.partitions[0].backup_age_ms > 4000)
+    });
+    runtime.block_on(transaction.commit()).expect("commits");
+    wait_for_backup(&broker);
+    run(&broker, "restore --topic orders --as back --yes", "");
+    assert_eq!(records(&broker, "back"), "0:open,");
 }
 
 #[test]

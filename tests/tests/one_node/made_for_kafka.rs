@@ -57,11 +57,20 @@ fn a_start_that_cannot_be_meant_is_refused_with_the_reason() {
         ("HIGHWATER_LOG__LEVEL=warning", &fresh, "did you mean warn?"),
         ("HIGHWATER_LOG__FORMAT=jsn", &fresh, "did you mean json?"),
         ("KAFKA_BROKER_ID=2", &fresh, "KAFKA_BROKER_ID=2 belongs to a cluster of several nodes"),
+        (
+            "KAFKA_RSM_CONFIG_ENCRYPTION_ENABLED=true KAFKA_REMOTE_BUCKET=file:///bucket",
+            &fresh,
+            "does not encrypt objects",
+        ),
         ("KAFKA_HEAP_OPTS=-Xmx1g", &kafkas, "has data of Apache Kafka in it"),
         ("KAFKA_HEAP_OPTS=-Xmx1g", &file, &is_a_file),
     ] {
         let mut command = Command::new("env");
-        command.args([variable, "timeout", "20"]).arg(binary()).args(["serve", "--kafka", "127.0.0.1:0"]);
+        command.args(variable.split(' ')).args(["timeout", "20"]).arg(binary()).args([
+            "serve",
+            "--kafka",
+            "127.0.0.1:0",
+        ]);
         let ended = command.args(["--http", "127.0.0.1:0", "--dir"]).arg(data).output().expect("runs");
         let said = String::from_utf8(ended.stderr).expect("text");
         assert_eq!(ended.status.code(), Some(1), "{variable}: {said}");
