@@ -30,7 +30,7 @@ fn folders_of_the_api_keep_their_order() {
 
 #[test]
 fn folders_of_the_node_keep_their_order() {
-    check("broker/node/src", "crate", "planted limits error base peer cluster context replica node");
+    check("broker/node/src", "crate", "planted limits error base peer cluster context replica node tiering");
 }
 
 #[test]
