@@ -49,8 +49,8 @@ pub(crate) struct NodeContext {
     pub(crate) flush: FlushQueue,
     pub(crate) deadlines: Deadlines,
     pub(crate) cold_reads: ColdReads,
-    /// Snapshots of applied rolls that are not yet saved to disk.
-    pub(crate) snapshots: Mutex<std::collections::VecDeque<(LogId, Snapshot)>>,
+    /// Snapshots of applied rolls that are not yet saved to disk, and would be kept there.
+    pub(crate) snapshots: Mutex<BTreeMap<LogId, Vec<Snapshot>>>,
     /// Seed of the random election timeouts.
     pub(crate) election_seed: u64,
     pub(crate) peers: PeerQueues,

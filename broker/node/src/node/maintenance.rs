@@ -76,7 +76,7 @@ impl Node {
     fn save_snapshots(&self, outbox: &mut dyn Outbox) -> Result<(), Fatal> {
         let waiting = std::mem::take(&mut *self.context.snapshots.lock());
         let mut record = Vec::new();
-        for log in waiting.iter().map(|(log, _)| *log).collect::<BTreeSet<_>>() {
+        for log in waiting.keys().copied() {
             match self.store.handle(log).map(|handle| handle.sync()) {
                 Some(Ok(checkpoint)) => record.push(LogChanges { log, changes: vec![Change::Checkpoint(checkpoint)] }),
                 Some(Err(error)) => self.log_failed(log, error, outbox),
@@ -87,11 +87,13 @@ impl Node {
             self.store.write_journal(&record).map_err(|error| self.context.flush.fail(error))?;
         }
         let synced: BTreeSet<LogId> = record.iter().map(|changes| changes.log).collect();
-        for (log, snapshot) in waiting.into_iter().filter(|(log, _)| synced.contains(log)) {
+        for (log, snapshots) in waiting.into_iter().filter(|(log, _)| synced.contains(log)) {
             let Some(handle) = self.store.handle(log) else { continue };
-            match handle.save_snapshot(&snapshot, SNAPSHOTS_KEPT) {
-                Ok(()) => self.snapshot_saved(log, snapshot.id),
-                Err(error) => tracing::warn!(%error, "failed to save a snapshot; keeping the log before it"),
+            for snapshot in snapshots {
+                match handle.save_snapshot(&snapshot, SNAPSHOTS_KEPT) {
+                    Ok(()) => self.snapshot_saved(log, snapshot.id),
+                    Err(error) => tracing::warn!(%error, "failed to save a snapshot; keeping the log before it"),
+                }
             }
         }
         Ok(())

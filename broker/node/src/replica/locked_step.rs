@@ -388,7 +388,11 @@ impl<M: Machine> Replica<M> {
         while let Some(mut snapshot) = inner.rolls.pop_front_if(|snapshot| snapshot.id.index <= last) {
             let members = inner.raw.raft.prs().conf().to_conf_state();
             snapshot.membership = Membership::from(&members).to_bytes();
-            self.context().snapshots.lock().push_back((self.log_id(), snapshot));
+            let mut all = self.context().snapshots.lock();
+            let waiting = all.entry(self.log_id()).or_default();
+            waiting.push(snapshot);
+            waiting.drain(..waiting.len().saturating_sub(crate::limits::SNAPSHOTS_KEPT));
+            drop(all);
             outbox.notify_maintenance();
         }
     }
