@@ -199,6 +199,8 @@ pub const OBJECTS_COPIED_AT_A_TIME: usize = 4;
 pub const COPIED_BATCHES: usize = 2000;
 /// How many rows after the wanted one a read gets, to read ahead.
 pub const ROWS_AHEAD: usize = 2;
+/// The pause between two manifests of a partition while more of its segments are ready for upload.
+pub const MANIFEST_PAUSE_MS: u64 = 10_000;
 /// The longest pause between two looks for garbage. It is a quarter of `remote.delete.delay.ms` if that is less.
 pub const SWEEP_MS: u64 = 6 * 3_600_000;
 /// The same for two tokens of `owner`. A copy of the disks that is younger than this can replace the newer backup.

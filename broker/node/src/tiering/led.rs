@@ -14,6 +14,7 @@ use super::job::{Job, JobError, back_off_ms};
 use super::sweep::Sweeps;
 use super::{restore, upload};
 use crate::base::ids::PartitionId;
+use crate::limits::MANIFEST_PAUSE_MS;
 use crate::node::remote_status::JobStatus;
 use crate::replica::Replica;
 
@@ -30,6 +31,7 @@ pub(super) struct LedPartition {
     backups: Backups,
     sweeps: Sweeps,
     status: JobStatus,
+    next_manifest: Monotonic,
     /// The jobs in a row that have failed.
     failures: u32,
     /// The end of the back-off, unless the count of the bucket's recoveries changes.
@@ -86,6 +88,7 @@ impl LedPartition {
             backups: Backups::default(),
             sweeps: Sweeps::new(job),
             status: JobStatus { led_since: Some(job.clock().wall), ..JobStatus::default() },
+            next_manifest: Monotonic(0),
             failures: 0,
             retry: (Monotonic(0), 0),
         }
@@ -158,10 +161,16 @@ impl LedPartition {
         } else {
             self.backups.upload_piece(job, leader).await?;
         }
-        self.backups.save_manifest(job, leader).await?;
+
+        // A manifest names all rows, so it is not written after each of many.
+        let (now, is_sweep_due) = (job.clock().now, self.sweeps.is_due(job, &self.backups));
+        if is_sweep_due || self.next_manifest <= now || upload::ready_offsets(job, leader, &leader.view()?).is_none() {
+            self.backups.save_manifest(job, leader).await?;
+            self.next_manifest = now.after_ms(MANIFEST_PAUSE_MS);
+        }
 
         // A bucket that rejects deletions still gets uploads, so this has its own back-off.
-        if self.sweeps.is_due(job, &self.backups) {
+        if is_sweep_due {
             self.sweeps.run(job, leader, &mut self.backups).await;
         }
         Ok(())
