@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::objects::{self, GroupsObject, Script, StateObject, read_newest, script_key};
 use super::partitions::{Source, Survey};
 use super::report::{Report, time};
-use super::{Rejection, Restore, bucket_failed, compute, invalid};
+use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid};
 use crate::base::random;
 use crate::security::{Access, Session};
 
@@ -43,7 +43,7 @@ impl Restore {
     /// Gives up a restore that cannot be finished.
     pub(crate) async fn cancel(&self) -> Result<Report, Rejection> {
         // It does not wait for its turn, which a restore that hangs would have.
-        self.ask_controller(Request::no_change()).await?;
+        ask_controller(&self.shell, Request::no_change()).await?;
         let image = self.shell.image();
         if !image.is_restoring() {
             return Err(invalid(

@@ -12,7 +12,7 @@ use highwater_protocol::error_code::ErrorCode;
 use prost::Message as _;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Rejection, Restore, silent};
+use super::{Rejection, Restore, ask_controller, silent};
 use crate::base::actions::Actions;
 use crate::base::limits::{
     CONTROLLER_CHECK, COORDINATOR_REQUESTS, COORDINATOR_WAIT, RESTORE_GROUP_BYTES, RESTORE_PATIENCE,
@@ -57,7 +57,7 @@ impl Restore {
 
     async fn with_offsets_topic(&self) -> Result<Arc<Image>, Rejection> {
         let (id, fixed) = (self.shell.node.random_id(), Arc::clone(self.shell.node.static_config()));
-        let reply = self.ask_controller(Request::CreateOffsetsTopic { id, fixed }).await?;
+        let reply = ask_controller(&self.shell, Request::CreateOffsetsTopic { id, fixed }).await?;
         self.shell.notifiers.reconciler.notify();
         let image = self.shell.image();
         match reply {

@@ -86,7 +86,7 @@ impl Restore {
     /// Waits for earlier restores on this node, and for an image that has all that any node has done so far.
     async fn take_turn(&self) -> Result<tokio::sync::MutexGuard<'_, ()>, Rejection> {
         let turn = self.shell.backups.turn.lock().await;
-        self.ask_controller(Request::no_change()).await?;
+        ask_controller(&self.shell, Request::no_change()).await?;
         if !self.shell.image().has_tiering() {
             let advice = "upgrade all nodes, then run `highwater cluster upgrade finish`";
             return Err((ErrorCode::UnsupportedVersion, format!("a restore needs highwater.version 8: {advice}")));
@@ -111,20 +111,21 @@ impl Restore {
     }
 
     async fn make(&self, step: Step) -> Result<(), Rejection> {
-        self.ask_controller(Request::Restore(Box::new(step), Arc::clone(self.shell.node.static_config()))).await?;
+        ask_controller(&self.shell, Request::Restore(Box::new(step), Arc::clone(self.shell.node.static_config())))
+            .await?;
         self.shell.notifiers.reconciler.notify();
         Ok(())
     }
+}
 
-    async fn ask_controller(&self, request: Request) -> Result<Reply, Rejection> {
-        let mut actions = Actions::default();
-        let reply = self.shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
-        actions.run(&self.shell.notifiers);
-        match reply.await {
-            Ok(Reply::Rejected { code, message }) => Err((code, message)),
-            Ok(reply) => Ok(reply),
-            Err(_) => Err(silent("the controller")),
-        }
+async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<Reply, Rejection> {
+    let mut actions = Actions::default();
+    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
+    actions.run(&shell.notifiers);
+    match reply.await {
+        Ok(Reply::Rejected { code, message }) => Err((code, message)),
+        Ok(reply) => Ok(reply),
+        Err(_) => Err(silent("the controller")),
     }
 }
 

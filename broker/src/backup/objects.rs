@@ -111,6 +111,11 @@ pub(super) fn key_of<M: TermObject>(cluster_id: Uuid, term: LeaderEpoch) -> Stri
     format!("{}/{}{:010}", folder(cluster_id), M::PREFIX, term.0)
 }
 
+pub(super) fn term_of(key: &str) -> Option<LeaderEpoch> {
+    let (_, digits) = key.rsplit_once('-').filter(|(_, digits)| digits.len() == 10)?;
+    digits.parse().ok().map(LeaderEpoch)
+}
+
 pub(super) fn script_key(cluster_id: Uuid, run: u64) -> String {
     cluster_key(cluster_id, &format!("restore-{run:016x}"))
 }
@@ -121,11 +126,13 @@ pub(super) async fn read_newest<M: TermObject>(
     cluster_id: Uuid,
 ) -> Result<Option<M>, BucketError> {
     let prefix = format!("{}/{}", folder(cluster_id), M::PREFIX);
-    let is_term = |text: &str| text.len() == 10 && text.bytes().all(|byte| byte.is_ascii_digit());
     let mut attempts = 1;
     loop {
         let keys = bucket.list(&folder(cluster_id)).await?.into_iter().map(|listed| listed.key);
-        let Some(key) = keys.filter(|key| key.strip_prefix(&prefix).is_some_and(is_term)).max() else {
+        let Some(key) = keys
+            .filter(|key| key.len() == prefix.len() + 10 && key.starts_with(&prefix) && term_of(key).is_some())
+            .max()
+        else {
             return Ok(None);
         };
         match read(bucket, key).await {

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::objects::{Script, StateObject, read, read_newest, script_key};
 use super::report::{Report, time};
-use super::{Rejection, Restore, bucket_failed, invalid};
+use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
 use crate::base::limits::{CONTROLLER_CHECK, RESTORE_PATIENCE};
 use crate::base::random;
 
@@ -29,7 +29,7 @@ impl Restore {
             return Ok(report);
         }
 
-        self.ask_controller(Request::EditBucket(BucketEdit::TakeOver(random()))).await?;
+        ask_controller(&self.shell, Request::EditBucket(BucketEdit::TakeOver(random()))).await?;
         let deadline = Instant::now() + RESTORE_PATIENCE;
         loop {
             let status = self.shell.node.bucket_status();

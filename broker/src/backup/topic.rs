@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::catalog::Candidate;
 use super::partitions::Source;
 use super::report::{Report, ReportedTopic, time};
-use super::{Rejection, Restore, invalid};
+use super::{Rejection, Restore, ask_controller, invalid};
 use crate::base::random;
 
 /// Most topics of the same name that an error lists.
@@ -45,7 +45,8 @@ impl Restore {
             self.wait_for_own_folder().await?;
         }
         if deleted_at.is_some() && cluster_id == image.cluster_id && !self.is_dry_run {
-            self.ask_controller(Request::EditBucket(BucketEdit::Keep(source.topic_id.as_bytes().to_vec()))).await?;
+            ask_controller(&self.shell, Request::EditBucket(BucketEdit::Keep(source.topic_id.as_bytes().to_vec())))
+                .await?;
         }
         let survey = self.survey(&[(source, &topic)], &after).await?;
         if survey.is_empty() {

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_client::admin::RemotePartition;
+use highwater_core::controller::Request;
 use highwater_core::controller::backup::SavedState;
+use highwater_core::controller::bucket::BucketEdit;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::topics::is_internal;
 use highwater_core::group::OFFSETS_TOPIC;
@@ -16,9 +18,10 @@ use highwater_protocol::ids::LeaderEpoch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::objects::{self, Coordinator, GroupsObject, StateObject, key_of, overdue_ms, read_newest};
-use super::{BackupStatus, compute, groups};
+use super::{BackupStatus, ask_controller, compute, groups};
 use crate::base::actions::Actions;
 use crate::base::limits::{BACKUP_CHECK, BACKUP_RETRY, USAGE_WAIT};
+use crate::base::random;
 use crate::shell::Shell;
 
 /// The pause after a backup is this many times as long as it took to gather the state.
@@ -34,7 +37,7 @@ struct Writer {
     written: Option<(SavedState, Arc<Image>)>,
     /// [`StateObject::overdue`], as of the last interval.
     overdue: Vec<Vec<u8>>,
-    /// Whether the objects of other terms are deleted.
+    /// Whether the objects of earlier terms are deleted.
     has_cleaned_up: bool,
     /// How long the last state took to gather.
     effort: Duration,
@@ -89,7 +92,12 @@ impl Writer {
         }
     }
 
-    async fn write_if_due(&mut self, shell: &Shell, bucket: &dyn Bucket, interval: Duration) -> Result<(), String> {
+    async fn write_if_due(
+        &mut self,
+        shell: &Arc<Shell>,
+        bucket: &dyn Bucket,
+        interval: Duration,
+    ) -> Result<(), String> {
         let (image, started, started_at) = (shell.image(), Instant::now(), shell.clock().wall);
         let was_restored = self.written.as_ref().is_some_and(|(_, before)| before.restore != image.restore);
         if was_restored {
@@ -110,7 +118,7 @@ impl Writer {
             return Ok(());
         }
 
-        self.clean_up(shell, bucket).await.map_err(|error| error.to_string())?;
+        self.clean_up(shell, bucket).await?;
         if silent > 0 {
             return Err(format!(
                 "{silent} partitions of {OFFSETS_TOPIC} do not answer, so their groups keep older offsets"
@@ -172,27 +180,36 @@ impl Writer {
         Ok(())
     }
 
-    /// Deletes the objects of other terms. Higher ones are those of a copy of the disks that this cluster has taken over from.
-    async fn clean_up(&mut self, shell: &Shell, bucket: &dyn Bucket) -> Result<(), BucketError> {
-        if self.has_cleaned_up {
+    /// Deletes the objects of other terms. Higher ones are those of a copy of the disks, which a restore would prefer.
+    async fn clean_up(&mut self, shell: &Arc<Shell>, bucket: &dyn Bucket) -> Result<(), String> {
+        let listed =
+            bucket.list(&objects::folder(shell.image().cluster_id)).await.map_err(|error| error.to_string())?;
+        // Lower terms go only once: if this is the copy, they are those of the original, which goes on.
+        let must_go = |key: &String| {
+            objects::term_of(key).is_some_and(|term| term > self.term || term < self.term && !self.has_cleaned_up)
+        };
+        let others: Vec<String> = listed.into_iter().map(|listed| listed.key).filter(must_go).collect();
+        if others.is_empty() {
+            self.has_cleaned_up = true;
             return Ok(());
         }
-        let cluster_id = shell.image().cluster_id;
-        let own = [key_of::<StateObject>(cluster_id, self.term), key_of::<GroupsObject>(cluster_id, self.term)];
-        let listed = bucket.list(&objects::folder(cluster_id)).await?;
-        let others: Vec<String> =
-            listed.into_iter().map(|listed| listed.key).filter(|key| !own.contains(key)).collect();
 
         // The confirmation comes after the listing, which therefore has nothing of a successor.
         let (controller, mut actions) = (shell.node.controller(), Actions::default());
         let confirmation = controller.confirm_leadership(&mut actions);
         actions.run(&shell.notifiers);
-        if confirmation.await.is_ok() && controller.serving().is_some_and(|serving| serving.epoch == self.term) {
-            if !others.is_empty() {
-                bucket.delete(others).await?;
-            }
-            self.has_cleaned_up = true;
+        if confirmation.await.is_err() || controller.serving().is_none_or(|serving| serving.epoch != self.term) {
+            return Ok(());
         }
+        if self.has_cleaned_up {
+            tracing::warn!(
+                bucket = bucket.url(),
+                "a cluster on a copy of these disks has written a backup; replacing it. Stop that cluster, or give it another bucket"
+            );
+            ask_controller(shell, Request::EditBucket(BucketEdit::ShutOut(random()))).await.map_err(|(_, why)| why)?;
+        }
+        bucket.delete(others).await.map_err(|error| error.to_string())?;
+        self.has_cleaned_up = true;
         Ok(())
     }
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use highwater_client::{Client, Record};
 use highwater_tests::caller::Caller;
 use highwater_tests::endpoint::{Endpoint, Reply};
+use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::registry::order;
 use highwater_tests::wire::Wire;
 use highwater_tests::{calls, wait};
@@ -29,6 +30,10 @@ impl Bucket {
 
     /// Starts a cluster of one node that backs up each second.
     fn cluster(&self, settings: &[(&str, &str)]) -> TestBroker {
+        self.cluster_in(tempfile::tempdir().expect("a directory"), settings)
+    }
+
+    fn cluster_in(&self, dir: TempDir, settings: &[(&str, &str)]) -> TestBroker {
         let url = self.url();
         let common = [
             ("remote.bucket", url.as_str()),
@@ -38,7 +43,8 @@ impl Bucket {
             ("group.initial.rebalance.delay.ms", "0"),
             ("log.retention.check.interval.ms", "200"),
         ];
-        TestBroker::with_settings(&[&common, settings].concat())
+        let settings = &[&common, settings].concat();
+        TestBroker { process: Process::start(&Start { dir: dir.path(), settings, kafka: any_port() }), dir }
     }
 
     /// Returns the files below a folder.
@@ -251,6 +257,36 @@ fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
     run(&rehearsal, "subscription alter billing -H authorization:s3cret", "");
     run(&rehearsal, "subscription resume billing", "");
     assert_eq!(endpoint.wait_for_accepted(1), ["one"]);
+}
+
+/// A restore took the backup of the copy, whose terms are higher.
+#[test]
+fn a_cluster_replaces_the_backup_that_a_copy_of_its_disk_has_left() {
+    let bucket = Bucket::new();
+    let live = bucket.cluster(&[]);
+    run(&live, "topic create orders", "");
+    run(&live, "produce orders", "one\n");
+    wait_for_backup(&live);
+
+    let (id, dir) = (id_of(&live), tempfile::tempdir().expect("a directory"));
+    live.process.pause();
+    let copied = std::process::Command::new("cp").arg("-a").arg(live.dir.path().join(".")).arg(dir.path()).status();
+    assert!(copied.expect("cp runs").success());
+    let copy = bucket.cluster_in(dir, &[]);
+    run(&copy, "produce orders", "of the copy\n");
+    wait_for_backup(&copy);
+    drop(copy);
+
+    live.process.resume();
+    run(&live, "produce orders", "two\n");
+    let folder = format!("{id}/{}", topic_id(&live, "orders"));
+    wait::until("the manifest of the copy is gone", DEADLINE, || {
+        bucket.files(&folder).iter().filter(|file| file.to_string_lossy().contains("manifest-")).count() == 1
+    });
+    wait_for_backup(&live);
+    let new = bucket.cluster(&[]);
+    run(&new, &format!("restore {id} --yes"), "");
+    assert_eq!(records(&new, "orders"), "0:one,1:two,");
 }
 
 /// The backup stopped at the transaction, and said that it was of just now.

@@ -47,6 +47,9 @@ pub struct Owner {
     /// `owner` is to be written whatever it holds, also in the folders of the origins.
     #[prost(bool, tag = "4")]
     pub takes_over: bool,
+    /// Counts the times that another cluster may have written to the folder. Leaders then look at their backups again.
+    #[prost(uint32, tag = "5")]
+    pub intrusions: u32,
 }
 
 /// A deleted topic, with what a restore needs.
@@ -126,6 +129,9 @@ pub enum BucketEdit {
     /// Forget the deleted topic with this id, because its folder is empty.
     #[prost(bytes, tag = "5")]
     Emptied(Vec<u8>),
+    /// Add this token, because a copy of the disks has written to the folder.
+    #[prost(fixed64, tag = "6")]
+    ShutOut(u64),
 }
 
 /// The token that `owner` holds, and the next one.
@@ -142,7 +148,7 @@ pub struct Rotation {
 /// A request, as it is forwarded.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct ForwardedBucketEdit {
-    #[prost(oneof = "BucketEdit", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "BucketEdit", tags = "1, 2, 3, 4, 5, 6")]
     pub(super) edit: Option<BucketEdit>,
 }
 
@@ -231,7 +237,11 @@ impl BucketState {
 impl Owner {
     fn with_token(&self, token: u64, takes_over: bool) -> Self {
         let kept = &self.tokens[self.tokens.len().saturating_sub(KNOWN_TOKENS - 1)..];
-        Self { url: self.url.clone(), tokens: [kept, &[token]].concat(), is_new: false, takes_over }
+        Self { tokens: [kept, &[token]].concat(), is_new: false, takes_over, ..self.clone() }
+    }
+
+    fn after_intrusion(self) -> Self {
+        Self { intrusions: self.intrusions.wrapping_add(1), ..self }
     }
 }
 
@@ -271,7 +281,13 @@ fn change_of(image: &Image, edit: BucketEdit) -> Result<BucketChange, Rejection>
             let owner = owner.filter(|owner| owner.tokens.last() == Some(&from)).ok_or_else(outdated)?;
             BucketChange::Owner(owner.with_token(to, false))
         }
-        BucketEdit::TakeOver(token) => BucketChange::Owner(owner.cloned().unwrap_or_default().with_token(token, true)),
+        BucketEdit::TakeOver(token) => {
+            BucketChange::Owner(owner.cloned().unwrap_or_default().with_token(token, true).after_intrusion())
+        }
+        BucketEdit::ShutOut(token) => {
+            let owner = owner.ok_or_else(outdated)?;
+            BucketChange::Owner(owner.with_token(token, owner.takes_over).after_intrusion())
+        }
         BucketEdit::Keep(id) => {
             let gone = "the objects of that topic were deleted, because remote.delete.delay.ms has passed";
             let topic = image.bucket.deleted.get(&uuid_of(&id)).ok_or((ErrorCode::UnknownTopicId, gone.to_owned()))?;

@@ -116,7 +116,8 @@ impl Jobs {
     /// Follows the leaderships of this node, and finds the partitions that have work.
     fn scan(&mut self) {
         let job = &self.job;
-        self.led.retain(|_, led| led.as_ref().is_none_or(LedPartition::is_current));
+        let intrusions = led::intrusions(job);
+        self.led.retain(|_, led| led.as_ref().is_none_or(|led| led.is_current(intrusions)));
         job.node.remote.led.lock().retain(|id, _| self.led.contains_key(id));
         for replica in job.node.hosting.all_data() {
             let Some(serving) = replica.serving() else { continue };
