@@ -41,14 +41,14 @@ pub(crate) struct Backups {
     turn: tokio::sync::Mutex<()>,
 }
 
-/// How the backups of state and groups go. All is `None` unless backups are on, and this node leads the controller.
+/// How the backups of state and groups go. All is `None` unless this node leads the controller.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct BackupStatus {
     /// When the last complete backup by this node began.
     pub(crate) saved_at: Option<Timestamp>,
     /// Since when backups are this node's job.
     pub(crate) led_since: Option<Timestamp>,
-    /// Why the last one failed, or is incomplete.
+    /// Why the last one failed, or is incomplete. If backups have ended without anybody saying so, when the last one was.
     pub(crate) failure: Option<String>,
 }
 

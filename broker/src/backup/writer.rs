@@ -18,6 +18,7 @@ use highwater_protocol::ids::LeaderEpoch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::objects::{self, Coordinator, GroupsObject, StateObject, key_of, overdue_ms, read_newest};
+use super::report::time;
 use super::{BackupStatus, ask_controller, compute, groups};
 use crate::base::actions::Actions;
 use crate::base::limits::{BACKUP_CHECK, BACKUP_RETRY, USAGE_WAIT};
@@ -45,13 +46,15 @@ struct Writer {
 
 /// Runs as long as the node does.
 pub(crate) async fn back_up(shell: Arc<Shell>) {
-    let (mut writer, mut pause) = (None::<Writer>, BACKUP_CHECK);
+    let (mut writer, mut pause, mut last_backup) = (None::<Writer>, BACKUP_CHECK, None);
     loop {
         sleep(std::mem::replace(&mut pause, BACKUP_CHECK)).await;
         let Some((term, interval)) = duty(&shell) else {
-            (writer, *shell.backups.status.lock()) = (None, BackupStatus::default());
+            let failure = forgotten_backups(&shell, &mut last_backup).await;
+            (writer, *shell.backups.status.lock()) = (None, BackupStatus { failure, ..BackupStatus::default() });
             continue;
         };
+        last_backup = None;
         shell.backups.status.lock().led_since.get_or_insert(shell.clock().wall);
         let is_ours = matches!(shell.node.bucket_status().ownership, Ownership::Ours);
         let Some(bucket) = shell.buckets.current().filter(|_| is_ours) else {
@@ -69,6 +72,24 @@ pub(crate) async fn back_up(shell: Arc<Shell>) {
         }
         pause = pause.max(std::mem::take(&mut writer.effort) * PAUSE_FACTOR);
     }
+}
+
+/// Says so if the cluster has had backups, and `remote.backup.ms` is no longer given. `last` remembers the time of the last one.
+async fn forgotten_backups(shell: &Shell, last: &mut Option<Option<i64>>) -> Option<String> {
+    let (node, image) = (&shell.node, shell.image());
+    let is_unset =
+        image.broker_settings(node.identity().node_id, node.static_config()).get("remote.backup.ms").is_none();
+    let is_ours = matches!(node.bucket_status().ownership, Ownership::Ours);
+    let Some(bucket) = shell.buckets.current().filter(|_| is_unset && is_ours && node.controller().serving().is_some())
+    else {
+        *last = None;
+        return None;
+    };
+    if last.is_none() {
+        let state = read_newest::<StateObject>(&*bucket, image.cluster_id).await;
+        *last = Some(state.ok().flatten().map(|state| state.saved_at));
+    }
+    last.flatten().map(|saved_at| format!("the last backup is of {}", time(saved_at)))
 }
 
 /// Returns the controller's term and `remote.backup.ms`, if backups are this node's job.

@@ -259,6 +259,24 @@ fn a_rehearsal_pushes_nothing_and_deletes_nothing_of_the_live_cluster() {
     assert_eq!(endpoint.wait_for_accepted(1), ["one"]);
 }
 
+#[test]
+fn health_warns_when_a_restart_has_dropped_the_setting_for_backups() {
+    let bucket = Bucket::new();
+    let TestBroker { dir, mut process } = {
+        let broker = bucket.cluster(&[]);
+        wait_for_backup(&broker);
+        broker
+    };
+    process.kill();
+    let url = bucket.url();
+    let process = Process::start(&Start { dir: dir.path(), settings: &[("remote.bucket", &url)], kafka: any_port() });
+    let broker = TestBroker { dir, process };
+    let warns = || object(&broker, "cluster health")["warnings"].to_string().contains("backups have ended");
+    wait::until("health warns", DEADLINE, warns);
+    run(&broker, "cluster config --set remote.backup.ms=-1", "");
+    wait::until("the warning ends", DEADLINE, || !warns());
+}
+
 /// A restore took the backup of the copy, whose terms are higher.
 #[test]
 fn a_cluster_replaces_the_backup_that_a_copy_of_its_disk_has_left() {

@@ -55,6 +55,7 @@ pub(super) fn examine(health: &mut Health, remote: &Remote, cluster_id: &str, fr
     health.warnings.extend(partitions::recent_failures(&others));
     health.warnings.extend(partitions::left_out(remote));
     health.warnings.extend(nodes::without_backups(remote));
+    health.warnings.extend(nodes::forgotten_backups(remote));
     health.warnings.extend(nodes::not_taken_over(remote));
     suggest_tiering(health, remote);
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_client::admin::{BucketOwner, NodeBucket};
+use highwater_text::terminal::escaped;
 
 use super::partitions::{BACKUP_ADVICE, is_late, waiting};
 use super::{named, problem};
@@ -151,6 +152,15 @@ pub(super) fn without_backups(remote: &Remote) -> Option<String> {
             named(&nodes)
         )
     })
+}
+
+/// Returns a warning if the cluster has had backups, and their setting has gone.
+pub(super) fn forgotten_backups(remote: &Remote) -> Option<String> {
+    let mut off = remote.buckets.values().filter(|bucket| bucket.backup_interval.is_none());
+    let last = escaped(off.find_map(|bucket| bucket.backup_failure.as_ref())?);
+    Some(format!(
+        "backups have ended, because remote.backup.ms is no longer set ({last}): set it again, or to -1 if that was meant"
+    ))
 }
 
 pub(super) fn not_taken_over(remote: &Remote) -> Vec<String> {
