@@ -277,6 +277,30 @@ fn health_warns_when_a_restart_has_dropped_the_setting_for_backups() {
     wait::until("the warning ends", DEADLINE, || !warns());
 }
 
+#[test]
+fn a_restore_that_meets_a_damaged_object_says_so_and_goes_on_with_a_good_one() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[]);
+    run(&broker, "topic create orders", "");
+    run(&broker, "produce orders", "one\n");
+    wait_for_backup(&broker);
+    let folder = format!("{}/{}", id_of(&broker), topic_id(&broker, "orders"));
+    let piece =
+        bucket.files(&folder).into_iter().find(|file| file.to_string_lossy().contains("/0000")).expect("a piece");
+    let good = std::fs::read(&piece).expect("reads");
+    std::fs::write(&piece, vec![0; good.len()]).expect("writes");
+
+    run(&broker, "restore --topic orders --as again --yes --no-wait", "");
+    let remote = || object(&broker, "topic describe again")["partitions"][0]["remote"].to_string();
+    wait::until("the cause is shown", DEADLINE, || remote().contains("Put a good copy there"));
+    for file in bucket.files(&format!("{}/{}", id_of(&broker), topic_id(&broker, "again"))).iter().chain([&piece]) {
+        if file.to_string_lossy().contains("/0000") {
+            std::fs::write(file, &good).expect("writes");
+        }
+    }
+    assert_eq!(records(&broker, "again"), "0:one,");
+}
+
 /// A restore took the backup of the copy, whose terms are higher.
 #[test]
 fn a_cluster_replaces_the_backup_that_a_copy_of_its_disk_has_left() {

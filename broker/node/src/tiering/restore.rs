@@ -124,6 +124,6 @@ async fn trailer(job: &Job, key: &str, row: &Row) -> Result<Trailer, BucketError
 
 fn damaged(key: &str, error: &ObjectError) -> BucketError {
     BucketError::Damaged(format!(
-        "the object {key} cannot be used: {error}. Put a good copy there; or delete it and the topic, and restore without it"
+        "the object {key} cannot be used: {error}. Put a good copy there. Or delete the object, and restore again: a topic under a new name, a cluster on empty directories"
     ))
 }

@@ -46,7 +46,11 @@ pub(crate) struct PartitionLeader {
 impl PartitionLeader {
     pub(crate) fn of(shell: &Shell, topic: &Topic, partition: i32) -> Self {
         let own = shell.node.identity().node_id;
-        let here = || shell.node.partition(topic.id, partition).is_some_and(|partition| partition.serving().is_some());
+        let is_restoring = || shell.node.data(topic.id, partition).is_some_and(|replica| replica.serving().is_some());
+        let here = || {
+            shell.node.partition(topic.id, partition).is_some_and(|partition| partition.serving().is_some())
+                || is_restoring()
+        };
         let serves = |node_id| if node_id == own { here() } else { shell.node.is_alive(node_id) };
         match shell.node.leader(topic.id, partition).filter(|leader| serves(leader.node_id)) {
             Some(leader) => Self {

@@ -62,13 +62,11 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
     let admin = client.admin();
     let topic = admin.describe_topic(name).await?;
     let is_all = arguments.partitions == arguments.configs;
-    let indices: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
-    let partitions =
-        if is_all || arguments.partitions { Some(ends(client, name, &indices, Position::Latest).await?) } else { None };
-    let remote = match partitions {
-        Some(_) => Remote::of_topics(&admin, std::slice::from_ref(&topic)).await,
-        None => Remote::default(),
-    };
+    let (mut partitions, mut remote) = (None, Remote::default());
+    if is_all || arguments.partitions {
+        remote = Remote::of_topics(&admin, std::slice::from_ref(&topic)).await;
+        partitions = Some(offsets(client, &topic, &remote).await?);
+    }
     for (node, why) in remote.unanswered.iter().filter(|_| !remote.partitions.is_empty()) {
         eprintln!("highwater: node {node} has not said what it has in the bucket: {why}");
     }
@@ -80,6 +78,15 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
         None
     };
     Ok(TopicDescription { topic, partitions, remote, configs })
+}
+
+/// Returns the offsets of all partitions. One that is being restored has none yet.
+async fn offsets(client: &Client, topic: &Topic, remote: &Remote) -> Result<Vec<PartitionOffsets>, Failure> {
+    let serves = |index: &i32| remote.partitions.get(&(topic.name.clone(), *index)).is_none_or(|one| !one.is_restoring);
+    let indices = || topic.partitions.iter().map(|partition| partition.index);
+    let serving: Vec<i32> = indices().filter(serves).collect();
+    let mut found = ends(client, &topic.name, &serving, Position::Latest).await?.into_iter();
+    Ok(indices().map(|index| serves(&index).then(|| found.next()).flatten().unwrap_or_default()).collect())
 }
 
 impl TopicDescription {
