@@ -43,7 +43,7 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeRemoteStorageR
         }
 
         let view = RemoteView::new(&context.shell, &image);
-        let topics = match request.topics {
+        let mut topics: Vec<RemoteTopic> = match request.topics {
             Some(mut names) => {
                 // A repeated name would multiply the work.
                 names.sort_unstable();
@@ -52,6 +52,13 @@ pub(crate) fn describe(context: &RequestContext, request: DescribeRemoteStorageR
             }
             None => view.topics().filter(|topic| rights.may(Describe, Resource::Topic(&topic.name))).collect(),
         };
+        // A failure names the bucket, its server or a path.
+        if !rights.may(Describe, Resource::Cluster) {
+            let partitions = topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+            for failure in partitions.filter_map(|partition| partition.failure.as_mut()) {
+                "the cause is shown to users who may describe the cluster".clone_into(failure);
+            }
+        }
         let bucket = request.include_bucket.then(|| view.bucket());
         DescribeRemoteStorageResponse { bucket, topics, ..Default::default() }
     })
