@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use highwater_client::admin::{Admin, ConfigResource, NodeChange, ReplicaFault};
 use highwater_client::{ErrorCode, Kind, Partition, TopicPartition};
+use highwater_common::remote::Remote;
 use highwater_common::silence::PATIENCE;
 use highwater_common::units;
 
@@ -84,6 +85,7 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
             _ => eprintln!("{}", plan.description()),
         }
     }
+    warn_of_bucket(&admin, &plans).await;
     if arguments.dry_run {
         return result;
     }
@@ -98,6 +100,17 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
         }
     }
     result
+}
+
+/// A partition that continues with an old replica replaces its backup.
+async fn warn_of_bucket(admin: &Admin, plans: &[RecoveryPlan]) {
+    let Some(plan) = plans.iter().find(|plan| plan.action == Action::Continue) else { return };
+    if Remote::ask(admin, [plan.chosen], Some(&[]), true).await.buckets.values().any(|bucket| bucket.is_needed) {
+        eprintln!(
+            "The bucket may have newer records, and a recovery deletes those. Save them first, for each topic: `highwater restore --topic {} --as NEW`",
+            plan.remains.partition.topic
+        );
+    }
 }
 
 /// Carries out plans that differ only in their partitions.
