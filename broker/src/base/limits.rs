@@ -394,6 +394,8 @@ pub(crate) const HTTP_BUCKET_WAIT: Duration = Duration::from_secs(60);
 pub(crate) const REMOTE_RETRY: Duration = Duration::from_secs(1);
 /// How often a reader that waits for the bucket looks again, if nothing wakes it.
 pub(crate) const REMOTE_CHECK: Duration = Duration::from_millis(250);
+/// A fetch that waits for the bucket pauses if one look at its partitions has taken longer than this.
+pub(crate) const WIDE_FETCH_TIME: Duration = Duration::from_millis(1);
 /// Failed reads from the bucket are logged at most this often.
 pub(crate) const REMOTE_LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// How many blocks are downloaded before a reader comes to them.

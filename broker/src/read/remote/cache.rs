@@ -3,7 +3,7 @@
 //! A block stays until it was read to its end, or nobody has asked for it for some seconds. So however many readers share the
 //! cache, each gets to read what was downloaded for it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -45,6 +45,8 @@ pub(super) enum Lookup {
 #[derive(Default)]
 pub(super) struct Cache {
     entries: HashMap<Key, Entry>,
+    /// The blocks that were read to their end, in that order.
+    finished: VecDeque<Key>,
 }
 
 struct Entry {
@@ -147,26 +149,28 @@ impl Cache {
     /// Notes that a reader has got the last batch of a block. Returns whether the block is there.
     pub(super) fn finish(&mut self, key: &Key) -> bool {
         let Some(Entry { state: State::Ready { progress, .. }, .. }) = self.entries.get_mut(key) else { return false };
-        *progress = Progress::Finished;
+        if std::mem::replace(progress, Progress::Finished) != Progress::Finished {
+            self.finished.push_back(*key);
+        }
         true
     }
 
     /// Removes the block that has been free to go for the longest time. A download that nobody waits for may only take the
     /// place of a finished one. Returns whether that block was unread.
     pub(super) fn evict(&mut self, is_ahead: bool, now: Instant) -> Option<bool> {
+        if let Some(key) = self.finished.pop_front() {
+            self.entries.remove(&key);
+            return Some(false);
+        }
+        if is_ahead {
+            return None;
+        }
         let (unasked, longest) = REMOTE_PIN_TIME;
         let may_go = |(key, entry): (&Key, &Entry)| {
             let State::Ready { content: Content::Block(_), since, progress } = entry.state else { return None };
-            let is_left = now - entry.touched >= unasked || now - since >= longest;
-            (progress == Progress::Finished || is_left && !is_ahead).then_some((
-                progress != Progress::Finished,
-                entry.touched,
-                *key,
-                progress,
-            ))
+            (now - entry.touched >= unasked || now - since >= longest).then_some((entry.touched, *key, progress))
         };
-        let (.., key, progress) =
-            self.entries.iter().filter_map(may_go).min_by_key(|(kept, touched, ..)| (*kept, *touched))?;
+        let (_, key, progress) = self.entries.iter().filter_map(may_go).min_by_key(|(touched, ..)| *touched)?;
         self.entries.remove(&key);
         Some(progress == Progress::Unread)
     }
@@ -179,5 +183,6 @@ impl Cache {
             State::Ready { content: Content::Trailer(_), .. } if is_crowded => now - entry.touched < REMOTE_PIN_TIME.0,
             _ => now - entry.touched < REMOTE_IDLE_TIME,
         });
+        self.finished.retain(|key| self.entries.contains_key(key));
     }
 }

@@ -27,7 +27,7 @@ use crate::api::request::response::Response;
 use crate::api::request::rights::Rights;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
-use crate::base::limits::NEW_LEADER_WAIT;
+use crate::base::limits::{NEW_LEADER_WAIT, WIDE_FETCH_TIME};
 use crate::base::traffic::{Direction, Volume};
 use crate::read::remote::{Change, Unread};
 use crate::read::sessions::{self, PartitionRequest, SessionRequest, is_urgent};
@@ -98,6 +98,7 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
             }
         }
         // Read again, for records that arrived before the waiter was registered.
+        let reading = tokio::time::Instant::now();
         found = FetchResult::read(&rights, &session_request.partitions, &limits);
         if found.bytes == here && !found.is_sufficient(&limits) {
             // Whether woken or timed out, return what there is now, and what the client may still read.
@@ -105,6 +106,10 @@ async fn run(context: &RequestContext, request: FetchRequest) -> Response {
             let has_download = download.is_some();
             match download {
                 Some(change) => {
+                    // A fetch of thousands of partitions does not read them all again for each block that arrives.
+                    if reading.elapsed() > WIDE_FETCH_TIME {
+                        tokio::time::sleep_until(deadline.min(reading + 10 * reading.elapsed())).await;
+                    }
                     drop(tokio::time::timeout_at(deadline, select(pin!(waiter.arrived()), pin!(change.wait()))).await)
                 }
                 None => drop(tokio::time::timeout_at(deadline, waiter.arrived()).await),
