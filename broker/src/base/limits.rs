@@ -402,6 +402,8 @@ pub(crate) const REMOTE_LOG_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) const REMOTE_BLOCKS_AHEAD: usize = 2;
 /// A smaller block counts as this much in the cache, which limits their number.
 pub(crate) const REMOTE_SMALLEST_BLOCK: usize = 64 << 10;
+/// Responses hold copies of small parts of blocks up to this size in all, and beyond it the blocks themselves.
+pub(crate) const REMOTE_COPIED_BYTES: usize = 64 << 20;
 /// With more entries in the cache, trailers go as early as blocks may.
 pub(crate) const REMOTE_TRAILERS: usize = 2000;
 /// Most entries of the cache, with the downloads that wait. Further readers wait for a place.

@@ -13,11 +13,11 @@ use highwater_core::data::manifest::Row;
 use highwater_node::bucket::BucketError;
 use highwater_node::tiering::Folder;
 use highwater_storage::object::{Block, BlockInfo, Trailer};
-use tokio::sync::watch;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use super::cache::{Content, Key};
 use super::{Change, RemoteReads};
-use crate::base::limits::REMOTE_SMALLEST_BLOCK;
+use crate::base::limits::{REMOTE_COPIED_BYTES, REMOTE_FAILURE_TIME, REMOTE_SMALLEST_BLOCK};
 
 /// A block of an object, or its trailer.
 #[derive(Clone, Copy)]
@@ -31,6 +31,8 @@ pub(super) struct Part<'a> {
 pub(super) struct Usage {
     pub(super) bytes: AtomicUsize,
     downloads: AtomicUsize,
+    /// The room for copies in responses, in bytes.
+    copies: Arc<Semaphore>,
     /// Is sent whenever a download ends or memory is freed.
     pub(super) changed: watch::Sender<()>,
 }
@@ -64,9 +66,31 @@ impl Drop for CountedBytes {
     }
 }
 
+struct CopiedBytes {
+    bytes: Vec<u8>,
+    _room: OwnedSemaphorePermit,
+}
+
+impl AsRef<[u8]> for CopiedBytes {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
 impl Usage {
     pub(super) fn new() -> Arc<Self> {
-        Arc::new(Self { bytes: AtomicUsize::new(0), downloads: AtomicUsize::new(0), changed: watch::Sender::new(()) })
+        Arc::new(Self {
+            bytes: AtomicUsize::new(0),
+            downloads: AtomicUsize::new(0),
+            copies: Arc::new(Semaphore::new(REMOTE_COPIED_BYTES)),
+            changed: watch::Sender::new(()),
+        })
+    }
+
+    /// Copies a part of a block, if there is room for that.
+    pub(super) fn copy(&self, bytes: &[u8]) -> Option<Bytes> {
+        let room = Arc::clone(&self.copies).try_acquire_many_owned(u32::try_from(bytes.len()).ok()?).ok()?;
+        Some(Bytes::from_owner(CopiedBytes { bytes: bytes.to_vec(), _room: room }))
     }
 }
 
@@ -105,7 +129,7 @@ impl RemoteReads {
     pub(super) fn download(self: &Arc<Self>, part: Part<'_>) {
         let (reads, download) = (Arc::clone(self), part.download());
         self.runtime.spawn(async move {
-            let turn = reads.turn.lock().await;
+            let (turn, since) = (reads.turn.lock().await, Instant::now());
             loop {
                 let change = Change::of(&reads.usage);
                 if reads.cache.lock().drop_if_unwanted(&download.key, Instant::now()) {
@@ -113,6 +137,9 @@ impl RemoteReads {
                 }
                 if reads.admit(&download, false) {
                     break;
+                }
+                if since.elapsed() >= REMOTE_FAILURE_TIME && reads.usage.downloads.load(Ordering::Acquire) == 0 {
+                    reads.report_full_cache(Instant::now());
                 }
                 change.wait().await;
             }

@@ -61,6 +61,8 @@ pub(crate) struct RemoteSlice {
     pub(crate) batches: BlockSlice,
     /// Their block, if they are its last ones.
     finishes: Option<Key>,
+    /// The size of their block.
+    block_bytes: u64,
 }
 
 /// Why a read has no result.
@@ -140,11 +142,17 @@ impl RemoteReads {
         if finishes.is_some() || is_ahead {
             self.read_ahead(folder, &range.rows, info.next_offset);
         }
-        Ok(Some(RemoteSlice { batches, finishes }))
+        Ok(Some(RemoteSlice { batches, finishes, block_bytes: info.range().end - info.range().start }))
     }
 
     /// Hands out batches. Their block may go once they are its last ones.
-    pub(super) fn deliver(&self, slice: RemoteSlice) -> BlockSlice {
+    pub(super) fn deliver(&self, mut slice: RemoteSlice) -> BlockSlice {
+        // A slow client would hold the whole block, and a few of them the whole cache.
+        if slice.batches.bytes.len() as u64 <= slice.block_bytes / 2
+            && let Some(copy) = self.usage.copy(&slice.batches.bytes)
+        {
+            slice.batches.bytes = copy;
+        }
         if slice.finishes.is_some_and(|key| self.cache.lock().finish(&key)) {
             self.usage.changed.send_replace(());
         }
@@ -201,6 +209,11 @@ impl RemoteReads {
                 Err(Unread::BucketFailed)
             }
         }
+    }
+
+    fn report_full_cache(&self, now: Instant) {
+        let why = "reads wait for room in memory, which slow consumers hold: raise remote.cache.bytes";
+        self.counts.lock().last_failure = Some((now, why.to_owned()));
     }
 
     fn report(&self, error: &BucketError, now: Instant) {
