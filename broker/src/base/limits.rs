@@ -399,7 +399,7 @@ pub(crate) const WIDE_FETCH_TIME: Duration = Duration::from_millis(1);
 /// Failed reads from the bucket are logged at most this often.
 pub(crate) const REMOTE_LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// How many blocks are downloaded before a reader comes to them.
-pub(crate) const REMOTE_BLOCKS_AHEAD: usize = 2;
+pub(crate) const REMOTE_BLOCKS_AHEAD: usize = 3;
 /// A smaller block counts as this much in the cache, which limits their number.
 pub(crate) const REMOTE_SMALLEST_BLOCK: usize = 64 << 10;
 /// Responses hold copies of small parts of blocks up to this size in all, and beyond it the blocks themselves.
