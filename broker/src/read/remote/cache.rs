@@ -155,16 +155,13 @@ impl Cache {
         true
     }
 
-    /// Removes the block that has been free to go for the longest time. A download that nobody waits for may only take the
-    /// place of a finished one. Returns whether that block was unread.
-    pub(super) fn evict(&mut self, is_ahead: bool, now: Instant) -> Option<bool> {
-        if let Some(key) = self.finished.pop_front() {
-            self.entries.remove(&key);
-            return Some(false);
-        }
-        if is_ahead {
-            return None;
-        }
+    /// Removes the block that was finished first. Returns whether there was one.
+    pub(super) fn evict_finished(&mut self) -> bool {
+        self.finished.pop_front().is_some_and(|key| self.entries.remove(&key).is_some())
+    }
+
+    /// Removes the block that its readers have left for the longest time. Returns whether it was unread.
+    pub(super) fn evict_left(&mut self, now: Instant) -> Option<bool> {
         let (unasked, longest) = REMOTE_PIN_TIME;
         let may_go = |(key, entry): (&Key, &Entry)| {
             let State::Ready { content: Content::Block(_), since, progress } = entry.state else { return None };

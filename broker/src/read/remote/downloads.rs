@@ -169,9 +169,15 @@ impl RemoteReads {
         {
             return false;
         }
+        // Finished blocks only serve a second reader, and the allocator keeps freed ones for a while.
+        while usage.bytes.load(Ordering::Acquire) > config.cache_bytes / 2 && cache.evict_finished() {}
         let fits = |used: usize| download.block.is_none() || used == 0 || used + download.room() <= config.cache_bytes;
         while !fits(usage.bytes.load(Ordering::Acquire)) {
-            let Some(was_unread) = cache.evict(is_ahead, now) else { return false };
+            if cache.evict_finished() {
+                continue;
+            }
+            // A download that nobody waits for takes only the place of finished blocks.
+            let Some(was_unread) = (!is_ahead).then(|| cache.evict_left(now)).flatten() else { return false };
             self.counts.lock().evicted_unread += u64::from(was_unread);
         }
 
