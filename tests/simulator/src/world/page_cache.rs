@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use highwater_core::controller::image::ReplicaId;
+use highwater_core::controller::image::{Partition, ReplicaId};
 use uuid::Uuid;
 
 use super::World;
@@ -38,6 +38,12 @@ impl World {
             forgotten.by_most |= forgotten.by.len() * 2 > old.min(partition.replicas.len());
             self.bucket_watch.rewritten.extend(forgotten.by_most.then_some(place));
         }
+    }
+
+    /// Whether a replica of a partition has lost its page cache, and is not yet replaced.
+    pub(super) fn lacks_page_cache(&self, place: PartitionId, partition: &Partition) -> bool {
+        let forgotten = self.forgotten.get(&place);
+        forgotten.is_some_and(|forgotten| partition.replicas.iter().any(|one| forgotten.by.contains(&one.raft_id)))
     }
 
     /// Ignores what the clients of a partition were told.

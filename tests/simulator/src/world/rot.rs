@@ -23,7 +23,8 @@ impl World {
             let Some(partition) = image.partition(place.0, place.1) else { continue };
             let is_settled =
                 partition.reassigned_from.is_empty() && partition.joining.is_empty() && partition.leaving.is_empty();
-            if is_settled && partition.replicas.len() >= 3 && !self.rotten.contains_key(&place) {
+            let is_whole = !self.rotten.contains_key(&place) && !self.lacks_page_cache(place, partition);
+            if is_settled && partition.replicas.len() >= 3 && is_whole {
                 able.extend(partition.raft_id_on(node_id).map(|raft_id| (place, raft_id)));
             }
         }
