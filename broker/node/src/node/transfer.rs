@@ -189,7 +189,8 @@ impl Node {
     }
 
     fn offer(&self, partition_id: PartitionId, clock: Clock) -> Result<Option<PeerResponse>, StorageError> {
-        let replica = self.partition(partition_id.0, partition_id.1).filter(|partition| partition.serving().is_some());
+        let leads = self.hosting.raft_replica(partition_id).is_some_and(|replica| replica.raft_status().is_leader);
+        let replica = self.partition(partition_id.0, partition_id.1).filter(|_| leads);
         let Some(log) = replica.and_then(|replica| self.store.handle(replica.log_id())) else { return Ok(None) };
         let shipment = Arc::new(self.store.start_sending(&log)?);
         let mut state = self.context.transfers.0.lock();

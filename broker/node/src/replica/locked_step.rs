@@ -499,8 +499,11 @@ impl<M: Machine> Replica<M> {
         if leads_in.is_some() {
             inner.release_replies(outbox);
             self.release_effects(inner, outbox);
+        }
+        // A leader that does not serve yet may need just such a replica to commit its first entry.
+        if inner.raw.raft.state == StateRole::Leader {
             self.announce_missing_entries(inner, outbox);
-        } else if inner.raw.raft.state != StateRole::Leader {
+        } else {
             self.step_down(inner, outbox);
         }
     }

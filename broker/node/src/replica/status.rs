@@ -65,6 +65,8 @@ pub struct RaftStatus {
     pub committed: Index,
     /// The last entry of its log.
     pub last: EntryId,
+    /// Whether it has won the election of this term, and works. It may not serve yet.
+    pub is_leader: bool,
     /// Whether it is offline.
     pub is_offline: bool,
     /// Whether its Raft clock is stopped because the partition is idle.
@@ -83,6 +85,7 @@ impl<M: Machine> Replica<M> {
                 vote: raft.vote,
                 committed: Index(raft.raft_log.committed),
                 last: inner.folded,
+                is_leader: raft.state == raft::StateRole::Leader && inner.offline.is_none(),
                 is_offline: inner.offline.is_some(),
                 is_hibernating: inner.next_tick.is_none() && !raft.prs().is_singleton(),
             }

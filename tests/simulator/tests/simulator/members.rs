@@ -111,6 +111,23 @@ fn a_node_that_was_away_for_long_is_taken_back() {
     check(story, 3, &[Bug::BehindBelieved]);
 }
 
+/// The new leader could commit only with the node that lacked deleted entries, and sent it files only after a commit.
+#[test]
+fn a_node_that_was_away_for_long_takes_the_place_of_a_lost_leader() {
+    let story = |world: &mut World| {
+        world.fail(&[2], true, 260_000);
+        world.live(240_000)?;
+        world.delete_records();
+        world.live(19_000)?;
+        let place = world.first_place();
+        let leader = world.led(place)?;
+        world.fail(&[leader], true, 60_000);
+        world.wait_for_another(leader, place, 40_000)?;
+        world.wait_for_a_record(place, 15_000)
+    };
+    check::<Bug>(story, 3, &[]);
+}
+
 /// A node receives segment files from a leader that is replaced meanwhile. It gets the missing entries from the next
 /// leader. Then the files are complete, but end before entries that the node has acknowledged.
 #[test]
