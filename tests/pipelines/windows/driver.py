@@ -207,6 +207,15 @@ def spark(run: Pipeline) -> str:
     return f"{test.input_counts()}, {len(found)} totals as a stream, {found.total() - len(found)} repeated, {batch} totals in batch"
 
 
+def beam(run: Pipeline) -> str:
+    """The direct runner has its state only in memory, so the job is not killed."""
+    test = Test(run, *java_job(run, "beam"))
+    test.process_late_orders()
+    test.kill_broker()
+    test.process_late_orders()
+    return test.check_totals()
+
+
 def quixstreams(run: Pipeline) -> str:
     test = Test(run, INSTALLED / "quixstreams/bin/python3", HERE / "quix_totals.py", run.address, run.folder / "state")
     test.survive_kills()
@@ -221,7 +230,7 @@ def check_excerpts() -> None:
 
 
 def main() -> None:
-    engines = {engine.__name__: engine for engine in (streams, flink, spark, quixstreams)}
+    engines = {engine.__name__: engine for engine in (streams, flink, spark, beam, quixstreams)}
     counts = []
     for name in sys.argv[1:]:
         with pipeline(f"windows-{name}") as run:
