@@ -3,6 +3,7 @@
 mod acls;
 mod cluster;
 mod configs;
+mod epochs;
 mod events;
 mod group_configs;
 mod groups;

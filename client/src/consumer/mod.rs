@@ -3,6 +3,7 @@
 pub(crate) mod aborted;
 mod batch;
 mod builder;
+mod exact;
 mod fetcher;
 mod membership;
 pub(crate) mod partitions;

@@ -190,6 +190,12 @@ impl Group {
         }
     }
 
+    /// Tries once to commit offsets, whoever owns their partitions.
+    pub(crate) async fn commit_for_all(&self, offsets: &Offsets) -> Result<()> {
+        let identity = self.identity.lock().clone();
+        self.commit_once(&identity, offsets, TIMEOUT).await
+    }
+
     async fn commit_once(&self, identity: &Identity, offsets: &Offsets, within: Duration) -> Result<()> {
         if identity.epoch < 0 {
             // A group without members accepts a commit from anybody. This consumer is about to lose its partitions.

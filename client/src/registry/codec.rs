@@ -143,6 +143,12 @@ impl Codec {
         Ok(Encoder { id: version.id, schema: Arc::new(schema), message: None })
     }
 
+    /// Returns a parsed schema. Errors are those of [`Codec::decode`].
+    #[doc(hidden)]
+    pub async fn schema(&self, name: SchemaId) -> Result<Arc<Schema>> {
+        Ok(self.find(name).await?.1)
+    }
+
     async fn find(&self, name: SchemaId) -> Result<Known> {
         let key = (self.context.clone(), name);
         if let Some((known, since)) = self.cache.lock().entries.get(&key)

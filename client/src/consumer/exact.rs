@@ -1,0 +1,50 @@
+//! For the archive, which keeps its own offsets: a consumer that never chooses another position by itself. Not a stable API.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use tokio::sync::mpsc;
+use uuid::Uuid;
+
+use super::fetcher::Fetcher;
+use super::partitions::{PartitionState, Shared};
+use super::{Consumer, Fetch, Isolation};
+use crate::cluster::Client;
+use crate::error::Result;
+use crate::group::{OffsetAndMetadata, TopicPartition};
+
+impl Consumer {
+    /// Reads committed records from these partitions, offsets and epochs on. It reports OFFSET_OUT_OF_RANGE, and stays where
+    /// it is, if an offset does not exist, the log was truncated below it, or the topic has another id.
+    #[doc(hidden)]
+    pub fn exactly_from(client: &Client, topic: (&str, Uuid), positions: &[(i32, i64, i32)], fetch: Fetch) -> Self {
+        let state = |&(partition, offset, epoch): &(i32, i64, i32)| PartitionState {
+            position_epoch: epoch,
+            delivered_epoch: epoch,
+            topic_id: topic.1,
+            ..PartitionState::new(topic.0, partition, None, offset)
+        };
+        let shared = Arc::new(Shared::new(positions.iter().map(state).collect()));
+        let (sender, events) = mpsc::unbounded_channel();
+        let fetcher = Fetcher::new(client.clone(), Arc::clone(&shared), fetch, Isolation::ReadCommitted, sender);
+        Self::new(shared, events, None, tokio::spawn(fetcher.run()).abort_handle())
+    }
+
+    /// Returns each partition with its next offset and the epoch of the batch before that.
+    #[doc(hidden)]
+    pub fn exact_positions(&self) -> Vec<(i32, i64, i32)> {
+        self.shared.partitions.lock().iter().map(|one| (one.partition, one.delivered, one.delivered_epoch)).collect()
+    }
+
+    /// Returns whether the group has accepted this consumer, with or without partitions.
+    #[doc(hidden)]
+    pub fn is_member(&self) -> bool {
+        self.group().is_ok_and(|group| group.identity.lock().epoch >= 0)
+    }
+
+    /// Tries once to commit offsets, also of the partitions of other members.
+    #[doc(hidden)]
+    pub async fn commit_for_all(&self, offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>) -> Result<()> {
+        self.group()?.commit_for_all(offsets).await
+    }
+}
