@@ -6,6 +6,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod archive;
 pub mod bucket;
 pub mod dead_letters;
 #[cfg(test)]
