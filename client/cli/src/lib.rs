@@ -41,6 +41,7 @@ mod registry;
 mod restore;
 mod schema;
 mod settings;
+mod signals;
 mod subscription;
 mod topic;
 mod topic_codecs;

@@ -3,16 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use highwater_client::admin::{Admin, Operation};
 use highwater_client::{Client, Consumer, ErrorCode, GroupProtocol, StartFrom, TopicPartition};
 use highwater_common::position::Position;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 
 use super::{ConsumeArguments, Limits, Printer};
 use crate::failure::Failure;
 use crate::output;
+use crate::signals::StopSignals;
 
 /// How long a member with `--exit` waits for partitions. A group takes some seconds to form.
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(15);
@@ -129,33 +128,6 @@ async fn consumer(group: &str, client: &Client, arguments: &ConsumeArguments) ->
         builder.group(group)
     };
     Ok(arguments.connect.consumer(builder, flags)?.isolation(arguments.isolation()?).build().await?)
-}
-
-/// Signals that end a member after it has committed and left its group.
-pub(super) struct StopSignals(Vec<Signal>);
-
-impl StopSignals {
-    pub(super) fn new() -> Result<Self, Failure> {
-        let mut signals = vec![signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?];
-        if !is_hangup_ignored() {
-            signals.push(signal(SignalKind::hangup())?);
-        }
-        Ok(Self(signals))
-    }
-
-    /// Whether one has arrived.
-    pub(super) fn have_arrived(&mut self) -> bool {
-        self.0.iter_mut().any(|signal| signal.recv().now_or_never().is_some())
-    }
-}
-
-/// Whether this process was started to survive its terminal, as `nohup` does.
-fn is_hangup_ignored() -> bool {
-    /// The first bit of the mask stands for signal 1.
-    const HANGUP: u64 = 1;
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_some_and(|mask| mask & HANGUP != 0)
 }
 
 struct Reader {

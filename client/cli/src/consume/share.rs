@@ -8,9 +8,9 @@ use highwater_common::position::{OffsetRange, Position, reset_offsets};
 use highwater_common::subscription;
 use tokio::time::{Instant, timeout};
 
-use super::membership::StopSignals;
 use super::{ConsumeArguments, Limits, Printer};
 use crate::failure::Failure;
+use crate::signals::StopSignals;
 use crate::{acl, output};
 
 /// The setting that says where a group begins in a topic.

@@ -1,0 +1,39 @@
+//! The signals that ask a long command to commit its work and end.
+
+use futures_util::FutureExt;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+
+use crate::failure::Failure;
+
+/// SIGINT, SIGTERM and SIGHUP. Once this exists, they no longer end the process by themselves.
+pub(crate) struct StopSignals(Vec<Signal>);
+
+impl StopSignals {
+    pub(crate) fn new() -> Result<Self, Failure> {
+        let mut signals = vec![signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?];
+        if !is_hangup_ignored() {
+            signals.push(signal(SignalKind::hangup())?);
+        }
+        Ok(Self(signals))
+    }
+
+    /// Whether one has arrived.
+    pub(crate) fn have_arrived(&mut self) -> bool {
+        self.0.iter_mut().any(|signal| signal.recv().now_or_never().is_some())
+    }
+
+    /// Waits for the next one.
+    #[cfg(feature = "archive")]
+    pub(crate) async fn arrival(&mut self) {
+        futures_util::future::select_all(self.0.iter_mut().map(|signal| Box::pin(signal.recv()))).await;
+    }
+}
+
+/// Whether this process was started to survive its terminal, as `nohup` does.
+fn is_hangup_ignored() -> bool {
+    /// The first bit of the mask stands for signal 1.
+    const HANGUP: u64 = 1;
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_some_and(|mask| mask & HANGUP != 0)
+}
