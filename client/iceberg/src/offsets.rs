@@ -1,0 +1,46 @@
+//! The offsets that a table covers.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+/// The table has every record below these offsets once, except those of `lost`, and no other.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Offsets {
+    /// Empty if the cluster has no topic ids.
+    pub topic_id: String,
+    /// By partition.
+    pub next: BTreeMap<i32, Position>,
+    /// The oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost: Vec<LostRange>,
+}
+
+/// A consumer's position. In JSON it is `[offset, epoch]`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(i64, i32)", into = "(i64, i32)")]
+pub struct Position {
+    pub offset: i64,
+    /// The leader epoch of the record before it, or -1.
+    pub epoch: i32,
+}
+
+/// Records that were deleted before they were archived: `from..to`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostRange {
+    pub partition: i32,
+    pub from: i64,
+    pub to: i64,
+}
+
+impl From<(i64, i32)> for Position {
+    fn from((offset, epoch): (i64, i32)) -> Self {
+        Self { offset, epoch }
+    }
+}
+
+impl From<Position> for (i64, i32) {
+    fn from(position: Position) -> Self {
+        (position.offset, position.epoch)
+    }
+}
