@@ -52,3 +52,7 @@ pub const PARSED_PATTERNS_BYTES: usize = 32 << 20;
 pub const URI_BYTES: usize = 1_024;
 /// JSON Schema: a schema, its references, and all their `$id`s.
 pub const URIS: usize = 10_000;
+/// An outline: the types in it, the levels of structs, lists and maps, and the steps of one attempt to find it.
+pub const OUTLINE_TYPES: usize = 2_000;
+pub const OUTLINE_LEVELS: usize = 16;
+pub const OUTLINE_STEPS: usize = 500_000;

@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::avro::{self, AvroSchema};
 use crate::json_schema::{self, JsonSchema};
+use crate::outline::{Outline, Walk};
 use crate::protobuf::{self, ProtobufSchema};
 use crate::{Policy, Problem, RecordError, Role, SchemaError, Steps, limits};
 
@@ -143,8 +144,32 @@ impl Schema {
     pub fn decode(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<(), RecordError> {
         all_or_nothing(json, |json| match &self.0 {
             Parsed::Avro(schema) => schema.decode(payload, json),
-            Parsed::Protobuf(schema) => schema.decode(payload, json),
+            Parsed::Protobuf(schema) => schema.decode(payload, json).map(drop),
             Parsed::Json(schema) => schema.decode(payload, json),
+        })
+    }
+
+    /// The types of the record's values. They are the same for all records of a schema, and in Protobuf of a message.
+    pub fn outline(&self, payload: &[u8]) -> Result<Outline, RecordError> {
+        match &self.0 {
+            Parsed::Avro(schema) => Walk::deepest(&|walk| schema.outline(walk)),
+            Parsed::Protobuf(schema) => schema.outline(payload),
+            Parsed::Json(schema) => Walk::deepest(&|walk| schema.outline(walk)),
+        }
+    }
+
+    /// Like [`Schema::decode`], in the form that [`Schema::outline`] describes: a value of an Avro union stands in an object
+    /// that names its branch, unless there is only one beside null. The payload of a JSON Schema is appended unchecked.
+    ///
+    /// Returns whether the JSON has all of the record. It lacks the fields of Protobuf that the schema does not know.
+    pub fn decode_outlined(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<bool, RecordError> {
+        all_or_nothing(json, |json| match &self.0 {
+            Parsed::Avro(schema) => schema.decode_outlined(payload, json).map(|()| true),
+            Parsed::Protobuf(schema) => schema.decode(payload, json),
+            Parsed::Json(_) => {
+                json.extend_from_slice(payload);
+                Ok(true)
+            }
         })
     }
 
@@ -215,10 +240,10 @@ fn check_sizes(text: &str, references: &[Source<'_>]) -> Result<(), SchemaError>
     Err(SchemaError::new(format!("the schema has {count} {what}, and the limit is {limit}; make it smaller")))
 }
 
-fn all_or_nothing(
+fn all_or_nothing<T>(
     out: &mut Vec<u8>,
-    append: impl FnOnce(&mut Vec<u8>) -> Result<(), RecordError>,
-) -> Result<(), RecordError> {
+    append: impl FnOnce(&mut Vec<u8>) -> Result<T, RecordError>,
+) -> Result<T, RecordError> {
     let length = out.len();
     append(out).inspect_err(|_| out.truncate(length))
 }

@@ -7,13 +7,17 @@ use uuid::Uuid;
 
 use super::logical::Logical;
 use super::mismatch::Mismatch;
-use super::types::{Kind, Record, Type, TypeId};
+use super::types::{Kind, Record, Type, TypeId, has_choice};
 use super::{AvroSchema, decimal};
 use crate::{RecordError, limits};
 
 impl AvroSchema {
     pub(crate) fn decode(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<(), RecordError> {
         Ok(Decoder::<true>::new(&self.types, payload, json).record_of(self.root)?)
+    }
+
+    pub(crate) fn decode_outlined(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<(), RecordError> {
+        Ok(Decoder::<true> { names_branches: true, ..Decoder::new(&self.types, payload, json) }.record_of(self.root)?)
     }
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), RecordError> {
@@ -31,12 +35,14 @@ struct Decoder<'a, const PRINTS: bool> {
     unprinted_bytes: usize,
     /// A null and a record take no input, so the input alone does not limit the work.
     fields_left: usize,
+    /// Whether each branch of a union with a choice stands in a wrapper, and not only records and maps.
+    names_branches: bool,
 }
 
 impl<'a, const PRINTS: bool> Decoder<'a, PRINTS> {
     fn new(types: &'a [Type], input: &'a [u8], out: &'a mut Vec<u8>) -> Self {
         let fields_left = limits::AVRO_FIELDS_PER_BYTE * (input.len() + 10);
-        Decoder { types, input, start: out.len(), out, unprinted_bytes: 0, fields_left }
+        Decoder { types, input, start: out.len(), out, unprinted_bytes: 0, fields_left, names_branches: false }
     }
 
     fn record_of(mut self, root: TypeId) -> Result<(), Mismatch> {
@@ -60,7 +66,12 @@ impl<'a, const PRINTS: bool> Decoder<'a, PRINTS> {
         let mut current = &self.types[id];
         if let Kind::Union(branches) = &current.kind {
             let branch = *self.choice(branches, "branches of the union")?;
-            if current.has_wrappers && self.types[branch].is_object() {
+            let has_wrapper = if self.names_branches {
+                has_choice(self.types, branches) && !matches!(self.types[branch].kind, Kind::Null)
+            } else {
+                current.has_wrappers && self.types[branch].is_object()
+            };
+            if has_wrapper {
                 return self.wrapped(branch, depth);
             }
             current = &self.types[branch];

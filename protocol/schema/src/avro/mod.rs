@@ -11,6 +11,7 @@ mod encode;
 mod logical;
 mod mismatch;
 mod name;
+mod outline;
 mod parse;
 mod print;
 #[cfg(test)]

@@ -141,6 +141,11 @@ pub(super) fn branches<'a>(types: &'a [Type], id: &'a TypeId) -> &'a [TypeId] {
     }
 }
 
+/// Whether a union has several branches beside null.
+pub(super) fn has_choice(types: &[Type], branches: &[TypeId]) -> bool {
+    branches.iter().filter(|branch| !matches!(types[**branch].kind, Kind::Null)).nth(1).is_some()
+}
+
 /// Sets [`Type::has_wrappers`]. A union may stand before the definitions of its branches, so this comes after parsing.
 pub(super) fn mark_wrappers(types: &mut [Type]) {
     for id in 0..types.len() {

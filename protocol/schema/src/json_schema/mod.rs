@@ -7,6 +7,7 @@ mod compare;
 mod documents;
 mod graph;
 mod keywords;
+mod outline;
 mod pattern;
 mod problems;
 mod record;
@@ -19,6 +20,7 @@ mod writer;
 
 use self::graph::Graph;
 use crate::json::{Json, Value};
+use crate::outline::{Outline, TooLarge, Walk};
 use crate::{Checks, Form, Policy, Problem, RecordError, Role, SchemaError, Source, Steps};
 
 #[derive(Debug)]
@@ -65,6 +67,10 @@ impl JsonSchema {
     pub(crate) fn decode(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<(), RecordError> {
         record::append_on_one_line(record::text(payload)?, json);
         Ok(())
+    }
+
+    pub(crate) fn outline(&self, walk: &mut Walk) -> Result<Outline, TooLarge> {
+        outline::of_any(&[self.graph.root()], walk)
     }
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), RecordError> {

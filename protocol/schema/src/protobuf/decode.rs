@@ -2,6 +2,7 @@
 //!
 //! A field without presence is printed even at its default, so that a filter finds `count=0`.
 
+use std::cell::Cell;
 use std::collections::HashMap;
 use std::io::Write;
 
@@ -16,18 +17,20 @@ use super::types::{FieldType, MessageType, Shape, Types};
 use super::wire::{self, Reader, Wire};
 use crate::{RecordError, limits};
 
-/// `needs_required` rejects a record that lacks a required field.
+/// `needs_required` rejects a record that lacks a required field. Returns whether the schema knows all its fields.
 pub(super) fn decode(
     types: &Types,
     payload: &[u8],
     needs_required: bool,
     out: &mut Vec<u8>,
-) -> Result<(), RecordError> {
+) -> Result<bool, RecordError> {
     let (message, bytes) = record::read_position(types, payload)?;
     let end = out.len() + limits::JSON_BYTES;
-    let mut decoder = Decoder { types, out, end, depth: 0, needs_required };
+    let knows_all = &Cell::new(true);
+    let mut decoder = Decoder { types, out, end, depth: 0, needs_required, knows_all };
     let decoded = decoder.message(message, &[Entry { field: 0, value: Some(Wire::Bytes(bytes)) }]);
-    decoded.and_then(|()| decoder.check_length()).map_err(|fault| fault.in_record(types, message))
+    decoded.and_then(|()| decoder.check_length()).map_err(|fault| fault.in_record(types, message))?;
+    Ok(knows_all.get())
 }
 
 /// One occurrence of the field with this index. A field without presence also has one without a value, which comes first.
@@ -44,6 +47,7 @@ struct Decoder<'a> {
     end: usize,
     depth: usize,
     needs_required: bool,
+    knows_all: &'a Cell<bool>,
 }
 
 impl Decoder<'_> {
@@ -56,7 +60,7 @@ impl Decoder<'_> {
             return Err(wire::too_deep().into());
         }
 
-        let entries = read_entries(message, parts)?;
+        let entries = read_entries(message, parts, self.knows_all)?;
         match message.shape {
             Shape::Object | Shape::MapEntry => {
                 self.out.push(b'{');
@@ -138,7 +142,7 @@ impl Decoder<'_> {
         let mut places = HashMap::new();
         let mut pairs = Vec::new();
         for entry in entries.iter().filter(|entry| entry.value.is_some()) {
-            let mut key = read_entries(entry_type, &[*entry])?;
+            let mut key = read_entries(entry_type, &[*entry], self.knows_all)?;
             let value = key.split_off(key.partition_point(|entry| entry.field == 0));
             let start = self.out.len();
             self.field(&entry_type.fields[0], &key)?;
@@ -207,7 +211,7 @@ impl Decoder<'_> {
             Some((types, message)) => {
                 let mut inner = Decoder { types, out: self.out, ..*self };
                 if matches!(message.shape, Shape::Object | Shape::MapEntry) {
-                    inner.fields(message, &read_entries(message, &parts)?)?;
+                    inner.fields(message, &read_entries(message, &parts, self.knows_all)?)?;
                 } else {
                     inner.out.extend_from_slice(b"\"value\":");
                     inner.message(message, &parts)?;
@@ -252,14 +256,21 @@ impl Decoder<'_> {
 }
 
 /// Returns the known fields by index, and each in the order of the record. Of a oneof, only the field that was set last stays.
-fn read_entries<'a>(message: &MessageType, parts: &[Entry<'a>]) -> Result<Vec<Entry<'a>>, Fault> {
+fn read_entries<'a>(
+    message: &MessageType,
+    parts: &[Entry<'a>],
+    knows_all: &Cell<bool>,
+) -> Result<Vec<Entry<'a>>, Fault> {
     let mut entries = Vec::with_capacity(2 * message.always.len() + 4);
     entries.extend(message.always.iter().map(|&field| Entry { field, value: None }));
     let mut in_oneofs = 0;
     for part in values(parts) {
         let mut reader = Reader(bytes(part));
         while let Some((number, value)) = reader.field()? {
-            let Some(index) = message.field_index(number) else { continue };
+            let Some(index) = message.field_index(number) else {
+                knows_all.set(false);
+                continue;
+            };
             let field = &message.fields[index];
             let (actual, expected) = (value.wire_type(), field.wire_type());
             let is_packed = field.is_list() && actual == wire::BYTES && expected != wire::START_GROUP;

@@ -12,6 +12,7 @@ mod encode;
 mod link;
 mod literal;
 mod options;
+mod outline;
 mod print;
 mod record;
 mod scope;
@@ -30,6 +31,7 @@ use self::link::Linker;
 use self::scope::Entries;
 use self::source::Places;
 use self::types::Types;
+use crate::outline::{Outline, Walk};
 use crate::{Checks, Form, Problem, RecordError, Role, SchemaError, Source, Steps};
 
 /// The name of the file in a descriptor. A schema has none, and Confluent's clients expect this one.
@@ -108,12 +110,18 @@ impl ProtobufSchema {
         compare::compare(&self.types, &old.types, role, steps)
     }
 
-    pub(crate) fn decode(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<(), RecordError> {
+    pub(crate) fn outline(&self, payload: &[u8]) -> Result<Outline, RecordError> {
+        let (message, _) = record::read_position(&self.types, payload)?;
+        Walk::deepest(&|walk| outline::of_message(&self.types, message, walk))
+    }
+
+    /// Returns whether the schema knows all fields of the record.
+    pub(crate) fn decode(&self, payload: &[u8], json: &mut Vec<u8>) -> Result<bool, RecordError> {
         decode::decode(&self.types, payload, false, json)
     }
 
     pub(crate) fn validate(&self, payload: &[u8]) -> Result<(), RecordError> {
-        decode::decode(&self.types, payload, true, &mut Vec::with_capacity(2 * payload.len()))
+        decode::decode(&self.types, payload, true, &mut Vec::with_capacity(2 * payload.len())).map(drop)
     }
 
     pub(crate) fn encode(&self, json: &str, message: Option<&str>, payload: &mut Vec<u8>) -> Result<(), RecordError> {

@@ -1,0 +1,83 @@
+//! The types of a record's values, in terms that all three formats share. A table takes its columns from them.
+
+use crate::{RecordError, limits};
+
+/// The type of a value in the JSON of [`crate::Schema::decode_outlined`]. Any value may be null, and any field missing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Outline {
+    Boolean,
+    /// A number may stand in quotes.
+    Int,
+    Long,
+    /// Also `"NaN"`, `"Infinity"` and `"-Infinity"`.
+    Float,
+    Double,
+    Decimal {
+        precision: u32,
+        scale: u32,
+    },
+    /// Dates and times are text, as in RFC 3339.
+    Date,
+    Time,
+    Timestamp,
+    LocalTimestamp,
+    String,
+    Uuid,
+    /// In base64.
+    Bytes,
+    /// A value whose type is open, contains itself, or lies too deep.
+    Json,
+    List(Box<Outline>),
+    /// An object. Its keys are the first type, in quotes.
+    Map(Box<Outline>, Box<Outline>),
+    Struct(Vec<(String, Outline)>),
+}
+
+/// Where the walk through a schema is, and what it may still spend.
+pub(crate) struct Walk {
+    /// The types around the present one, each by a number that only it has.
+    path: Vec<usize>,
+    levels: usize,
+    types_left: usize,
+    steps_left: usize,
+}
+
+pub(crate) struct TooLarge;
+
+impl Walk {
+    /// Returns the deepest outline that is within the limits. Types that refer to each other can have any number of paths.
+    pub(crate) fn deepest(outline: &dyn Fn(&mut Walk) -> Result<Outline, TooLarge>) -> Result<Outline, RecordError> {
+        let (types, steps_left) = (limits::OUTLINE_TYPES, limits::OUTLINE_STEPS);
+        for levels in (1..=limits::OUTLINE_LEVELS).rev() {
+            if let Ok(outline) = outline(&mut Walk { path: Vec::new(), levels, types_left: types, steps_left }) {
+                return Ok(outline);
+            }
+        }
+        Err(RecordError(format!("the schema has {types} fields or more at its top, or too many subschemas")))
+    }
+
+    pub(crate) fn count_type(&mut self) -> Result<(), TooLarge> {
+        self.types_left = self.types_left.checked_sub(1).ok_or(TooLarge)?;
+        Ok(())
+    }
+
+    pub(crate) fn count_steps(&mut self, steps: usize) -> Result<(), TooLarge> {
+        self.steps_left = self.steps_left.checked_sub(steps).ok_or(TooLarge)?;
+        Ok(())
+    }
+
+    /// Returns the outline of a type that has others in it, unless that type is within itself or too deep.
+    pub(crate) fn enter(
+        &mut self,
+        id: usize,
+        outline: impl FnOnce(&mut Walk) -> Result<Outline, TooLarge>,
+    ) -> Result<Outline, TooLarge> {
+        if self.path.len() == self.levels || self.path.contains(&id) {
+            return Ok(Outline::Json);
+        }
+        self.path.push(id);
+        let outline = outline(self);
+        self.path.pop();
+        outline
+    }
+}
