@@ -1,0 +1,136 @@
+//! One column of one row group, between a leaf in memory and the types of the crate `parquet`.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use parquet::column::reader::{ColumnReader, ColumnReaderImpl};
+use parquet::column::writer::{ColumnWriter, ColumnWriterImpl};
+use parquet::data_type::{ByteArray, DataType};
+use parquet::errors::{ParquetError, Result};
+use parquet::schema::types::SchemaDescriptor;
+
+use crate::rows::leaves::{Leaf, Leaves};
+
+/// A batch ends with the row that takes it beyond one of these. A page ends only after a batch.
+const BATCH_CELLS: usize = 4_096;
+const BATCH_BYTES: i64 = 512 << 10;
+
+pub(super) fn empty_leaves(schema: &SchemaDescriptor) -> Leaves {
+    Leaves::new(schema.columns().iter().map(|column| column.max_def_level()))
+}
+
+pub(super) fn write(mut leaf: Leaf, writer: &mut ColumnWriter<'_>) -> Result<()> {
+    let bytes = Bytes::from(std::mem::take(&mut leaf.bytes));
+    let number = |index: usize| leaf.values[index];
+    let double = |index: usize| f64::from_bits(number(index).cast_unsigned());
+    let array = |index: usize| ByteArray::from(bytes.slice(start(&leaf, index) as usize..number(index) as usize));
+
+    let batches = batches(&leaf, !bytes.is_empty());
+    match writer {
+        ColumnWriter::BoolColumnWriter(writer) => write_as(writer, &leaf, batches, |index| number(index) != 0),
+        ColumnWriter::Int32ColumnWriter(writer) => write_as(writer, &leaf, batches, |index| number(index) as i32),
+        ColumnWriter::Int64ColumnWriter(writer) => write_as(writer, &leaf, batches, number),
+        ColumnWriter::FloatColumnWriter(writer) => write_as(writer, &leaf, batches, |index| double(index) as f32),
+        ColumnWriter::DoubleColumnWriter(writer) => write_as(writer, &leaf, batches, double),
+        ColumnWriter::ByteArrayColumnWriter(writer) => write_as(writer, &leaf, batches, array),
+        ColumnWriter::FixedLenByteArrayColumnWriter(writer) => write_as(writer, &leaf, batches, |at| array(at).into()),
+        ColumnWriter::Int96ColumnWriter(_) => Err(no_int96()),
+    }
+}
+
+/// Appends the chunk to a leaf, and returns its rows.
+pub(super) fn read(reader: ColumnReader, leaves: &mut Leaves, leaf: usize) -> Result<usize> {
+    let bits = |number: f64| Value::Number(number.to_bits().cast_signed());
+    match reader {
+        ColumnReader::BoolColumnReader(reader) => read_as(reader, leaves, leaf, |bit| Value::Number((*bit).into())),
+        ColumnReader::Int32ColumnReader(reader) => read_as(reader, leaves, leaf, |int| Value::Number((*int).into())),
+        ColumnReader::Int64ColumnReader(reader) => read_as(reader, leaves, leaf, |long| Value::Number(*long)),
+        ColumnReader::FloatColumnReader(reader) => read_as(reader, leaves, leaf, |float| bits((*float).into())),
+        ColumnReader::DoubleColumnReader(reader) => read_as(reader, leaves, leaf, |double| bits(*double)),
+        ColumnReader::ByteArrayColumnReader(reader) => read_as(reader, leaves, leaf, |all| Value::Bytes(all.data())),
+        ColumnReader::FixedLenByteArrayColumnReader(reader) => {
+            read_as(reader, leaves, leaf, |all| Value::Bytes(all.data()))
+        }
+        ColumnReader::Int96ColumnReader(_) => Err(no_int96()),
+    }
+}
+
+enum Value<'a> {
+    Number(i64),
+    Bytes(&'a [u8]),
+}
+
+/// Whole rows of a leaf.
+struct Batch {
+    cells: Range<usize>,
+    values: Range<usize>,
+}
+
+fn batches(leaf: &Leaf, has_bytes: bool) -> Vec<Batch> {
+    let (mut batches, mut batch) = (Vec::new(), Batch { cells: 0..0, values: 0..0 });
+    for (definition, repetition) in leaf.definitions.iter().zip(&leaf.repetitions) {
+        let Batch { cells, values } = &batch;
+        let is_large = has_bytes && start(leaf, values.end) - start(leaf, values.start) >= BATCH_BYTES;
+        if *repetition == 0 && (cells.len() >= BATCH_CELLS || is_large) {
+            let next = Batch { cells: cells.end..cells.end, values: values.end..values.end };
+            batches.push(std::mem::replace(&mut batch, next));
+        }
+        batch.cells.end += 1;
+        batch.values.end += usize::from(*definition == leaf.defined);
+    }
+    batches.push(batch);
+    batches
+}
+
+/// Returns where a value begins in the bytes of its leaf.
+fn start(leaf: &Leaf, index: usize) -> i64 {
+    index.checked_sub(1).map_or(0, |before| leaf.values[before])
+}
+
+fn write_as<T: DataType>(
+    writer: &mut ColumnWriterImpl<'_, T>,
+    leaf: &Leaf,
+    batches: Vec<Batch>,
+    value: impl Fn(usize) -> T::T,
+) -> Result<()> {
+    for Batch { cells, values } in batches {
+        let values: Vec<_> = values.map(&value).collect();
+        writer.write_batch(&values, Some(&leaf.definitions[cells.clone()]), Some(&leaf.repetitions[cells]))?;
+    }
+    Ok(())
+}
+
+fn read_as<T: DataType>(
+    mut reader: ColumnReaderImpl<T>,
+    leaves: &mut Leaves,
+    leaf: usize,
+    convert: impl Fn(&T::T) -> Value<'_>,
+) -> Result<usize> {
+    let (defined, mut all_rows) = (leaves.leaves[leaf].defined, 0);
+    loop {
+        let (mut definitions, mut repetitions, mut values) = (Vec::new(), Vec::new(), Vec::new());
+        let (rows, _, cells) =
+            reader.read_records(BATCH_CELLS, Some(&mut definitions), Some(&mut repetitions), &mut values)?;
+        if cells == 0 {
+            return Ok(all_rows);
+        }
+        all_rows += rows;
+
+        // A file leaves out the levels that can only be 0.
+        definitions.resize(cells, 0);
+        repetitions.resize(cells, 0);
+        let mut values = values.iter().map(&convert);
+        for (definition, repetition) in definitions.into_iter().zip(repetitions) {
+            match (definition == defined).then(|| values.next()) {
+                None => leaves.push_nulls(leaf..leaf + 1, repetition, definition),
+                Some(Some(Value::Number(number))) => leaves.push_number(leaf, repetition, number),
+                Some(Some(Value::Bytes(bytes))) => leaves.push_bytes(leaf, repetition, bytes),
+                Some(None) => return Err(ParquetError::General("a column has too few values".to_owned())),
+            }
+        }
+    }
+}
+
+fn no_int96() -> ParquetError {
+    ParquetError::General("Iceberg has no type INT96".to_owned())
+}

@@ -1,0 +1,66 @@
+//! The Parquet schema of a table's columns, as Iceberg's specification maps it.
+
+use std::sync::Arc;
+
+use highwater_iceberg::{Field, Schema, Type};
+use parquet::basic::{LogicalType, Repetition, TimeUnit, Type as Physical};
+use parquet::errors::Result;
+use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor, Type as ParquetType, TypePtr};
+
+use crate::rows::decimal_bytes;
+
+pub(super) fn parquet_schema(schema: &Schema) -> Result<SchemaDescPtr> {
+    let root = ParquetType::group_type_builder("table").with_fields(all(schema.fields.iter())?).build()?;
+    Ok(SchemaDescriptor::new(root.into()).into())
+}
+
+fn all<'a>(fields: impl Iterator<Item = &'a Field>) -> Result<Vec<TypePtr>> {
+    fields.map(|field| parquet_type(field).map(Arc::new)).collect()
+}
+
+fn parquet_type(field: &Field) -> Result<ParquetType> {
+    let repetition = if field.is_required { Repetition::REQUIRED } else { Repetition::OPTIONAL };
+    let group = |logical, fields| {
+        let group = ParquetType::group_type_builder(&field.name).with_id(Some(field.id)).with_repetition(repetition);
+        group.with_logical_type(logical).with_fields(fields).build()
+    };
+    let leaf = |physical, logical| {
+        let leaf = ParquetType::primitive_type_builder(&field.name, physical).with_id(Some(field.id));
+        leaf.with_repetition(repetition).with_logical_type(logical)
+    };
+
+    let leaf = match &field.kind {
+        Type::Struct(fields) => return group(None, all(fields.iter())?),
+        Type::List(element) => return group(Some(LogicalType::List), repeated("list", &[element])?),
+        Type::Map { key, value } => return group(Some(LogicalType::Map), repeated("key_value", &[key, value])?),
+        Type::Boolean => leaf(Physical::BOOLEAN, None),
+        Type::Int => leaf(Physical::INT32, None),
+        Type::Long => leaf(Physical::INT64, None),
+        Type::Float => leaf(Physical::FLOAT, None),
+        Type::Double => leaf(Physical::DOUBLE, None),
+        Type::Date => leaf(Physical::INT32, Some(LogicalType::Date)),
+        Type::Time => leaf(Physical::INT64, Some(LogicalType::time(false, TimeUnit::MICROS))),
+        Type::Timestamp => leaf(Physical::INT64, Some(LogicalType::timestamp(false, TimeUnit::MICROS))),
+        Type::Timestamptz => leaf(Physical::INT64, Some(LogicalType::timestamp(true, TimeUnit::MICROS))),
+        Type::String => leaf(Physical::BYTE_ARRAY, Some(LogicalType::String)),
+        Type::Binary => leaf(Physical::BYTE_ARRAY, None),
+        Type::Uuid => leaf(Physical::FIXED_LEN_BYTE_ARRAY, Some(LogicalType::Uuid)).with_length(16),
+        Type::Fixed(length) => leaf(Physical::FIXED_LEN_BYTE_ARRAY, None).with_length(length.cast_signed()),
+        Type::Decimal { precision, scale } => {
+            let (digits, scale) = (precision.cast_signed(), scale.cast_signed());
+            let logical = Some(LogicalType::decimal(scale, digits));
+            let leaf = match decimal_bytes(*precision) {
+                Some(length) => leaf(Physical::FIXED_LEN_BYTE_ARRAY, logical).with_length(length as i32),
+                None => leaf(if digits <= 9 { Physical::INT32 } else { Physical::INT64 }, logical),
+            };
+            leaf.with_precision(digits).with_scale(scale)
+        }
+    };
+    leaf.build()
+}
+
+/// The middle one of the three levels of a list or map.
+fn repeated(name: &str, fields: &[&Field]) -> Result<Vec<TypePtr>> {
+    let group = ParquetType::group_type_builder(name).with_repetition(Repetition::REPEATED);
+    Ok(vec![group.with_fields(all(fields.iter().copied())?).build()?.into()])
+}

@@ -1,0 +1,140 @@
+//! A Parquet file while it gets its row groups, and when it is finished.
+
+use std::sync::{Arc, LazyLock};
+
+use bytes::Bytes;
+use highwater_iceberg::{ColumnMetrics, DataFile};
+use parquet::basic::{Compression, ZstdLevel};
+use parquet::column::writer::ColumnCloseResult;
+use parquet::errors::Result;
+use parquet::file::metadata::RowGroupMetaData;
+use parquet::file::properties::{EnabledStatistics, WriterProperties};
+use parquet::file::statistics::Statistics;
+use parquet::file::writer::SerializedFileWriter;
+use parquet::schema::types::SchemaDescriptor;
+
+use super::chunk;
+use crate::rows::kafka;
+use crate::rows::leaves::Leaves;
+
+pub(super) const CREATED_BY: &str = "highwater version ";
+/// About what the writer keeps of each column of each row group.
+const CHUNK_METADATA_BYTES: usize = 1_000;
+const IN_MEMORY: &str = "writing to memory does not fail";
+
+static PROPERTIES: LazyLock<Arc<WriterProperties>> = LazyLock::new(|| {
+    let mut properties = WriterProperties::builder()
+        .set_created_by(format!("{CREATED_BY}{}", env!("CARGO_PKG_VERSION")))
+        .set_compression(Compression::ZSTD(ZstdLevel::default()))
+        .set_statistics_enabled(EnabledStatistics::Chunk)
+        .set_offset_index_disabled(true)
+        // A column of values that rarely repeat gives up its dictionary sooner.
+        .set_dictionary_page_size_limit(256 << 10);
+    for column in [kafka::OFFSET, kafka::TIMESTAMP, kafka::VALUE] {
+        properties = properties.set_column_dictionary_enabled(column.into(), false);
+    }
+    properties.build().into()
+});
+
+#[derive(Clone, Debug)]
+pub struct ParquetFile {
+    pub bytes: Bytes,
+    /// Counted from 1970-01-01. `None` for rows without a timestamp.
+    pub day: Option<i32>,
+    pub records: u64,
+    /// The rows that have a `kafka_error`.
+    pub errors: u64,
+    columns: Vec<ColumnMetrics>,
+}
+
+pub(super) struct OpenFile(SerializedFileWriter<Vec<u8>>);
+
+impl ParquetFile {
+    /// Returns what a table notes of the file, once it is stored there.
+    pub fn data_file(&self, location: String) -> DataFile {
+        let (bytes, columns) = (self.bytes.len() as u64, self.columns.clone());
+        DataFile { location, day: self.day, records: self.records, bytes, columns }
+    }
+}
+
+impl OpenFile {
+    pub(super) fn new(schema: &SchemaDescriptor) -> Self {
+        Self(SerializedFileWriter::new(Vec::new(), schema.root_schema_ptr(), PROPERTIES.clone()).expect(IN_MEMORY))
+    }
+
+    pub(super) fn schema(&self) -> &SchemaDescriptor {
+        self.0.schema_descr()
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.0.bytes_written() + CHUNK_METADATA_BYTES * self.schema().num_columns() * self.0.flushed_row_groups().len()
+    }
+
+    /// Moves all rows of the leaves into a row group.
+    pub(super) fn write(&mut self, leaves: &mut Leaves) -> Result<()> {
+        if leaves.rows == 0 {
+            return Ok(());
+        }
+        let mut group = self.0.next_row_group()?;
+        for leaf in leaves.take() {
+            let mut column = group.next_column()?.expect("the leaves have the file's schema");
+            chunk::write(leaf, column.untyped())?;
+            column.close()?;
+        }
+        group.close().map(drop)
+    }
+
+    /// Copies a row group of another file with the same schema, without decoding it.
+    pub(super) fn copy(&mut self, file: &Bytes, from: &RowGroupMetaData) -> Result<()> {
+        let mut group = self.0.next_row_group()?;
+        for column in from.columns() {
+            let chunk = ColumnCloseResult {
+                bytes_written: column.compressed_size().cast_unsigned(),
+                rows_written: from.num_rows().cast_unsigned(),
+                metadata: column.clone(),
+                bloom_filter: None,
+                column_index: None,
+                offset_index: None,
+            };
+            group.append_column(file, chunk)?;
+        }
+        group.close().map(drop)
+    }
+
+    pub(super) fn finish(self, day: Option<i32>) -> ParquetFile {
+        let records = self.0.flushed_row_groups().iter().map(|group| group.num_rows().cast_unsigned()).sum();
+        let mut columns = Vec::from_iter(
+            [kafka::PARTITION, kafka::OFFSET, kafka::TIMESTAMP].iter().filter_map(|name| self.metrics(name)),
+        );
+        let errors = self.metrics(kafka::ERROR);
+        columns.extend(errors.clone());
+
+        let errors = errors.map_or(0, |column| column.values - column.nulls);
+        let bytes = self.0.into_inner().expect(IN_MEMORY).into_boxed_slice().into();
+        ParquetFile { bytes, day, records, errors, columns }
+    }
+
+    /// Only integers get bounds.
+    fn metrics(&self, name: &str) -> Option<ColumnMetrics> {
+        let index = self.schema().columns().iter().position(|column| column.path().parts() == [name])?;
+        let field_id = self.schema().column(index).self_type().get_basic_info().id();
+        let mut metrics = ColumnMetrics { field_id, ..ColumnMetrics::default() };
+
+        let (mut numbers, mut width) = (Vec::new(), size_of::<i64>());
+        for chunk in self.0.flushed_row_groups().iter().map(|group| group.column(index)) {
+            metrics.values += chunk.num_values().cast_unsigned();
+            metrics.nulls += chunk.statistics()?.null_count_opt()?;
+            match chunk.statistics()? {
+                Statistics::Int64(range) => numbers.extend(range.min_opt().into_iter().chain(range.max_opt())),
+                Statistics::Int32(range) => {
+                    numbers.extend(range.min_opt().into_iter().chain(range.max_opt()).map(|int| i64::from(*int)));
+                    width = size_of::<i32>();
+                }
+                _ => {}
+            }
+        }
+        let bytes = |number: &i64| number.to_le_bytes()[..width].to_vec();
+        metrics.bounds = numbers.iter().min().map(bytes).zip(numbers.iter().max().map(bytes));
+        Some(metrics)
+    }
+}

@@ -1,0 +1,97 @@
+//! The records of one day that wait to become rows. Records take less room than columns, whose number does not matter here.
+//!
+//! ```text
+//! record: partition (4), offset (8), timestamp (8), source (4), error, key, value, number of headers (4), key and value of each
+//! bytes:  length (4), and that many; or only NONE
+//! ```
+
+use bytes::{Buf, BufMut};
+use zstd::bulk::Compressor;
+
+use crate::rows::{Record, SourceIndex};
+
+const NONE: u32 = u32::MAX;
+const OWN_BYTES: &str = "these bytes were written here";
+
+/// What [`crate::rows::Converter::admit`] said of a record.
+pub(super) type Admission<'a> = Result<Option<SourceIndex>, &'a str>;
+
+#[derive(Default)]
+pub(super) struct Staged {
+    /// The older records, in compressed blocks.
+    blocks: Vec<Box<[u8]>>,
+    newest: Vec<u8>,
+    /// Of all records, without compression.
+    pub bytes: usize,
+    /// Of the blocks.
+    pub compressed_bytes: usize,
+}
+
+impl Staged {
+    pub(super) fn uncompressed_bytes(&self) -> usize {
+        self.newest.len()
+    }
+
+    /// Returns the bytes that it takes.
+    pub(super) fn push(&mut self, record: &Record<'_>, admission: Admission<'_>) -> usize {
+        let (start, out) = (self.newest.len(), &mut self.newest);
+        out.put_i32_le(record.partition);
+        out.put_i64_le(record.offset);
+        out.put_i64_le(record.timestamp);
+        out.put_u32_le(admission.ok().flatten().unwrap_or(NONE));
+        for bytes in [admission.err().map(str::as_bytes), record.key, record.value] {
+            put_bytes(out, bytes);
+        }
+        out.put_u32_le(record.headers.len() as u32);
+        for (key, value) in record.headers {
+            put_bytes(out, Some(key));
+            put_bytes(out, *value);
+        }
+
+        self.bytes += out.len() - start;
+        out.len() - start
+    }
+
+    pub(super) fn compress(&mut self, compressor: &mut Compressor<'_>) {
+        if !self.newest.is_empty() {
+            let block = compressor.compress(&std::mem::take(&mut self.newest)).expect("zstd compresses any bytes");
+            self.compressed_bytes += block.len();
+            self.blocks.push(block.as_slice().into());
+        }
+    }
+
+    /// Visits the records in their order.
+    pub(super) fn drain(self, visit: &mut dyn FnMut(&Record<'_>, Admission<'_>)) {
+        for block in self.blocks {
+            let length = zstd::zstd_safe::get_frame_content_size(&block).ok().flatten().expect(OWN_BYTES);
+            read(&zstd::bulk::decompress(&block, length as usize).expect(OWN_BYTES), visit);
+        }
+        read(&self.newest, visit);
+    }
+}
+
+fn read(mut input: &[u8], visit: &mut dyn FnMut(&Record<'_>, Admission<'_>)) {
+    let mut headers = Vec::new();
+    while !input.is_empty() {
+        let (partition, offset, timestamp) = (input.get_i32_le(), input.get_i64_le(), input.get_i64_le());
+        let source = Some(input.get_u32_le()).filter(|source| *source != NONE);
+        let [error, key, value] = [(); 3].map(|()| get_bytes(&mut input));
+        headers.clear();
+        for _ in 0..input.get_u32_le() {
+            headers.push((get_bytes(&mut input).expect(OWN_BYTES), get_bytes(&mut input)));
+        }
+
+        let admission = error.map_or(Ok(source), |error| Err(str::from_utf8(error).expect(OWN_BYTES)));
+        visit(&Record { partition, offset, timestamp, key, value, headers: &headers }, admission);
+    }
+}
+
+fn put_bytes(out: &mut Vec<u8>, bytes: Option<&[u8]>) {
+    out.put_u32_le(bytes.map_or(NONE, |bytes| u32::try_from(bytes.len()).expect("a record has less than 2 GiB")));
+    out.extend_from_slice(bytes.unwrap_or_default());
+}
+
+fn get_bytes<'a>(input: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let length = Some(input.get_u32_le()).filter(|length| *length != NONE)?;
+    Some(input.split_off(..length as usize).expect(OWN_BYTES))
+}

@@ -1,0 +1,190 @@
+//! Turns records into Parquet files, one day to a file, in bounded memory.
+//!
+//! Records wait with their day until they fill a row group. When many days share the memory, their records wait compressed. When
+//! those fill it, the largest days become files early. So the number of files follows the bytes, however the days alternate.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use highwater_iceberg::Schema;
+use highwater_schema::Schema as RecordSchema;
+use parquet::schema::types::SchemaDescPtr;
+use zstd::bulk::Compressor;
+
+use super::open_file::{OpenFile, ParquetFile};
+use super::staged::Staged;
+use super::{chunk, layout};
+use crate::limits;
+use crate::rows::leaves::Leaves;
+use crate::rows::{Converter, Format, Record};
+
+const STAGING_LEVEL: i32 = 1;
+
+/// After each [`Writer::push`] and [`Writer::flush`], call [`Writer::take_file`] until it returns `None`. Each of these may compute
+/// for about a second.
+pub struct Writer {
+    converter: Converter,
+    /// Of the converter's present schema, which all open files have.
+    layout: SchemaDescPtr,
+    days: BTreeMap<Option<i32>, Day>,
+    /// Of all `days`.
+    uncompressed_bytes: usize,
+    compressed_bytes: usize,
+    /// These become files one by one, as the caller takes them.
+    due: VecDeque<(Option<i32>, Day)>,
+    finished: VecDeque<ParquetFile>,
+    pub(super) budget: Budget,
+}
+
+/// The [`limits`] of the same names. Tests lower them.
+pub(super) struct Budget {
+    pub file_bytes: usize,
+    pub row_group_bytes: usize,
+    pub staged_day_bytes: usize,
+    pub uncompressed_bytes: usize,
+    pub compressed_bytes: usize,
+    pub schemas_bytes: usize,
+}
+
+#[derive(Default)]
+struct Day {
+    staged: Staged,
+    file: Option<Box<OpenFile>>,
+}
+
+impl Writer {
+    /// Takes the table's schema. Fails if its columns do not go with the format.
+    pub fn new(format: &Format, schema: &Schema, last_field_id: i32) -> Result<Self, String> {
+        let converter = Converter::new(format, schema, last_field_id)?;
+        let layout = layout::parquet_schema(converter.schema())
+            .map_err(|error| format!("the table has a column that Parquet cannot hold: {error}; drop that column"))?;
+        let budget = Budget {
+            file_bytes: limits::FILE_BYTES,
+            row_group_bytes: limits::ROW_GROUP_BYTES,
+            staged_day_bytes: limits::STAGED_DAY_BYTES,
+            uncompressed_bytes: limits::UNCOMPRESSED_BYTES,
+            compressed_bytes: limits::COMPRESSED_BYTES,
+            schemas_bytes: limits::SCHEMAS_BYTES,
+        };
+        let (days, due, finished) = Default::default();
+        Ok(Self { converter, layout, days, uncompressed_bytes: 0, compressed_bytes: 0, due, finished, budget })
+    }
+
+    /// Returns the table's schema with all that the format and the records have added, under the same id. If it differs from the
+    /// table's, commit it before the files.
+    pub fn schema(&self) -> &Schema {
+        self.converter.schema()
+    }
+
+    /// Returns the compressed bytes that it holds. The newest records are not compressed yet.
+    pub fn held_bytes(&self) -> usize {
+        self.compressed_bytes
+    }
+
+    /// With [`Format::Schema`], a record that has a [`Record::schema_id`] needs `schema`: that schema, or why there is none.
+    pub fn push(&mut self, record: &Record<'_>, schema: Option<Result<Arc<RecordSchema>, String>>) {
+        assert!(self.due.is_empty(), "the caller takes all files before the next record");
+        if self.days.is_empty() && self.converter.sources_bytes > self.budget.schemas_bytes {
+            self.converter.forget_sources();
+        }
+        let changes = self.converter.changes;
+        let admission = self.converter.admit(record, schema);
+        if self.converter.changes != changes {
+            self.change_layout();
+        }
+
+        let key = record.day();
+        let day = self.days.entry(key).or_default();
+        self.uncompressed_bytes += day.staged.push(record, admission.as_ref().copied().map_err(String::as_str));
+        if day.staged.bytes >= self.budget.staged_day_bytes || self.uncompressed_bytes >= self.budget.uncompressed_bytes
+        {
+            self.make_room();
+        }
+        if self.days.len() >= limits::OPEN_DAYS || self.converter.sources_bytes > self.budget.schemas_bytes {
+            self.flush();
+        }
+    }
+
+    /// Ends all files. Further records begin new ones.
+    pub fn flush(&mut self) {
+        self.due.extend(std::mem::take(&mut self.days));
+        (self.uncompressed_bytes, self.compressed_bytes) = (0, 0);
+    }
+
+    pub fn take_file(&mut self) -> Option<ParquetFile> {
+        while self.finished.is_empty() {
+            let (key, mut day) = self.due.pop_front()?;
+            self.write_staged(key, &mut day);
+            self.finished.extend(day.file.map(|file| file.finish(key)));
+        }
+        self.finished.pop_front()
+    }
+
+    /// Returns a file with the present columns and no rows.
+    pub fn empty_file(&self) -> Bytes {
+        OpenFile::new(&self.layout).finish(None).bytes
+    }
+
+    /// A file has one schema. Records that wait get the new one.
+    fn change_layout(&mut self) {
+        self.layout = layout::parquet_schema(self.converter.schema()).expect("Parquet holds each type that is added");
+        for (key, day) in &mut self.days {
+            self.finished.extend(day.file.take().map(|file| file.finish(*key)));
+        }
+        self.compressed_bytes = self.days.values().map(Day::compressed_bytes).sum();
+    }
+
+    fn make_room(&mut self) {
+        let is_full = self.uncompressed_bytes >= self.budget.uncompressed_bytes;
+        let mut compressor = Compressor::new(STAGING_LEVEL).expect("zstd has this level");
+        let mut days = Vec::from_iter(std::mem::take(&mut self.days));
+        for (key, day) in &mut days {
+            let is_worth_it = is_full && day.staged.uncompressed_bytes() >= limits::SMALL_ROW_GROUP_BYTES;
+            if is_worth_it || day.staged.bytes >= self.budget.staged_day_bytes {
+                self.write_staged(*key, day);
+            } else if is_full {
+                day.staged.compress(&mut compressor);
+            }
+        }
+
+        self.compressed_bytes = days.iter().map(|(_, day)| day.compressed_bytes()).sum();
+        days.sort_by_key(|(_, day)| Reverse(day.compressed_bytes()));
+        for (key, day) in days {
+            if self.compressed_bytes > self.budget.compressed_bytes {
+                self.compressed_bytes -= day.compressed_bytes();
+                self.due.push_back((key, day));
+            } else {
+                self.days.insert(key, day);
+            }
+        }
+        self.uncompressed_bytes = self.days.values().map(|day| day.staged.uncompressed_bytes()).sum();
+    }
+
+    fn write_staged(&mut self, key: Option<i32>, day: &mut Day) {
+        let mut leaves = chunk::empty_leaves(&self.layout);
+        std::mem::take(&mut day.staged).drain(&mut |record, admission| {
+            self.converter.append(record, admission, &mut leaves);
+            if leaves.memory_bytes() >= self.budget.row_group_bytes {
+                self.write_row_group(key, day, &mut leaves);
+            }
+        });
+        if leaves.rows > 0 {
+            self.write_row_group(key, day, &mut leaves);
+        }
+    }
+
+    fn write_row_group(&mut self, key: Option<i32>, day: &mut Day, leaves: &mut Leaves) {
+        let file = day.file.get_or_insert_with(|| OpenFile::new(&self.layout).into());
+        file.write(leaves).expect("the converter writes rows of the file's schema");
+        let full = day.file.take_if(|file| file.memory_bytes() >= self.budget.file_bytes);
+        self.finished.extend(full.map(|file| file.finish(key)));
+    }
+}
+
+impl Day {
+    fn compressed_bytes(&self) -> usize {
+        self.staged.compressed_bytes + self.file.as_ref().map_or(0, |file| file.memory_bytes())
+    }
+}

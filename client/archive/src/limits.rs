@@ -1,0 +1,40 @@
+//! What a record, a table and the archiver may cost.
+
+/// The columns of a table beside those named `kafka_*`. Each field of a struct counts.
+pub const COLUMNS: usize = 2_000;
+/// The name of a declared column.
+pub const COLUMN_NAME_BYTES: usize = 255;
+/// The steps of a declared column's pointer.
+pub const POINTER_STEPS: usize = 64;
+/// Objects and arrays within each other.
+pub const JSON_LEVELS: usize = 256;
+/// The keys and values in the JSON of one record.
+pub const JSON_VALUES: usize = 1_000_000;
+/// The values and nulls that one record puts into all columns. A null in a list of structs takes one for each field.
+pub const ROW_CELLS: usize = 4_000_000;
+/// The mistakes that `kafka_error` names.
+pub const ROW_ERRORS: usize = 10;
+
+/// The columns of a proposal, the levels of objects that it looks into, and the keys that an inner object may have for that.
+pub const PROPOSED_COLUMNS: usize = 100;
+pub const PROPOSED_LEVELS: usize = 3;
+pub const PROPOSED_INNER_KEYS: usize = 32;
+/// The different keys that a proposal keeps track of.
+pub const SAMPLED_KEYS: usize = 10_000;
+
+/// A Parquet file ends with the row group that takes it beyond this.
+pub const FILE_BYTES: usize = 64 << 20;
+/// A row group before compression. It ends with the row that takes it beyond this.
+pub const ROW_GROUP_BYTES: usize = 48 << 20;
+/// A smaller row group is a waste: a writer waits for more records, and a merge joins it with others.
+pub const SMALL_ROW_GROUP_BYTES: usize = 4 << 20;
+/// The records of one day that wait to become a row group.
+pub const STAGED_DAY_BYTES: usize = 30 << 20;
+/// The records of all days that wait without compression.
+pub const UNCOMPRESSED_BYTES: usize = 40 << 20;
+/// The compressed records and unfinished files of all days.
+pub const COMPRESSED_BYTES: usize = 96 << 20;
+/// The days that a writer has records of.
+pub const OPEN_DAYS: usize = 50_000;
+/// The schemas of the records that wait.
+pub const SCHEMAS_BYTES: usize = 32 << 20;

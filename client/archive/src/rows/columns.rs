@@ -1,0 +1,146 @@
+//! The columns of a table, and how they grow with the records' schemas.
+//!
+//! A change only adds optional fields, or widens a number as Iceberg allows. So all older files stay readable.
+
+use std::collections::HashMap;
+
+use highwater_iceberg::{Field, Schema, Type};
+use highwater_schema::Outline;
+
+use super::names::{self, Names};
+use super::{kafka, leaves};
+use crate::limits;
+
+pub(super) const DECIMAL_DIGITS: u32 = 38;
+/// Parquet has no struct without fields, so such a struct gets this one, which is always null.
+const PLACEHOLDER: &str = "_empty";
+
+#[derive(Clone, Debug)]
+pub(super) struct Columns {
+    pub schema: Schema,
+    pub last_field_id: i32,
+}
+
+impl Columns {
+    /// Returns the columns with room for these fields, as far as their types allow.
+    pub(super) fn widened(&self, wanted: &[(String, Outline)]) -> Result<Self, String> {
+        let mut wider = self.clone();
+        widen_struct(&mut wider.schema.fields, wanted, true, &mut wider.last_field_id);
+
+        let (count, limit) = (wider.count(), limits::COLUMNS);
+        if count > limit && count > self.count() {
+            return Err(format!("the table would have {count} columns, and the limit is {limit}"));
+        }
+        Ok(wider)
+    }
+
+    fn count(&self) -> usize {
+        self.schema.fields.iter().map(leaves::count).sum::<usize>().saturating_sub(kafka::LEAVES)
+    }
+}
+
+/// Returns the type of a column that is not nested.
+pub(super) fn scalar_type(outline: &Outline) -> Option<Type> {
+    Some(match *outline {
+        Outline::Boolean => Type::Boolean,
+        Outline::Int => Type::Int,
+        Outline::Long => Type::Long,
+        Outline::Float => Type::Float,
+        Outline::Double => Type::Double,
+        Outline::Decimal { precision, scale } => Type::Decimal { precision, scale },
+        Outline::Date => Type::Date,
+        Outline::Time => Type::Time,
+        Outline::Timestamp => Type::Timestamptz,
+        Outline::LocalTimestamp => Type::Timestamp,
+        Outline::String | Outline::Json => Type::String,
+        Outline::Uuid => Type::Uuid,
+        Outline::Bytes => Type::Binary,
+        Outline::List(_) | Outline::Map(..) | Outline::Struct(_) => return None,
+    })
+}
+
+/// Whether a column of the type `wide` holds all values of the type `narrow`.
+pub(super) fn holds(wide: &Type, narrow: &Type) -> bool {
+    match (wide, narrow) {
+        (Type::Long, Type::Int) | (Type::Double, Type::Float) => true,
+        (Type::Decimal { precision, scale }, Type::Decimal { precision: fewer, scale: same }) => {
+            precision >= fewer && scale == same
+        }
+        _ => wide == narrow,
+    }
+}
+
+/// Replaces the types that Iceberg lacks.
+pub(super) fn make_storable(outline: &mut Outline) {
+    match outline {
+        Outline::Decimal { precision, .. } if *precision > DECIMAL_DIGITS => *outline = Outline::Json,
+        Outline::List(inner) | Outline::Map(_, inner) => make_storable(inner),
+        Outline::Struct(fields) => fields.iter_mut().for_each(|(_, field)| make_storable(field)),
+        _ => {}
+    }
+}
+
+/// Whether it is JSON text, or a list or map of that.
+pub(super) fn ends_in_json(outline: &Outline) -> bool {
+    match outline {
+        Outline::List(inner) | Outline::Map(_, inner) => ends_in_json(inner),
+        other => *other == Outline::Json,
+    }
+}
+
+fn widen_struct(fields: &mut Vec<Field>, wanted: &[(String, Outline)], is_top: bool, last_id: &mut i32) {
+    let mut names = if is_top { Names::reserved() } else { Names::default() };
+    let mut by_source = HashMap::new();
+    for (index, field) in fields.iter().enumerate() {
+        names.insert(&field.name, &field.kind);
+        by_source.extend(names::source(field, is_top).map(|source| (source, index)));
+    }
+
+    for (source, outline) in wanted {
+        if let Some(index) = by_source.get(source) {
+            widen_type(&mut fields[*index].kind, outline, last_id);
+            continue;
+        }
+        let mut field = new_field("", outline, last_id);
+        field.name = names.choose(source, &field.kind);
+        field.doc = names::comment(&field.name, source, ends_in_json(outline));
+        fields.push(field);
+    }
+}
+
+fn widen_type(kind: &mut Type, outline: &Outline, last_id: &mut i32) {
+    match (kind, outline) {
+        (Type::Struct(fields), Outline::Struct(wanted)) => widen_struct(fields, wanted, false, last_id),
+        // Iceberg does not let the key of a map change.
+        (Type::List(inner), Outline::List(wanted)) | (Type::Map { value: inner, .. }, Outline::Map(_, wanted)) => {
+            widen_type(&mut inner.kind, wanted, last_id);
+        }
+        (kind, _) => {
+            if let Some(wider) = scalar_type(outline).filter(|wanted| holds(wanted, kind)) {
+                *kind = wider;
+            }
+        }
+    }
+}
+
+fn new_field(name: &str, outline: &Outline, last_id: &mut i32) -> Field {
+    *last_id += 1;
+    let id = *last_id;
+    let kind = match outline {
+        Outline::Struct(wanted) if wanted.is_empty() => {
+            Type::Struct(vec![new_field(PLACEHOLDER, &Outline::Boolean, last_id)])
+        }
+        Outline::Struct(wanted) => {
+            let mut fields = Vec::new();
+            widen_struct(&mut fields, wanted, false, last_id);
+            Type::Struct(fields)
+        }
+        Outline::List(element) => Type::List(new_field("element", element, last_id).into()),
+        Outline::Map(key, value) => {
+            let key = Field { is_required: true, ..new_field("key", key, last_id) };
+            Type::Map { key: key.into(), value: new_field("value", value, last_id).into() }
+        }
+        scalar => scalar_type(scalar).expect("all others are above"),
+    };
+    Field::optional(id, name, kind)
+}

@@ -1,0 +1,194 @@
+//! Turns the records of one table into rows.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use highwater_iceberg::Schema;
+use highwater_schema::frame::SchemaId;
+use highwater_schema::{Outline, Schema as RecordSchema};
+
+use super::columns::{Columns, make_storable};
+use super::format::VALUE_COLUMN;
+use super::json::{BYTE_ORDER_MARK, Json, Kind, Token};
+use super::kafka::KafkaColumns;
+use super::leaves::{Leaves, with_leaves};
+use super::plan::{Plan, Row};
+use super::{DeclaredColumn, Format, Record, names};
+
+/// About what a source costs for each column of the table, in its outline and its plan.
+const COLUMN_BYTES: usize = 500;
+
+/// Which of a converter's sources a record has.
+pub(crate) type SourceIndex = u32;
+
+/// It takes a record twice. [`Converter::admit`] makes room for it in the table's schema. [`Converter::append`] may come much later.
+pub(crate) struct Converter {
+    columns: Columns,
+    /// How often the columns have changed.
+    pub changes: usize,
+    kafka: KafkaColumns,
+    reading: Reading,
+    /// By schema, and in Protobuf by message.
+    indexes: HashMap<(SchemaId, Option<String>), Result<SourceIndex, String>>,
+    sources: Vec<Source>,
+    /// An estimate for those two.
+    pub sources_bytes: usize,
+    decoded: Vec<u8>,
+    tokens: Vec<Token>,
+}
+
+enum Reading {
+    Raw,
+    Json { value_leaf: usize, plan: Plan },
+    Schema,
+}
+
+/// A schema that records were written with.
+struct Source {
+    schema: Arc<RecordSchema>,
+    columns: Vec<DeclaredColumn>,
+    has_fields: bool,
+    /// For the present columns of the table.
+    plan: Option<Plan>,
+}
+
+impl Converter {
+    pub(crate) fn new(format: &Format, schema: &Schema, last_field_id: i32) -> Result<Self, String> {
+        let columns = Columns { schema: schema.clone(), last_field_id }.widened(&format.fields()?)?;
+        let kafka = KafkaColumns::find(&columns.schema.fields)?;
+        let reading = match format {
+            Format::Raw => Reading::Raw,
+            Format::Json(declared) => json_reading(&columns.schema, declared)?,
+            Format::Schema => Reading::Schema,
+        };
+        let (indexes, sources, decoded, tokens) = Default::default();
+        Ok(Self { columns, changes: 0, kafka, reading, indexes, sources, sources_bytes: 0, decoded, tokens })
+    }
+
+    pub(crate) fn schema(&self) -> &Schema {
+        &self.columns.schema
+    }
+
+    /// Returns the record's source, if its format has any, or why its value cannot be read.
+    pub(crate) fn admit(
+        &mut self,
+        record: &Record<'_>,
+        schema: Option<Result<Arc<RecordSchema>, String>>,
+    ) -> Result<Option<SourceIndex>, String> {
+        if !matches!(self.reading, Reading::Schema) || record.value.is_none() {
+            return Ok(None);
+        }
+        let (id, payload) = record.split_value()?;
+        let schema = schema.expect("the caller looks up the schema that a record names")?;
+        let about = |error: String| format!("schema {id}: {error}");
+        let has_messages = schema.format() == highwater_schema::Format::Protobuf;
+        let message = if has_messages { schema.record_name(&payload).map_err(|error| about(error.0))? } else { None };
+
+        let key = (id, message);
+        if let Some(index) = self.indexes.get(&key) {
+            return index.clone().map(Some);
+        }
+        let index = self.add_source(schema, &payload).map_err(about);
+        self.sources_bytes += COLUMN_BYTES;
+        self.indexes.insert(key, index.clone());
+        index.map(Some)
+    }
+
+    /// No record that was admitted before may be appended afterwards.
+    pub(crate) fn forget_sources(&mut self) {
+        self.indexes.clear();
+        self.sources.clear();
+        self.sources_bytes = 0;
+    }
+
+    /// Adds one row to leaves of the present schema. `source` is what [`Converter::admit`] returned.
+    pub(crate) fn append(
+        &mut self,
+        record: &Record<'_>,
+        source: Result<Option<SourceIndex>, &str>,
+        leaves: &mut Leaves,
+    ) {
+        let mut row = Row::new(leaves);
+        let is_complete = match (record.value, source) {
+            (None, _) => Ok(true),
+            (_, Err(error)) => Err(error.to_owned()),
+            (_, Ok(Some(index))) => self.write_decoded(record, index, &mut row),
+            (Some(value), Ok(None)) => self.write_plain(value, &mut row),
+        };
+        let keeps_value = is_complete != Ok(true);
+        row.errors.extend(is_complete.err());
+
+        self.kafka.push(record, row.errors, keeps_value, leaves);
+        leaves.finish_row();
+    }
+
+    fn add_source(&mut self, schema: Arc<RecordSchema>, payload: &[u8]) -> Result<SourceIndex, String> {
+        let mut outline = schema.outline(payload).map_err(|error| error.0)?;
+        make_storable(&mut outline);
+        let (has_fields, fields) = match outline {
+            Outline::Struct(fields) => (true, fields),
+            other => (false, vec![(VALUE_COLUMN.to_owned(), other)]),
+        };
+
+        let wider = self.columns.widened(&fields)?;
+        if wider.schema != self.columns.schema {
+            self.kafka = KafkaColumns::find(&wider.schema.fields)?;
+            self.sources.iter_mut().for_each(|source| source.plan = None);
+            self.columns = wider;
+            self.changes += 1;
+        }
+
+        let column = |(name, outline): (String, Outline)| DeclaredColumn {
+            path: Vec::from_iter(has_fields.then(|| name.clone())),
+            name,
+            outline,
+            epoch_scale: None,
+        };
+        self.sources_bytes += schema.memory_bytes() + COLUMN_BYTES * self.columns.schema.field_ids().len();
+        self.sources.push(Source { schema, columns: fields.into_iter().map(column).collect(), has_fields, plan: None });
+        Ok(self.sources.len() as SourceIndex - 1)
+    }
+
+    /// Returns whether the columns have all of the value.
+    fn write_plain(&mut self, value: &[u8], row: &mut Row<'_>) -> Result<bool, String> {
+        let Reading::Json { value_leaf, plan } = &self.reading else { return Ok(false) };
+        let text = value.strip_prefix(BYTE_ORDER_MARK).unwrap_or(value);
+        let json = Json::parse(text, &mut self.tokens).map_err(|mistake| format!("the value {mistake}"))?;
+        row.leaves.push_bytes(*value_leaf, 0, text);
+        plan.write(json, row);
+        Ok(text.len() == value.len())
+    }
+
+    /// Returns whether the columns have all of the value.
+    fn write_decoded(&mut self, record: &Record<'_>, index: SourceIndex, row: &mut Row<'_>) -> Result<bool, String> {
+        let source = &mut self.sources[index as usize];
+        let (id, payload) = record.split_value()?;
+        self.decoded.clear();
+        let decoded = source.schema.decode_outlined(&payload, &mut self.decoded);
+        row.is_complete = decoded.map_err(|error| format!("schema {id}: {error}"))?;
+
+        let text = self.decoded.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&self.decoded);
+        let json =
+            Json::parse(text, &mut self.tokens).map_err(|mistake| format!("schema {id}: the value {mistake}"))?;
+        if source.has_fields && !matches!(json.kind(), Kind::Object | Kind::Null) {
+            return Err(format!("schema {id}: the value is no object"));
+        }
+        source.plan.get_or_insert_with(|| Plan::new(&self.columns.schema.fields, &source.columns)).write(json, row);
+        Ok(row.is_complete)
+    }
+}
+
+fn json_reading(table: &Schema, declared: &[DeclaredColumn]) -> Result<Reading, String> {
+    let value =
+        DeclaredColumn { name: VALUE_COLUMN.to_owned(), outline: Outline::Json, epoch_scale: None, path: vec![] };
+    let plan = Plan::new(&table.fields, declared);
+    if let Some((name, kind)) = plan.conflict().or(Plan::new(&table.fields, &[value]).conflict()) {
+        return Err(format!(
+            "the table's column {name:?} has the type {kind}, and cannot change to the declared one; declare a column with \
+             another name"
+        ));
+    }
+    let mut columns = with_leaves(&table.fields, 0);
+    let value = columns.find(|(field, _)| names::source(field, true).as_deref() == Some(VALUE_COLUMN));
+    Ok(Reading::Json { value_leaf: value.expect("widening has added it").1.start, plan })
+}

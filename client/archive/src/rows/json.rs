@@ -1,0 +1,268 @@
+//! Checks JSON and finds its values in one pass, without copying any. Numbers keep their spelling, and objects repeated keys.
+//!
+//! It is as strict as the strictest reader of a table, since one value that a reader rejects fails the whole query.
+
+use std::borrow::Cow;
+
+use crate::limits;
+
+pub(super) const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Null,
+    Boolean,
+    Number,
+    String,
+    Array,
+    Object,
+}
+
+/// A key or a value. Those in an array or object follow it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Token {
+    kind: Kind,
+    has_escapes: bool,
+    start: u32,
+    end: u32,
+    /// This token and all within it.
+    count: u32,
+}
+
+/// A value in a checked text.
+#[derive(Clone, Copy)]
+pub(super) struct Json<'a> {
+    text: &'a str,
+    /// Its own, and then those within it.
+    tokens: &'a [Token],
+}
+
+impl<'a> Json<'a> {
+    /// `tokens` is memory that the next call can use again. The error completes "the value …".
+    pub(super) fn parse(bytes: &'a [u8], tokens: &'a mut Vec<Token>) -> Result<Self, String> {
+        let text = str::from_utf8(bytes).map_err(|error| format!("is not UTF-8 at byte {}", error.valid_up_to()))?;
+        if u32::try_from(text.len()).is_err() {
+            return Err("has 4 GiB or more".to_owned());
+        }
+
+        tokens.clear();
+        let mut parser = Parser { bytes, position: 0, tokens };
+        match parser.value(0).map(|()| parser.peek()) {
+            Ok(None) => Ok(Json { text, tokens }),
+            Ok(Some(_)) => Err(format!("is not JSON: more follows its end, at byte {}", parser.position)),
+            Err(Mistake::Lacks(what)) => Err(format!("is not JSON: it needs {what} at byte {}", parser.position)),
+            Err(Mistake::Exceeds(limit, what)) => Err(format!("has more than {limit} {what}, which is the limit")),
+        }
+    }
+
+    pub(super) fn kind(self) -> Kind {
+        self.tokens[0].kind
+    }
+
+    /// Returns it as it is written.
+    pub(super) fn raw(self) -> &'a str {
+        &self.text[self.tokens[0].start as usize..self.tokens[0].end as usize]
+    }
+
+    /// Returns the content of a string, and any other value as it is written.
+    pub(super) fn content(self) -> Cow<'a, str> {
+        let raw = self.raw();
+        match self.tokens[0] {
+            Token { has_escapes: true, .. } => Cow::Owned(serde_json::from_str(raw).expect("the string was checked")),
+            Token { kind: Kind::String, .. } => raw[1..raw.len() - 1].into(),
+            _ => raw.into(),
+        }
+    }
+
+    /// Returns the items of an array, or the keys and values of an object in turn.
+    pub(super) fn items(self) -> impl Iterator<Item = Json<'a>> {
+        let mut rest = &self.tokens[1..];
+        std::iter::from_fn(move || Some(Json { tokens: rest.split_off(..rest.first()?.count as usize)?, ..self }))
+    }
+
+    /// Returns the keys and values of an object.
+    pub(super) fn members(self) -> impl Iterator<Item = (Json<'a>, Json<'a>)> {
+        let mut items = self.items();
+        std::iter::from_fn(move || Some((items.next()?, items.next()?)))
+    }
+}
+
+pub(super) fn is_number(text: &str) -> bool {
+    let mut parser = Parser { bytes: text.as_bytes(), position: 0, tokens: &mut Vec::new() };
+    parser.number().is_ok() && parser.position == text.len()
+}
+
+enum Mistake {
+    Lacks(&'static str),
+    Exceeds(usize, &'static str),
+}
+
+struct Parser<'a> {
+    bytes: &'a [u8],
+    position: usize,
+    tokens: &'a mut Vec<Token>,
+}
+
+impl Parser<'_> {
+    fn value(&mut self, depth: usize) -> Result<(), Mistake> {
+        let (first, start, index) = (self.peek(), self.position as u32, self.tokens.len());
+        if index == limits::JSON_VALUES {
+            return Err(Mistake::Exceeds(limits::JSON_VALUES, "keys and values"));
+        }
+        self.tokens.push(Token { kind: Kind::Null, has_escapes: false, start, end: start, count: 1 });
+
+        let (kind, has_escapes) = match first {
+            Some(b'"') => (Kind::String, self.string()?),
+            Some(b'-' | b'0'..=b'9') => self.number().map(|()| (Kind::Number, false))?,
+            Some(b'{' | b'[') if depth == limits::JSON_LEVELS => return Err(Mistake::Exceeds(depth, "levels")),
+            Some(b'{') => self.items(b'}', depth + 1).map(|()| (Kind::Object, false))?,
+            Some(b'[') => self.items(b']', depth + 1).map(|()| (Kind::Array, false))?,
+            _ if self.take_word(b"true") || self.take_word(b"false") => (Kind::Boolean, false),
+            _ if self.take_word(b"null") => (Kind::Null, false),
+            _ => return Err(Mistake::Lacks("a value")),
+        };
+        let (end, count) = (self.position as u32, (self.tokens.len() - index) as u32);
+        self.tokens[index] = Token { kind, has_escapes, start, end, count };
+        Ok(())
+    }
+
+    fn items(&mut self, end: u8, depth: usize) -> Result<(), Mistake> {
+        self.position += 1;
+        if self.take_after_spaces(end) {
+            return Ok(());
+        }
+        loop {
+            if end == b'}' {
+                self.key(depth)?;
+            }
+            self.value(depth)?;
+            if !self.take_after_spaces(b',') {
+                return if self.take(end) { Ok(()) } else { Err(Mistake::Lacks("a comma or a closing bracket")) };
+            }
+        }
+    }
+
+    fn key(&mut self, depth: usize) -> Result<(), Mistake> {
+        if self.peek() != Some(b'"') {
+            return Err(Mistake::Lacks("a key in double quotes"));
+        }
+        self.value(depth)?;
+        if self.take_after_spaces(b':') { Ok(()) } else { Err(Mistake::Lacks("a colon")) }
+    }
+
+    /// Returns whether it has escapes.
+    fn string(&mut self) -> Result<bool, Mistake> {
+        let mut has_escapes = false;
+        self.position += 1;
+        loop {
+            let rest = &self.bytes[self.position..];
+            self.position += rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' ')).unwrap_or(rest.len());
+            match self.bytes[self.position..] {
+                [b'"', ..] => break,
+                [b'\\', b'"' | b'\\' | b'/' | b'b' | b'f' | b'n' | b'r' | b't', ..] => self.position += 2,
+                [b'\\', ..] => self.unicode_escape()?,
+                _ => return Err(Mistake::Lacks("the end of a string, or an escape for a control character")),
+            }
+            has_escapes = true;
+        }
+        self.position += 1;
+        Ok(has_escapes)
+    }
+
+    fn unicode_escape(&mut self) -> Result<(), Mistake> {
+        let unit_at = |position: usize| {
+            let digits = self.bytes.get(position..position + 6)?.strip_prefix(b"\\u")?;
+            digits.iter().try_fold(0, |unit, digit| Some(unit * 16 + char::from(*digit).to_digit(16)?))
+        };
+        self.position += match unit_at(self.position).ok_or(Mistake::Lacks("a valid escape"))? {
+            0xd800..0xdc00 if matches!(unit_at(self.position + 6), Some(0xdc00..0xe000)) => 12,
+            0xd800..0xe000 => return Err(Mistake::Lacks("the other half of a surrogate pair")),
+            _ => 6,
+        };
+        Ok(())
+    }
+
+    fn number(&mut self) -> Result<(), Mistake> {
+        self.take(b'-');
+        if !self.take(b'0') {
+            self.digits()?;
+        }
+        if self.take(b'.') {
+            self.digits()?;
+        }
+        if self.take(b'e') || self.take(b'E') {
+            let _ = self.take(b'+') || self.take(b'-');
+            self.digits()?;
+        }
+        Ok(())
+    }
+
+    fn digits(&mut self) -> Result<(), Mistake> {
+        let count = self.bytes[self.position..].iter().take_while(|byte| byte.is_ascii_digit()).count();
+        self.position += count;
+        if count == 0 { Err(Mistake::Lacks("a digit")) } else { Ok(()) }
+    }
+
+    /// Skips spaces.
+    fn peek(&mut self) -> Option<u8> {
+        while let Some(b' ' | b'\t' | b'\r' | b'\n') = self.bytes.get(self.position) {
+            self.position += 1;
+        }
+        self.bytes.get(self.position).copied()
+    }
+
+    fn take_after_spaces(&mut self, byte: u8) -> bool {
+        self.peek();
+        self.take(byte)
+    }
+
+    fn take(&mut self, byte: u8) -> bool {
+        let is_there = self.bytes.get(self.position) == Some(&byte);
+        self.position += usize::from(is_there);
+        is_there
+    }
+
+    fn take_word(&mut self, word: &[u8]) -> bool {
+        let is_there = self.bytes[self.position..].starts_with(word);
+        self.position += if is_there { word.len() } else { 0 };
+        is_there
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_protocol::random::Random;
+
+    use super::*;
+
+    #[test]
+    fn it_accepts_what_serde_json_accepts() {
+        let valid = r#" {"a":[1,-0.5E+1,true,false,null,{},[]],"é\n\u00e9\ud83d\ude00":"\"\\\/", "b" : {"c":0}} "#;
+        let (letters, mut random, mut accepted) = (b"\"\\,:{}[]0-.eud8 \n\xff\x00", Random(1), 0);
+        for _ in 0..5_000 {
+            let mut bytes = valid.as_bytes().to_vec();
+            let (position, letter) = (random.index(bytes.len()), letters[random.index(letters.len())]);
+            match random.below(4) {
+                0 => bytes[position] = letter,
+                1 => bytes.insert(position, letter),
+                2 => _ = bytes.remove(position),
+                _ => bytes.truncate(position),
+            }
+
+            let is_json = Json::parse(&bytes, &mut Vec::new()).is_ok();
+            let expected = serde_json::from_slice::<serde_json::Value>(&bytes).is_ok();
+            assert_eq!(is_json, expected, "{}", bytes.escape_ascii());
+            accepted += usize::from(is_json);
+        }
+        assert!(accepted > 100);
+    }
+
+    #[test]
+    fn levels_and_values_have_limits() {
+        let error = |text: String| Json::parse(text.as_bytes(), &mut Vec::new()).err();
+        let nested = |levels: usize| "[".repeat(levels) + &"]".repeat(levels);
+        assert_eq!(error(nested(limits::JSON_LEVELS)), None);
+        assert_eq!(error(nested(100_000)).unwrap(), "has more than 256 levels, which is the limit");
+        assert!(error(format!("[{}0]", "0,".repeat(limits::JSON_VALUES))).unwrap().contains("1000000 keys and values"));
+    }
+}

@@ -1,0 +1,116 @@
+//! Rows in memory, in the form that Parquet stores: one leaf for each column that is not nested, depth first.
+//!
+//! A leaf has a *cell* for each value and each null. Its *definition* level counts the optional fields and non-empty lists on its
+//! path that are there. Its *repetition* level says in which list on that path it begins an item; 0 begins a row.
+
+use std::ops::Range;
+
+use highwater_iceberg::{Field, Type};
+
+#[derive(Debug, Default)]
+pub(crate) struct Leaves {
+    pub leaves: Vec<Leaf>,
+    /// The finished rows. Each leaf has these, and at most one more.
+    pub rows: usize,
+    /// These two also count what was taken back.
+    pub cells: usize,
+    bytes: usize,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Leaf {
+    /// The definition level of a value.
+    pub defined: i16,
+    pub definitions: Vec<i16>,
+    pub repetitions: Vec<i16>,
+    /// For each value an integer, the bits of a double, or where it ends in `bytes`.
+    pub values: Vec<i64>,
+    pub bytes: Vec<u8>,
+    rows: usize,
+}
+
+impl Leaves {
+    /// Takes the definition level of each leaf's values.
+    pub(crate) fn new(levels: impl Iterator<Item = i16>) -> Self {
+        Self { leaves: levels.map(|defined| Leaf { defined, ..Leaf::default() }).collect(), ..Self::default() }
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        4 * self.cells + self.bytes
+    }
+
+    pub(crate) fn push_number(&mut self, leaf: usize, repetition: i16, number: i64) {
+        self.push_cell(leaf, repetition, self.leaves[leaf].defined);
+        self.leaves[leaf].values.push(number);
+        self.bytes += size_of::<i64>();
+    }
+
+    pub(crate) fn push_bytes(&mut self, leaf: usize, repetition: i16, bytes: &[u8]) {
+        self.leaves[leaf].bytes.extend_from_slice(bytes);
+        self.bytes += bytes.len();
+        self.push_number(leaf, repetition, self.leaves[leaf].bytes.len() as i64);
+    }
+
+    /// Adds a null or an empty list to each of the leaves.
+    pub(crate) fn push_nulls(&mut self, leaves: Range<usize>, repetition: i16, definition: i16) {
+        for leaf in leaves {
+            self.push_cell(leaf, repetition, definition);
+        }
+    }
+
+    /// Takes back what the leaves have of the unfinished row.
+    pub(super) fn take_back(&mut self, leaves: Range<usize>) {
+        for leaf in &mut self.leaves[leaves] {
+            while leaf.rows > self.rows {
+                leaf.rows -= usize::from(leaf.repetitions.pop() == Some(0));
+                if leaf.definitions.pop() == Some(leaf.defined) {
+                    leaf.values.pop();
+                }
+            }
+            leaf.bytes.truncate(leaf.values.last().map_or(0, |end| *end as usize));
+        }
+    }
+
+    /// Each column that got nothing is null.
+    pub(super) fn finish_row(&mut self) {
+        for leaf in 0..self.leaves.len() {
+            if self.leaves[leaf].rows == self.rows {
+                self.push_cell(leaf, 0, 0);
+            }
+        }
+        self.rows += 1;
+    }
+
+    /// Returns the leaves, and begins again.
+    pub(crate) fn take(&mut self) -> Vec<Leaf> {
+        assert!(self.leaves.iter().all(|leaf| leaf.rows == self.rows), "the columns differ in their rows");
+        let empty = Self::new(self.leaves.iter().map(|leaf| leaf.defined));
+        std::mem::replace(self, empty).leaves
+    }
+
+    fn push_cell(&mut self, leaf: usize, repetition: i16, definition: i16) {
+        let leaf = &mut self.leaves[leaf];
+        leaf.definitions.push(definition);
+        leaf.repetitions.push(repetition);
+        leaf.rows += usize::from(repetition == 0);
+        self.cells += 1;
+    }
+}
+
+/// Returns each field with its leaves, if those of the first begin at `first`.
+pub(super) fn with_leaves(fields: &[Field], mut first: usize) -> impl Iterator<Item = (&Field, Range<usize>)> {
+    fields.iter().map(move |field| {
+        let start = first;
+        first += count(field);
+        (field, start..first)
+    })
+}
+
+pub(super) fn count(field: &Field) -> usize {
+    match &field.kind {
+        Type::Struct(fields) => fields.iter().map(count).sum(),
+        Type::List(element) => count(element),
+        Type::Map { key, value } => count(key) + count(value),
+        _ => 1,
+    }
+}

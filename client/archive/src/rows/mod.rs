@@ -1,0 +1,26 @@
+//! Records as rows: the formats, their columns, and how those follow changing schemas. It knows nothing of files.
+//!
+//! Each record becomes exactly one row. What a row's columns cannot hold as it is stays in `kafka_value`.
+//!
+//! All formats take one path: the value is JSON or is decoded to it, and a [`plan::Plan`] spreads that over the columns.
+
+mod columns;
+mod converter;
+mod declared;
+mod format;
+mod json;
+pub(crate) mod kafka;
+pub(crate) mod leaves;
+mod names;
+mod number;
+mod plan;
+mod proposal;
+mod record;
+mod scalar;
+
+pub(crate) use converter::{Converter, SourceIndex};
+pub use declared::DeclaredColumn;
+pub use format::Format;
+pub use proposal::propose;
+pub use record::Record;
+pub(crate) use scalar::decimal_bytes;

@@ -1,0 +1,321 @@
+//! Where the parts of a JSON value go in the leaves of a table.
+
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
+
+use highwater_iceberg::{Field, Type};
+use highwater_schema::Outline;
+
+use super::columns::{ends_in_json, holds, scalar_type};
+use super::json::{Json, Kind};
+use super::leaves::{self, Leaves, with_leaves};
+use super::scalar::{self, Scalar, decimal_bytes};
+use super::{DeclaredColumn, names};
+use crate::limits;
+
+/// The columns that take a value, and the plans for the values within it.
+#[derive(Default)]
+pub(super) struct Plan {
+    columns: Vec<Node>,
+    keys: Keys,
+    inner: Vec<Plan>,
+}
+
+/// The row that is being written.
+pub(super) struct Row<'a> {
+    pub leaves: &'a mut Leaves,
+    /// One for each column that stays null because its value does not fit.
+    pub errors: Vec<String>,
+    /// Whether the columns have all of the value.
+    pub is_complete: bool,
+    first_cell: usize,
+}
+
+/// A column, or a field within one.
+struct Node {
+    name: String,
+    leaves: Range<usize>,
+    is_required: bool,
+    /// The definition level at which it is there.
+    definition: i16,
+    /// The repetition level of its items, if it is a list or a map.
+    repetition: i16,
+    step: Step,
+}
+
+enum Step {
+    /// With the type of the column, which may be wider.
+    Scalar(Outline, Type),
+    /// See [`scalar::convert_epoch`].
+    Epoch(u32),
+    Struct(Keys, Vec<Node>),
+    List(Box<Node>),
+    Map(Box<[Node; 2]>),
+    /// Only null fits. It has the type of the column.
+    Conflict(String),
+}
+
+/// The position of each key that is looked for.
+#[derive(Default)]
+struct Keys(HashMap<String, usize>);
+
+#[derive(Clone, Copy)]
+enum Member<'a> {
+    Missing,
+    Once(Json<'a>),
+    Repeated,
+}
+
+/// The path within the column, and what is wrong there.
+type Misfit = (String, String);
+
+impl Plan {
+    /// The table has a column for each that is wanted, but maybe of another type.
+    pub(super) fn new(table: &[Field], wanted: &[DeclaredColumn]) -> Self {
+        let columns: HashMap<_, _> = with_leaves(table, 0)
+            .filter_map(|(field, leaves)| Some((names::source(field, true)?, (field, leaves.start))))
+            .collect();
+
+        let mut root = Self::default();
+        for column in wanted {
+            let (field, first_leaf) = columns[&column.name];
+            let mut node = Node::named(field, Some(&column.outline), first_leaf, (0, 0));
+            if let (Some(scale), Step::Scalar(..)) = (column.epoch_scale, &node.step) {
+                node.step = Step::Epoch(scale);
+            }
+            column.path.iter().fold(&mut root, |plan, key| plan.inner_plan(key)).columns.push(node);
+        }
+        root
+    }
+
+    /// Returns the name and type of a column that no value fits.
+    pub(super) fn conflict(&self) -> Option<(&str, &str)> {
+        let own = self.columns.iter().find_map(|node| match &node.step {
+            Step::Conflict(kind) => Some((node.name.as_str(), kind.as_str())),
+            _ => None,
+        });
+        own.or_else(|| self.inner.iter().find_map(Self::conflict))
+    }
+
+    pub(super) fn write(&self, json: Json<'_>, row: &mut Row<'_>) {
+        for node in &self.columns {
+            if let Err((path, what)) = node.write(Member::Once(json), 0, row) {
+                row.leaves.take_back(node.leaves.clone());
+                row.errors.push(format!("column {}{path}: {what}", node.name));
+            }
+        }
+        if self.inner.is_empty() && !self.columns.is_empty() {
+            return;
+        }
+
+        for (plan, member) in self.inner.iter().zip(self.keys.find(json, self.inner.len(), row)) {
+            match member {
+                Member::Missing => {}
+                Member::Once(json) => plan.write(json, row),
+                Member::Repeated => plan.reject_repeated(row),
+            }
+        }
+    }
+
+    fn inner_plan(&mut self, key: &str) -> &mut Self {
+        let index = *self.keys.0.entry(key.to_owned()).or_insert(self.inner.len());
+        if index == self.inner.len() {
+            self.inner.push(Self::default());
+        }
+        &mut self.inner[index]
+    }
+
+    fn reject_repeated(&self, row: &mut Row<'_>) {
+        row.errors.extend(self.columns.iter().map(|node| format!("column {}: {REPEATED}", node.name)));
+        self.inner.iter().for_each(|plan| plan.reject_repeated(row));
+    }
+}
+
+const REPEATED: &str = "its key is there twice";
+
+impl<'a> Row<'a> {
+    pub(super) fn new(leaves: &'a mut Leaves) -> Self {
+        Self { first_cell: leaves.cells, leaves, errors: Vec::new(), is_complete: true }
+    }
+
+    fn check_cells(&self) -> Result<(), Misfit> {
+        if self.leaves.cells - self.first_cell <= limits::ROW_CELLS {
+            return Ok(());
+        }
+        Err(misfit(format!("the row has more than {} values and nulls, which is the limit", limits::ROW_CELLS)))
+    }
+}
+
+impl Keys {
+    /// Returns what an object has for each position. In an array, the keys are the indexes.
+    fn find<'a>(&self, json: Json<'a>, positions: usize, row: &mut Row<'_>) -> Vec<Member<'a>> {
+        let mut members = vec![Member::Missing; positions];
+        let mut place = |key: &str, value: Json<'a>| match self.0.get(key).map(|position| &mut members[*position]) {
+            Some(member @ Member::Missing) => *member = Member::Once(value),
+            Some(member) => *member = Member::Repeated,
+            None => row.is_complete &= value.kind() == Kind::Null,
+        };
+        match json.kind() {
+            Kind::Object => json.members().for_each(|(key, value)| place(&key.content(), value)),
+            _ => json.items().enumerate().for_each(|(index, item)| place(&index.to_string(), item)),
+        }
+        members
+    }
+}
+
+impl Node {
+    /// For a column or the field of a struct, whose comment tells whether it holds JSON.
+    fn named(field: &Field, outline: Option<&Outline>, first_leaf: usize, levels: (i16, i16)) -> Self {
+        let holds_json = names::holds_json(field);
+        let is_alike = |outline: &&Outline| holds_json.is_none_or(|is_json| is_json == ends_in_json(outline));
+        let mut node = Self::new(field, outline.filter(is_alike), first_leaf, levels);
+        if let (Step::Conflict(kind), Some(true), Type::String) = (&mut node.step, holds_json, &field.kind) {
+            "json".clone_into(kind);
+        }
+        node
+    }
+
+    /// `outline` is the type that the records give it. The levels are those of what is around it.
+    fn new(field: &Field, outline: Option<&Outline>, first_leaf: usize, (definition, repetition): (i16, i16)) -> Self {
+        let definition = definition + i16::from(!field.is_required);
+        let item_levels = (definition + 1, repetition + 1);
+        let step = match (&field.kind, outline) {
+            (Type::Struct(fields), Some(Outline::Struct(wanted))) => {
+                let wanted: HashMap<_, _> = wanted.iter().map(|(name, outline)| (name, outline)).collect();
+                let (mut keys, mut nodes) = (Keys::default(), Vec::new());
+                for (field, leaves) in with_leaves(fields, first_leaf) {
+                    let source = names::source(field, false).filter(|source| wanted.contains_key(source));
+                    let outline = source.as_ref().map(|source| wanted[source]);
+                    keys.0.extend(source.map(|source| (source, nodes.len())));
+                    nodes.push(Self::named(field, outline, leaves.start, (definition, repetition)));
+                }
+                Step::Struct(keys, nodes)
+            }
+            (Type::List(element), Some(Outline::List(wanted))) => {
+                Step::List(Self::new(element, Some(wanted), first_leaf, item_levels).into())
+            }
+            (Type::Map { key, value }, Some(Outline::Map(wanted_key, wanted_value))) => {
+                let key = Self::new(key, Some(wanted_key), first_leaf, item_levels);
+                let value = Self::new(value, Some(wanted_value), key.leaves.end, item_levels);
+                Step::Map([key, value].into())
+            }
+            (kind, Some(outline)) if scalar_type(outline).is_some_and(|wanted| holds(kind, &wanted)) => {
+                Step::Scalar(outline.clone(), kind.clone())
+            }
+            (kind, _) => Step::Conflict(kind.to_string()),
+        };
+
+        let (name, leaves) = (field.name.clone(), first_leaf..first_leaf + leaves::count(field));
+        Self { name, leaves, is_required: field.is_required, definition, repetition: repetition + 1, step }
+    }
+
+    /// `repetition` is the level of its first cell in each leaf.
+    fn write(&self, member: Member<'_>, repetition: i16, row: &mut Row<'_>) -> Result<(), Misfit> {
+        let json = match member {
+            Member::Once(json) if json.kind() != Kind::Null => json,
+            Member::Repeated => return Err(misfit(REPEATED.to_owned())),
+            _ if self.is_required => return Err(misfit("it is null, and the table requires it".to_owned())),
+            _ => {
+                row.leaves.push_nulls(self.leaves.clone(), repetition, self.definition - 1);
+                return Ok(());
+            }
+        };
+
+        let is_written = match (&self.step, json.kind()) {
+            (Step::Scalar(outline, _), _) => self.write_scalar(scalar::convert(json, outline), repetition, row),
+            (Step::Epoch(scale), _) => self.write_scalar(scalar::convert_epoch(json, *scale), repetition, row),
+            (Step::Struct(keys, nodes), Kind::Object) => {
+                for (node, member) in nodes.iter().zip(keys.find(json, nodes.len(), row)) {
+                    node.write(member, repetition, row)
+                        .map_err(|(path, what)| (format!(".{}{path}", node.name), what))?;
+                }
+                true
+            }
+            (Step::List(_), Kind::Array) | (Step::Map(_), Kind::Object) if json.items().next().is_none() => {
+                row.leaves.push_nulls(self.leaves.clone(), repetition, self.definition);
+                true
+            }
+            (Step::List(element), Kind::Array) => return self.write_list(element, json, repetition, row),
+            (Step::Map(nodes), Kind::Object) => return self.write_map(nodes, json, repetition, row),
+            _ => false,
+        };
+        if is_written { Ok(()) } else { Err(self.rejection(json)) }
+    }
+
+    fn write_scalar(&self, scalar: Option<(Scalar<'_>, bool)>, repetition: i16, row: &mut Row<'_>) -> bool {
+        let Some((scalar, is_exact)) = scalar else { return false };
+        row.is_complete &= is_exact;
+
+        let leaf = self.leaves.start;
+        match (scalar, &self.step) {
+            (Scalar::Integer(number), _) => row.leaves.push_number(leaf, repetition, number),
+            (Scalar::Float(number), _) => row.leaves.push_number(leaf, repetition, number.to_bits().cast_signed()),
+            (Scalar::Text(text), _) => row.leaves.push_bytes(leaf, repetition, text.as_bytes()),
+            (Scalar::Bytes(bytes), _) => row.leaves.push_bytes(leaf, repetition, &bytes),
+            (Scalar::Decimal(digits), Step::Scalar(_, Type::Decimal { precision, .. }))
+                if let Some(length) = decimal_bytes(*precision) =>
+            {
+                row.leaves.push_bytes(leaf, repetition, &digits.to_be_bytes()[size_of::<i128>() - length..]);
+            }
+            (Scalar::Decimal(digits), _) => row.leaves.push_number(leaf, repetition, digits as i64),
+        }
+        true
+    }
+
+    fn write_list(&self, element: &Node, json: Json<'_>, mut repetition: i16, row: &mut Row<'_>) -> Result<(), Misfit> {
+        for (index, item) in json.items().enumerate() {
+            row.check_cells()?;
+            element.write(Member::Once(item), repetition, row).map_err(|misfit| in_item(&index.to_string(), misfit))?;
+            repetition = self.repetition;
+        }
+        Ok(())
+    }
+
+    fn write_map(
+        &self,
+        nodes: &[Node; 2],
+        json: Json<'_>,
+        mut repetition: i16,
+        row: &mut Row<'_>,
+    ) -> Result<(), Misfit> {
+        let mut keys = HashSet::new();
+        for (key, value) in json.members() {
+            row.check_cells()?;
+            let value = if keys.insert(key.content()) { Member::Once(value) } else { Member::Repeated };
+            for (node, member) in nodes.iter().zip([Member::Once(key), value]) {
+                node.write(member, repetition, row).map_err(|misfit| in_item(key.raw(), misfit))?;
+            }
+            repetition = self.repetition;
+        }
+        Ok(())
+    }
+
+    #[cold]
+    fn rejection(&self, json: Json<'_>) -> Misfit {
+        let value = shortened(json.raw());
+        misfit(match &self.step {
+            Step::Scalar(_, kind) => format!("{value} does not fit the type {kind}"),
+            Step::Epoch(_) => format!("{value} is no number for a time in the years 1 to 9999"),
+            Step::Struct(..) | Step::Map(_) => format!("{value} is no object"),
+            Step::List(_) => format!("{value} is no array"),
+            Step::Conflict(kind) => format!("the record's schema gives {value} another type than the table's {kind}"),
+        })
+    }
+}
+
+fn misfit(what: String) -> Misfit {
+    (String::new(), what)
+}
+
+fn in_item(key: &str, (path, what): Misfit) -> Misfit {
+    (format!("[{}]{path}", shortened(key)), what)
+}
+
+fn shortened(text: &str) -> String {
+    const SHOWN_BYTES: usize = 60;
+    if text.len() <= SHOWN_BYTES {
+        text.to_owned()
+    } else {
+        format!("{}…", &text[..text.floor_char_boundary(SHOWN_BYTES)])
+    }
+}

@@ -1,0 +1,46 @@
+//! A record of the topic.
+
+use std::borrow::Cow;
+use std::ops::RangeInclusive;
+
+use highwater_schema::frame::{self, Part, SchemaId};
+
+/// From the year 1 to 9999, which all readers can show.
+pub(super) const TIMESTAMPS_MS: RangeInclusive<i64> = -62_135_596_800_000..=253_402_300_799_999;
+pub(super) const NO_TIMESTAMP: i64 = -1;
+const DAY_MS: i64 = 86_400_000;
+
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Record<'a> {
+    pub partition: i32,
+    pub offset: i64,
+    /// In milliseconds since 1970.
+    pub timestamp: i64,
+    pub key: Option<&'a [u8]>,
+    pub value: Option<&'a [u8]>,
+    pub headers: &'a [(&'a [u8], Option<&'a [u8]>)],
+}
+
+impl<'a> Record<'a> {
+    /// Returns the schema that the value names, in its first bytes or in a header.
+    pub fn schema_id(&self) -> Option<SchemaId> {
+        self.split_value().ok().map(|(id, _)| id)
+    }
+
+    /// Returns the value's schema and payload.
+    pub(super) fn split_value(&self) -> Result<(SchemaId, Cow<'a, [u8]>), String> {
+        let value = self.value.ok_or("the value is null")?;
+        let header = self.headers.iter().rfind(|(key, _)| *key == Part::Value.header().as_bytes());
+        frame::split(value, header.and_then(|(_, value)| *value)).map_err(|error| format!("the value: {error}"))
+    }
+
+    /// Returns the timestamp, if `kafka_timestamp` can hold it.
+    pub(super) fn valid_timestamp(&self) -> Option<i64> {
+        Some(self.timestamp).filter(|timestamp| *timestamp != NO_TIMESTAMP && TIMESTAMPS_MS.contains(timestamp))
+    }
+
+    /// Returns the day of `kafka_timestamp`, counted from 1970-01-01.
+    pub(crate) fn day(&self) -> Option<i32> {
+        self.valid_timestamp().map(|timestamp| timestamp.div_euclid(DAY_MS) as i32)
+    }
+}
