@@ -12,6 +12,7 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::{Reply, Request};
 use highwater_core::txn::Connection;
 use highwater_node::{Clock, Node, Rejection};
+use highwater_outgoing::HttpClient;
 use parking_lot::Mutex;
 
 use crate::backup::Backups;
@@ -28,7 +29,6 @@ use crate::base::notifiers::Notifiers;
 use crate::bucket::Buckets;
 use crate::config::Config;
 use crate::events::EventLog;
-use crate::outgoing::HttpClient;
 use crate::queue::Queues;
 use crate::read::Reads;
 use crate::read::sessions::Sessions;

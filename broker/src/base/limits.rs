@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+pub(crate) use highwater_outgoing::limits::{BUCKET_OBJECT_BYTES, BUCKET_SLOW_TIME};
+
 /// Requests of one connection that may be pending. Further requests wait until one is answered.
 pub(crate) const PENDING_REQUESTS: usize = 128;
 /// Finished response bytes of one connection. While more are unsent, its next request waits.
@@ -252,20 +254,6 @@ pub(crate) const TAIL_PATIENCE: Duration = Duration::from_secs(1);
 /// Searches of a node, and the bytes of matches that wait in one of them for those of other partitions.
 pub(crate) const SEARCHES: usize = 16;
 pub(crate) const SEARCH_MATCH_BYTES: usize = 8 << 20;
-/// How long an outgoing HTTP connection may take to open, and how many addresses of a name it tries.
-pub(crate) const OUTGOING_CONNECT_TIME: Duration = Duration::from_secs(10);
-pub(crate) const OUTGOING_ADDRESSES: usize = 4;
-/// Idle connections that are kept to one host, and for how long.
-pub(crate) const OUTGOING_IDLE_CONNECTIONS: usize = 256;
-pub(crate) const OUTGOING_IDLE_TIME: Duration = Duration::from_secs(30);
-/// The buffer of such a connection, which the head of an answer has to fit into.
-pub(crate) const OUTGOING_BUFFER_BYTES: usize = 64 * 1024;
-/// Most header lines of an answer.
-pub(crate) const OUTGOING_HEADERS: usize = 500;
-/// How often a request is sent again because a reused connection was closed.
-pub(crate) const OUTGOING_RESENDS: u32 = 2;
-/// How long CAs are used before they are read again.
-pub(crate) const AUTHORITIES_TIME: Duration = Duration::from_secs(60);
 /// Requests of subscriptions that a node has in flight, and the bytes of records in them, and the bytes of their reads.
 pub(crate) const PUSH_REQUESTS: usize = 1000;
 pub(crate) const PUSH_BYTES: usize = 64 << 20;
@@ -359,19 +347,8 @@ const _: () = assert!(READ_BYTES >= SENDFILE_BYTES, "a read must hold at least w
 /// Threads that sign and send requests to the bucket, and those that may wait for the files of a folder.
 pub(crate) const BUCKET_THREADS: usize = 2;
 pub(crate) const BUCKET_FILE_THREADS: usize = 32;
-/// How long a request to S3 may take with all its tries, and how much longer for each MiB in it or in its answer.
-pub(crate) const BUCKET_REQUEST_TIME: Duration = Duration::from_secs(20);
-pub(crate) const BUCKET_TIME_PER_MIB: Duration = Duration::from_secs(2);
-/// The pauses before its further tries. Some stores take only one write a second for each key.
-pub(crate) const BUCKET_RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 /// How long a read or a write in a folder may take.
 pub(crate) const BUCKET_FILE_TIME: Duration = Duration::from_secs(30);
-/// How long the bucket may take for work on a whole object or folder, such as a copy.
-pub(crate) const BUCKET_SLOW_TIME: Duration = Duration::from_secs(300);
-/// Most bytes of one read from the bucket.
-pub(crate) const BUCKET_OBJECT_BYTES: usize = 1 << 30;
-/// Most bytes of an answer to the read of a smaller range, which may be an error.
-pub(crate) const BUCKET_ERROR_BYTES: usize = 64 * 1024;
 /// A file of an upload to a folder is deleted once nobody has written to it for this long.
 pub(crate) const BUCKET_STAGING_TIME: Duration = Duration::from_secs(3600);
 /// The first and the longest pause between two tests of a bucket that fails.

@@ -3,9 +3,7 @@
 //! Code here moves bytes, and knows nothing about what they mean. Requests run on threads of their own, so that their
 //! checksums and their TLS never delay a client. No error contains a secret.
 
-mod answers;
 mod counts;
-mod credentials;
 mod folder;
 mod pacer;
 mod probe;
@@ -14,7 +12,6 @@ mod s3;
 mod store;
 #[cfg(test)]
 mod tests;
-mod transport;
 
 use std::sync::{Arc, OnceLock, Weak};
 

@@ -2,8 +2,10 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use async_trait::async_trait;
+use highwater_outgoing::{AddressCheck, Network};
+
 use super::addresses::{Scope, is_in_range, is_local_range, scope};
-use super::network::Network;
 use crate::config::address::joined;
 use crate::config::{Destination, Hosts};
 
@@ -21,9 +23,10 @@ pub(crate) struct OwnPorts {
     pub(crate) advertised: Box<dyn Fn() -> Vec<(String, u16)> + Send + Sync>,
 }
 
-impl Guard {
-    /// Checks what can be known without the addresses of a name. A name that no entry could allow is not even resolved.
-    pub(super) fn check_name(&self, host: &str, port: u16) -> Result<(), String> {
+#[async_trait]
+impl AddressCheck for Guard {
+    /// A name that no entry could allow is not even resolved.
+    fn check_name(&self, host: &str, port: u16) -> Result<(), String> {
         let goes_by_address = |hosts: &Hosts| matches!(hosts, Hosts::Public | Hosts::Range(..));
         if self.lists_name(host, port) || self.hosts(port).any(goes_by_address) {
             Ok(())
@@ -32,8 +35,8 @@ impl Guard {
         }
     }
 
-    /// Checks all addresses of a host. The error says nothing about them that its reader does not know.
-    pub(super) async fn check_addresses(
+    /// The error says nothing about the addresses that its reader does not know.
+    async fn check_addresses(
         &self,
         network: &dyn Network,
         (host, port): (&str, u16),
@@ -64,7 +67,9 @@ impl Guard {
         }
         Ok(())
     }
+}
 
+impl Guard {
     fn hosts(&self, port: u16) -> impl Iterator<Item = &Hosts> {
         self.allowed.iter().filter(move |entry| entry.port.is_none_or(|own| own == port)).map(|entry| &entry.hosts)
     }

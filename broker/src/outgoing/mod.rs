@@ -1,18 +1,18 @@
-//! HTTP requests that a node sends: records to the endpoints of subscriptions, questions to identity providers, and
-//! requests to the bucket.
-//!
-//! The client follows no redirect and uses no proxy. With a [`Guard`], it connects only to an address that it has just
-//! checked.
+//! What a node adds to the HTTP client of `highwater-outgoing`: where subscriptions may send, and the CAs of its settings.
 
 mod addresses;
-mod client;
-mod connector;
 mod guard;
-mod network;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::client::{HttpClient, HttpResponse, read_body};
-pub(crate) use self::connector::{Authorities, RequestError};
+use highwater_outgoing::Authorities;
+
 pub(crate) use self::guard::{Guard, OwnPorts};
-pub(crate) use self::network::SystemNetwork;
+use crate::config::{PemSource, StorePasswords};
+use crate::tls::pem;
+
+/// Returns the CAs that a setting names.
+pub(crate) fn authorities(source: Option<PemSource>, passwords: StorePasswords) -> Authorities {
+    let Some(source) = source else { return Authorities::default() };
+    Authorities::new(move || pem::read(&source)?.certificates(&passwords.text()))
+}

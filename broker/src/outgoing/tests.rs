@@ -8,11 +8,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use highwater_client::embedded::Duplex;
+use highwater_outgoing::{HttpClient, HttpResponse, Network, RequestError};
 use hyper::Request;
 use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, DuplexStream};
 
-use super::network::Network;
 use super::*;
 use crate::config::Destination;
 
@@ -84,7 +84,7 @@ fn client(allow: &str, addresses: &'static str, answers: &[&'static str]) -> (Ht
         advertised: Box::new(|| vec![("node2".to_owned(), 9093)]),
     };
     let guard = Guard { allowed: Destination::parse_list(allow).expect("a list"), own };
-    (HttpClient::new(network.clone(), Some(guard), Authorities::default()), network)
+    (HttpClient::new(network.clone(), Some(Box::new(guard)), Authorities::default()), network)
 }
 
 async fn get(client: &HttpClient, url: &str) -> Result<HttpResponse, RequestError> {

@@ -4,15 +4,16 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use highwater_node::Node;
+use highwater_outgoing::{Authorities, HttpClient, SystemNetwork};
 
 use super::StartError;
-use crate::config::{Config, address};
-use crate::outgoing::{Authorities, Guard, HttpClient, OwnPorts, SystemNetwork};
+use crate::config::{Config, StorePasswords, address};
+use crate::outgoing::{self, Guard, OwnPorts};
 
 /// Returns the CAs for endpoints, once it has read those of `push.ca.file`.
 pub(super) fn authorities(config: &Config) -> Result<Authorities, StartError> {
-    let authorities = Authorities { source: config.push.authorities.clone(), ..Authorities::default() };
-    if authorities.source.is_some() {
+    let authorities = outgoing::authorities(config.push.authorities.clone(), StorePasswords::default());
+    if config.push.authorities.is_some() {
         let wrong =
             |why: String| StartError::Tls(format!("push.ca.file: {}", why.trim_start_matches("ssl.truststore: ")));
         authorities.read().map_err(wrong)?;
@@ -31,7 +32,8 @@ pub(super) fn client(
     bound.extend(peer.filter_map(|bind| bind.parse::<SocketAddr>().ok()));
     let node = Arc::clone(node);
     let own = OwnPorts { bound, advertised: Box::new(move || advertised(&node)) };
-    HttpClient::new(Arc::new(SystemNetwork), Some(Guard { allowed: config.push.allowed.clone(), own }), authorities)
+    let guard = Guard { allowed: config.push.allowed.clone(), own };
+    HttpClient::new(Arc::new(SystemNetwork), Some(Box::new(guard)), authorities)
 }
 
 /// No node knows the HTTP ports of the others. Those reject the requests of their own cluster.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use highwater_keystore::{KeyStore, ServerVerifier, Trust, expiry};
+use highwater_keystore::{KeyStore, Trust, expiry};
 use parking_lot::Mutex;
 use rustls::SupportedProtocolVersion;
 use rustls::client::ClientConfig;
@@ -21,7 +21,7 @@ use super::verifier::{CertificateVerifier, date, explain};
 use super::{certificate_name, pem};
 use crate::base::limits::{CERTIFICATE_CHECK, EXPIRY_NOTICE, EXPIRY_WARNING};
 use crate::base::page::Page;
-use crate::config::{ClientAuth, Config, PeerAddress, PemSource, StorePasswords, TlsSettings};
+use crate::config::{ClientAuth, Config, PeerAddress, PemSource, TlsSettings};
 
 /// What the settings point to, as it was read last.
 #[derive(Clone, PartialEq, Eq)]
@@ -357,23 +357,6 @@ fn verifier(
     let revoked: Vec<_> = revoked.into_iter().map(CertRevocationList::Owned).collect();
     let trust = trust.with_revoked(revoked).ok_or("a revocation list in ca.crl is not from a CA in ca.crt")?;
     Ok(CertificateVerifier::new(trust, settings.client_auth == ClientAuth::Required))
-}
-
-/// Returns the configuration for connections to servers of others: their certificates are from CAs that this system trusts, or from
-/// one of these.
-pub(crate) fn config_for_servers(
-    authorities: Option<&PemSource>,
-    passwords: &StorePasswords,
-) -> Result<ClientConfig, String> {
-    let provider = Arc::new(crypto_provider());
-    let given = authorities.map(|source| pem::read(source)?.certificates(&passwords.text())).transpose();
-    let trust = given.and_then(|given| Trust::new(given.unwrap_or_default(), &provider)).map_err(in_truststore)?;
-    let trust = trust.with_system(rustls_native_certs::load_native_certs().certs);
-    let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-    let config = config.map_err(|error| error.to_string())?.dangerous();
-    Ok(config
-        .with_custom_certificate_verifier(Arc::new(ServerVerifier { trust, checks_host: true }))
-        .with_no_client_auth())
 }
 
 /// The cryptography of TLS.

@@ -1,9 +1,9 @@
 //! Reads the keys of an identity provider, from a file or over HTTPS. What the provider answers is limited in size and time.
 
 use std::path::Path;
-use std::sync::Arc;
 
 use highwater_keystore::tokens::KEY_SET_BYTES;
+use highwater_outgoing::{Authorities, HttpClient, RequestError};
 use hyper::body::Bytes;
 use hyper::header::ACCEPT;
 use hyper::{Request, StatusCode, Uri};
@@ -11,7 +11,7 @@ use tokio::task::spawn_blocking;
 
 use crate::base::limits::KEY_FILE_TIME;
 use crate::config::{KeySource, TokenSettings};
-use crate::outgoing::{Authorities, HttpClient, RequestError, SystemNetwork};
+use crate::outgoing;
 
 /// Returns the text that describes the keys.
 pub(super) async fn read(settings: &TokenSettings) -> Result<Bytes, String> {
@@ -29,12 +29,12 @@ pub(super) fn read_file(path: &Path) -> Result<Bytes, String> {
 }
 
 pub(super) fn authorities(settings: &TokenSettings) -> Authorities {
-    Authorities { source: settings.authorities.clone(), passwords: settings.trust_passwords.clone() }
+    outgoing::authorities(settings.authorities.clone(), settings.trust_passwords.clone())
 }
 
 async fn fetch(url: &Uri, settings: &TokenSettings) -> Result<Bytes, String> {
     // A new client reads the CAs again, so that new ones count at once.
-    let client = HttpClient::new(Arc::new(SystemNetwork), None, authorities(settings));
+    let client = HttpClient::direct(authorities(settings));
     let request = Request::get(url).header(ACCEPT, "application/json").body(Bytes::new());
     let request = request.map_err(|error| error.to_string())?;
     let response = client.send(request, KEY_FILE_TIME, KEY_SET_BYTES).await.map_err(reason)?;

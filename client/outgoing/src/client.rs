@@ -17,34 +17,39 @@ use hyper_util::client::legacy::{Client, Error};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::connector::{Authorities, Connector, HasAnswered, PoolConnector, RequestError};
-use super::guard::Guard;
-use super::network::Network;
-use crate::base::limits::{
+use crate::authorities::Authorities;
+use crate::connector::{AddressCheck, Connector, HasAnswered, PoolConnector, RequestError};
+use crate::limits::{
     OUTGOING_BUFFER_BYTES, OUTGOING_CONNECT_TIME, OUTGOING_HEADERS, OUTGOING_IDLE_CONNECTIONS, OUTGOING_IDLE_TIME,
     OUTGOING_RESENDS,
 };
+use crate::network::{Network, SystemNetwork};
 
 /// Firewalls reject requests that name no program.
 const PROGRAM: &str = concat!("highwater/", env!("CARGO_PKG_VERSION"));
 
 /// An HTTP/1.1 client.
-pub(crate) struct HttpClient {
+pub struct HttpClient {
     connector: Arc<Connector>,
     pool: Client<PoolConnector, Full<Bytes>>,
 }
 
 /// What a server has answered.
-pub(crate) struct HttpResponse {
-    pub(crate) status: StatusCode,
-    pub(crate) headers: HeaderMap,
+pub struct HttpResponse {
+    pub status: StatusCode,
+    pub headers: HeaderMap,
     /// The whole body, or why it could not be read.
-    pub(crate) body: Result<Bytes, RequestError>,
+    pub body: Result<Bytes, RequestError>,
 }
 
 impl HttpClient {
-    /// Without a guard, requests may go anywhere. That is only for URLs from the node's configuration.
-    pub(crate) fn new(network: Arc<dyn Network>, guard: Option<Guard>, authorities: Authorities) -> Self {
+    /// Returns a client whose requests may go anywhere. That is only for URLs from the process's own configuration.
+    pub fn direct(authorities: Authorities) -> Self {
+        Self::new(Arc::new(SystemNetwork), None, authorities)
+    }
+
+    /// Without a guard, requests may go anywhere.
+    pub fn new(network: Arc<dyn Network>, guard: Option<Box<dyn AddressCheck>>, authorities: Authorities) -> Self {
         let connector = Arc::new(Connector::new(network, guard, authorities));
         let pool = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
@@ -59,7 +64,7 @@ impl HttpClient {
     }
 
     /// Checks a URL as a connection would, without opening one. A name that the guard lists need not resolve yet.
-    pub(crate) async fn check(&self, url: &Uri) -> Result<(), String> {
+    pub async fn check(&self, url: &Uri) -> Result<(), String> {
         match timeout(OUTGOING_CONNECT_TIME, self.connector.addresses(url)).await {
             Ok(Err(RequestError::Forbidden(why))) => Err(why),
             Ok(_) => Ok(()),
@@ -68,7 +73,7 @@ impl HttpClient {
     }
 
     /// Sends a request that may arrive more than once, and reads at most `body_bytes` of the answer's body.
-    pub(crate) async fn send(
+    pub async fn send(
         &self,
         request: Request<Bytes>,
         within: Duration,

@@ -1,9 +1,38 @@
 //! Finds the credentials for S3 in AWS's usual variables.
 
+use std::fmt;
+
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key};
 
+use super::user::Words;
+
+/// Where the credentials come from.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Credentials {
+    /// AWS's variables for keys, web identity and containers.
+    Variables,
+    /// The metadata service of the host.
+    Instance,
+    /// Keys that a catalog has handed out.
+    Keys(Keys),
+}
+
+/// What signs a request.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Keys {
+    pub id: String,
+    pub secret: String,
+    pub token: Option<String>,
+}
+
+impl fmt::Debug for Keys {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.debug_struct("Keys").finish_non_exhaustive()
+    }
+}
+
 /// Returns the value of an environment variable.
-pub(super) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
+pub type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// Variables, with the option of `object_store` that each sets.
 type Options = &'static [(&'static str, Key)];
@@ -29,15 +58,31 @@ const SOURCES: [(Options, Options); 4] = [
 ];
 
 /// Returns a builder with exactly one source. One without any would ask the metadata service of the host.
-pub(super) fn builder(asks_instance: bool, variable: Variables<'_>) -> Result<AmazonS3Builder, String> {
-    let mut builder = AmazonS3Builder::new();
-    if asks_instance {
-        return Ok(builder);
+pub(super) fn builder(
+    credentials: Credentials,
+    variable: Variables<'_>,
+    words: &Words,
+) -> Result<AmazonS3Builder, String> {
+    match credentials {
+        Credentials::Variables => of_variables(variable, words),
+        Credentials::Instance => Ok(AmazonS3Builder::new()),
+        Credentials::Keys(Keys { id, secret, token }) => {
+            if token.iter().chain([&id]).any(|value| value.contains(char::is_control)) {
+                return Err("the keys for S3 have a line break or another control character in them".to_owned());
+            }
+            let builder = AmazonS3Builder::new().with_access_key_id(id).with_secret_access_key(secret);
+            Ok(token.into_iter().fold(builder, AmazonS3Builder::with_token))
+        }
     }
+}
+
+fn of_variables(variable: Variables<'_>, words: &Words) -> Result<AmazonS3Builder, String> {
+    let Words { user, start, restart, instance, .. } = words;
+    let mut builder = AmazonS3Builder::new();
     for (needed, optional) in SOURCES {
         let Some((set, _)) = needed.iter().find(|(name, _)| variable(name).is_some()) else { continue };
         if let Some((missing, _)) = needed.iter().find(|(name, _)| variable(name).is_none()) {
-            return Err(format!("{set} is set, but {missing} is not: set it, and restart the node"));
+            return Err(format!("{set} is set, but {missing} is not: set it, and {restart}"));
         }
         for (name, key) in needed.iter().chain(optional) {
             let Some(value) = variable(name) else { continue };
@@ -47,13 +92,14 @@ pub(super) fn builder(asks_instance: bool, variable: Variables<'_>) -> Result<Am
             }
             let has_break = |token: Vec<u8>| token.iter().any(u8::is_ascii_control);
             if *key == Key::ContainerAuthorizationTokenFile && std::fs::read(&value).is_ok_and(has_break) {
-                return Err(format!("the file that {name} names has a line break: remove it, and restart the node"));
+                return Err(format!("the file that {name} names has a line break: remove it, and {restart}"));
             }
             builder = builder.with_config(*key, value);
         }
         return Ok(builder);
     }
-    Err("the node has no credentials for S3: start it with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or with \
-         remote.credentials=instance for the role of an EC2 instance"
-        .to_owned())
+    Err(format!(
+        "{user} has no credentials for S3: {start} with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or with \
+         {instance} for the role of an EC2 instance"
+    ))
 }

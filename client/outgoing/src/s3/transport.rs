@@ -15,25 +15,28 @@ use object_store::client::{self, HttpConnector, HttpError, HttpErrorKind, HttpRe
 use tokio::time::{Instant, sleep};
 
 use super::answers::Failure;
-use crate::base::limits::{
+use super::user::Words;
+use crate::client::read_body;
+use crate::limits::{
     BUCKET_ERROR_BYTES, BUCKET_OBJECT_BYTES, BUCKET_REQUEST_TIME, BUCKET_RETRY_PAUSES, BUCKET_SLOW_TIME,
     BUCKET_TIME_PER_MIB,
 };
-use crate::outgoing::{Authorities, HttpClient, RequestError, SystemNetwork, read_body};
+use crate::{Authorities, HttpClient, RequestError};
 
 /// Carries the requests for a bucket, and those for its credentials. Any answer but a success is a [`Failure`].
 #[derive(Clone)]
 pub(super) struct Transport {
     client: Arc<HttpClient>,
     region: String,
+    words: &'static Words,
 }
 
 impl Transport {
-    pub(super) fn new(region: String, authorities: Authorities) -> Self {
-        Self { client: Arc::new(HttpClient::new(Arc::new(SystemNetwork), None, authorities)), region }
+    pub(super) fn new(region: String, authorities: Authorities, words: &'static Words) -> Self {
+        Self { client: Arc::new(HttpClient::direct(authorities)), region, words }
     }
 
-    /// Every request of ours may arrive twice.
+    /// Tries again, also if the server may have got the request.
     async fn send(&self, request: &Request<Bytes>) -> Result<Response<Bytes>, Failure> {
         let deadline = Instant::now() + time_to_answer(request);
         for pause in BUCKET_RETRY_PAUSES {
@@ -53,8 +56,8 @@ impl Transport {
         let unanswered = |error| Failure::unanswered(format!("{purpose}{server}: {}", explained(&error)));
         let answer = self.exchange(request, deadline).await.map_err(unanswered)?;
         let failure = match is_for_bucket {
-            true => Failure::in_answer(request, &answer, &self.region),
-            false => Failure::of_credentials(server, &answer),
+            true => Failure::in_answer(request, &answer, &self.region, self.words),
+            false => Failure::of_credentials(server, &answer, self.words),
         };
         failure.map_or(Ok(answer), Err)
     }

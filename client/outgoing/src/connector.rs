@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::task::{Context, Poll};
 
+use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use highwater_client::embedded::Duplex;
 use highwater_keystore::Flaw;
@@ -19,15 +20,13 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 
-use super::guard::Guard;
-use super::network::Network;
-use crate::base::limits::{AUTHORITIES_TIME, OUTGOING_ADDRESSES, OUTGOING_CONNECT_TIME};
-use crate::config::{PemSource, StorePasswords};
-use crate::tls::certificate::config_for_servers;
+use crate::authorities::Authorities;
+use crate::limits::{AUTHORITIES_TIME, OUTGOING_ADDRESSES, OUTGOING_CONNECT_TIME};
+use crate::network::Network;
 
 /// Why a request got no answer.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub(crate) enum RequestError {
+pub enum RequestError {
     /// The guard does not allow the destination.
     #[error("{0}")]
     Forbidden(String),
@@ -42,36 +41,36 @@ pub(crate) enum RequestError {
     TimedOut,
 }
 
-/// The CAs that count beside those of the system.
-#[derive(Clone, Default)]
-pub(crate) struct Authorities {
-    pub(crate) source: Option<PemSource>,
-    pub(crate) passwords: StorePasswords,
-}
-
-impl Authorities {
-    /// Reads all CAs.
-    pub(crate) fn read(&self) -> Result<TlsConnector, String> {
-        config_for_servers(self.source.as_ref(), &self.passwords).map(|config| TlsConnector::from(Arc::new(config)))
-    }
+/// Decides where requests may go. Its rules are a node's settings, which this crate does not know.
+#[async_trait]
+pub trait AddressCheck: Send + Sync {
+    /// Checks what can be known before a name is resolved.
+    fn check_name(&self, host: &str, port: u16) -> Result<(), String>;
+    /// Checks all addresses of a host and port. There are none if its name does not resolve.
+    async fn check_addresses(&self, network: &dyn Network, to: (&str, u16), addresses: &[IpAddr])
+    -> Result<(), String>;
 }
 
 /// Opens connections.
-pub(super) struct Connector {
+pub(crate) struct Connector {
     network: Arc<dyn Network>,
-    guard: Option<Guard>,
+    guard: Option<Box<dyn AddressCheck>>,
     authorities: Authorities,
     /// The CAs, and when they were read.
     tls: Mutex<Option<(TlsConnector, Instant)>>,
 }
 
 impl Connector {
-    pub(super) fn new(network: Arc<dyn Network>, guard: Option<Guard>, authorities: Authorities) -> Self {
+    pub(crate) fn new(
+        network: Arc<dyn Network>,
+        guard: Option<Box<dyn AddressCheck>>,
+        authorities: Authorities,
+    ) -> Self {
         Self { network, guard, authorities, tls: Mutex::default() }
     }
 
     /// Returns the addresses of a URL, if all of them are allowed.
-    pub(super) async fn addresses(&self, url: &Uri) -> Result<Vec<SocketAddr>, RequestError> {
+    pub(crate) async fn addresses(&self, url: &Uri) -> Result<Vec<SocketAddr>, RequestError> {
         let (host, port) = host_and_port(url);
         if let Some(guard) = &self.guard {
             guard.check_name(&host, port).map_err(RequestError::Forbidden)?;
@@ -146,7 +145,7 @@ fn unconnected(error: io::Error) -> RequestError {
 
 /// The connector, as the pool calls it.
 #[derive(Clone)]
-pub(super) struct PoolConnector(pub(super) Arc<Connector>);
+pub(crate) struct PoolConnector(pub(crate) Arc<Connector>);
 
 impl tower_service::Service<Uri> for PoolConnector {
     type Response = Stream;
@@ -169,10 +168,10 @@ impl tower_service::Service<Uri> for PoolConnector {
 
 /// Whether a connection has carried an answer.
 #[derive(Clone, Default)]
-pub(super) struct HasAnswered(pub(super) Arc<AtomicBool>);
+pub(crate) struct HasAnswered(pub(crate) Arc<AtomicBool>);
 
 /// An open connection.
-pub(super) struct Stream {
+pub(crate) struct Stream {
     io: TokioIo<Box<dyn Duplex>>,
     has_answered: HasAnswered,
 }

@@ -4,41 +4,69 @@ use std::error::Error;
 
 use bytes::Bytes;
 use highwater_common::bucket::NAME_IN_ENDPOINT;
-use highwater_node::bucket::BucketError::{self, Damaged, Denied, Failed, NotFound};
+use hyper::header::IF_NONE_MATCH;
 use hyper::{Method, Request, Response, StatusCode};
+
+use self::FailureKind::{Damaged, Denied, Exists, Failed, NotFound};
+use super::user::Words;
 
 /// Most characters of a server's own words that an error repeats.
 const QUOTED_CHARS: usize = 300;
 
 /// Why a request has failed. It travels through `object_store` as the source of its error.
-#[derive(Debug, thiserror::Error)]
-#[error("{error}")]
-pub(super) struct Failure {
-    pub(super) error: BucketError,
-    /// Is missing if there was no answer.
-    pub(super) status: Option<StatusCode>,
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{text}")]
+pub struct Failure {
+    pub kind: FailureKind,
+    /// Only the cause. The caller adds what it was doing.
+    pub text: String,
     /// S3's name for it, or empty.
-    pub(super) code: String,
+    pub code: String,
+    /// Is missing if there was no answer.
+    status: Option<StatusCode>,
+}
+
+/// What the caller can do about a failure.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FailureKind {
+    /// The object is missing.
+    NotFound,
+    /// The object that should be created exists, or another request is writing it.
+    Exists,
+    /// The object is shorter than it should be.
+    Damaged,
+    /// The credentials are wrong, or lack a right.
+    Denied,
+    /// Anything else. The request may have had its effect, and another try may succeed.
+    Failed,
+}
+
+impl From<object_store::Error> for Failure {
+    fn from(error: object_store::Error) -> Self {
+        let own = std::iter::successors(error.source(), |&cause| cause.source()).find_map(|cause| cause.downcast_ref());
+        own.cloned().unwrap_or_else(|| Self::unanswered(error.to_string()))
+    }
 }
 
 impl Failure {
-    pub(super) fn unanswered(cause: String) -> Self {
-        Self { error: Failed(cause), status: None, code: String::new() }
-    }
-
-    pub(super) fn of(error: &object_store::Error) -> Option<&Self> {
-        std::iter::successors(error.source(), |&cause| cause.source()).find_map(|cause| cause.downcast_ref())
+    pub(super) fn unanswered(text: String) -> Self {
+        Self { kind: Failed, text, status: None, code: String::new() }
     }
 
     /// Returns the failure in an answer of the bucket, if it has one. `region` is the one that the request named.
-    pub(super) fn in_answer(request: &Request<Bytes>, answer: &Response<Bytes>, region: &str) -> Option<Self> {
+    pub(super) fn in_answer(
+        request: &Request<Bytes>,
+        answer: &Response<Bytes>,
+        region: &str,
+        words: &Words,
+    ) -> Option<Self> {
         let status = answer.status();
         if status.is_success() && request.method() == Method::GET {
             // `object_store` would take such a page for the whole listing.
             let body = is_listing(request).then(|| String::from_utf8_lossy(answer.body()))?;
             let is_cut = element(&body, "IsTruncated") == "true" && element(&body, "NextContinuationToken").is_empty();
             let why = "the server cuts listings short, because it lacks ListObjectsV2: upgrade it";
-            return is_cut.then(|| Self { error: Failed(why.to_owned()), status: Some(status), code: String::new() });
+            return is_cut.then(|| Self { status: Some(status), ..Self::unanswered(why.to_owned()) });
         }
         // A copy, a completion and a deletion may fail after their status was sent. A missing object counts as deleted.
         let body = String::from_utf8_lossy(answer.body());
@@ -54,29 +82,31 @@ impl Failure {
         let its_region = quoted(header.unwrap_or(element(error, "Region")));
         let code = quoted(element(error, "Code"));
         let is_misdirected = status.is_redirection() || status == StatusCode::BAD_REQUEST;
-        let error = if is_misdirected && !its_region.is_empty() && its_region != region {
-            Failed(format!("the bucket is in the region {its_region}, not in {region}: set remote.region={its_region}"))
+        let (kind, text) = if is_misdirected && !its_region.is_empty() && its_region != region {
+            let advice = format!("set {}={its_region}", words.region);
+            (Failed, format!("the bucket is in the region {its_region}, not in {region}: {advice}"))
         } else {
-            meaning(request, status, &code, &message(request, error))
+            meaning(request, status, &code, &message(request, error), words)
         };
-        Some(Self { error, status: Some(status), code })
+        Some(Self { kind, text, status: Some(status), code })
     }
 
     /// Returns the failure in an answer of a service that hands out credentials. Its words might repeat a token.
-    pub(super) fn of_credentials(server: &str, answer: &Response<Bytes>) -> Option<Self> {
+    pub(super) fn of_credentials(server: &str, answer: &Response<Bytes>, words: &Words) -> Option<Self> {
         let status = Some(answer.status()).filter(|status| !status.is_success())?;
         let code = quoted(element(&String::from_utf8_lossy(answer.body()), "Code"));
-        let text = format!("{server} gives the node no credentials: it answered {status} {code}").trim_end().to_owned();
+        let text = format!("{server} gives {} no credentials: it answered {status} {code}", words.user);
         let is_busy =
             matches!(status.as_u16(), 408 | 429) || ["Throttling", "IDPCommunicationError"].contains(&code.as_str());
-        let error = if status.is_client_error() && !is_busy { Denied(text) } else { Failed(text) };
-        Some(Self { error, status: Some(status), code: String::new() })
+        let kind = if status.is_client_error() && !is_busy { Denied } else { Failed };
+        Some(Self { kind, text: text.trim_end().to_owned(), status: Some(status), code: String::new() })
     }
 
     /// Whether the same request may succeed a moment later.
     pub(super) fn may_pass(&self) -> bool {
         let is_busy = |status: StatusCode| matches!(status.as_u16(), 408 | 429 | 500 | 502..);
-        self.status.is_none_or(is_busy) || ["InternalError", "SlowDown", "RequestTimeout"].contains(&self.code.as_str())
+        let codes = ["InternalError", "SlowDown", "RequestTimeout", "ConditionalRequestConflict"];
+        self.status.is_none_or(is_busy) || codes.contains(&self.code.as_str())
     }
 
     /// Whether the server may not know this kind of request.
@@ -85,38 +115,51 @@ impl Failure {
     }
 }
 
-fn meaning(request: &Request<Bytes>, status: StatusCode, code: &str, message: &str) -> BucketError {
+fn meaning(
+    request: &Request<Bytes>,
+    status: StatusCode,
+    code: &str,
+    message: &str,
+    words: &Words,
+) -> (FailureKind, String) {
+    let Words { bucket, region, endpoint, .. } = words;
     let server = request.uri().authority().map_or("", |server| server.as_str());
     let said = [code, message].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(": ");
     let said = if said.is_empty() { status.to_string() } else { said };
     match (code, status.as_u16()) {
         ("NoSuchKey", _) if is_listing(request) => {
-            Failed(format!("remote.endpoint has the bucket's name in it: leave that out, or write {NAME_IN_ENDPOINT}"))
+            (Failed, format!("{endpoint} has the bucket's name in it: leave that out, or write {NAME_IN_ENDPOINT}"))
         }
-        ("NoSuchKey", _) => NotFound("there is no such object".to_owned()),
-        ("NoSuchBucket", _) => Failed(format!("{server} has no such bucket: create it, or correct remote.bucket")),
-        ("InvalidRange", _) | (_, 416) => Damaged("it is shorter than it should be".to_owned()),
-        ("InvalidAccessKeyId", _) => Denied(format!("{server} does not know the access key: check AWS_ACCESS_KEY_ID")),
-        ("SignatureDoesNotMatch", _) => Denied("the secret key is wrong: check AWS_SECRET_ACCESS_KEY".to_owned()),
+        ("NoSuchKey", _) => (NotFound, "there is no such object".to_owned()),
+        // The answer to HEAD has no body, and so no code.
+        ("", 404) if request.method() == Method::HEAD => (NotFound, "there is no such object".to_owned()),
+        (_, 409 | 412) if request.headers().contains_key(IF_NONE_MATCH) => (Exists, "it exists already".to_owned()),
+        ("NoSuchBucket", _) => (Failed, format!("{server} has no such bucket: create it, or correct {bucket}")),
+        ("InvalidRange", _) | (_, 416) => (Damaged, "it is shorter than it should be".to_owned()),
+        ("InvalidAccessKeyId", _) => {
+            (Denied, format!("{server} does not know the access key: check AWS_ACCESS_KEY_ID"))
+        }
+        ("SignatureDoesNotMatch", _) => (Denied, "the secret key is wrong: check AWS_SECRET_ACCESS_KEY".to_owned()),
         ("ExpiredToken" | "InvalidToken" | "InvalidTokenId" | "TokenRefreshRequired", _) => {
-            Denied("the session token is wrong or has expired: check AWS_SESSION_TOKEN".to_owned())
+            (Denied, "the session token is wrong or has expired: check AWS_SESSION_TOKEN".to_owned())
         }
         ("RequestTimeTooSkewed", _) => {
-            Failed(format!("the clocks of this host and of {server} differ: set them right"))
+            (Failed, format!("the clocks of this host and of {server} differ: set them right"))
         }
-        ("InvalidObjectState", _) => Denied(
+        ("InvalidObjectState", _) => (
+            Denied,
             "it is in an archive storage class: restore it there, and remove the lifecycle rule that moved it"
                 .to_owned(),
         ),
         ("AuthorizationHeaderMalformed" | "InvalidRegion" | "PermanentRedirect", _) | (_, 300..=399) => {
-            Failed(format!("{server} answered {said}; check remote.region and remote.endpoint"))
+            (Failed, format!("{server} answered {said}; check {region} and {endpoint}"))
         }
-        ("AccessDenied", _) | (_, 401 | 403) => Denied(format!(
-            "{server} answered {said}; check the keys, and that they have the right {}",
-            needed_right(request)
-        )),
-        ("", 400..=499) => Failed(format!("{server} answered {said}; check that remote.endpoint is an S3 server")),
-        _ => Failed(format!("{server} answered {said}")),
+        ("AccessDenied", _) | (_, 401 | 403) => (
+            Denied,
+            format!("{server} answered {said}; check the keys, and that they have the right {}", needed_right(request)),
+        ),
+        ("", 400..=499) => (Failed, format!("{server} answered {said}; check that {endpoint} is an S3 server")),
+        _ => (Failed, format!("{server} answered {said}")),
     }
 }
 
@@ -158,11 +201,12 @@ fn quoted(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::s3::User;
 
     fn listing(status: u16, body: &'static str) -> Option<String> {
         let request = Request::get("http://s3/logs?list-type=2").body(Bytes::new()).expect("a request");
         let answer = Response::builder().status(status).body(Bytes::from(body)).expect("an answer");
-        Failure::in_answer(&request, &answer, "us-east-1").map(|failure| failure.to_string())
+        Failure::in_answer(&request, &answer, "us-east-1", User::Node.words()).map(|failure| failure.to_string())
     }
 
     #[test]
@@ -176,5 +220,19 @@ mod tests {
         assert!(
             listing(404, "<Error><Code>NoSuchKey</Code></Error>").is_some_and(|why| why.contains("remote.endpoint"))
         );
+    }
+
+    #[test]
+    fn answers_without_a_body_or_to_a_condition_have_their_meaning() {
+        let kind = |request: hyper::http::request::Builder, status: u16| {
+            let request = request.body(Bytes::new()).expect("a request");
+            let answer = Response::builder().status(status).body(Bytes::new()).expect("an answer");
+            Failure::in_answer(&request, &answer, "us-east-1", User::Command.words()).expect("a failure").kind
+        };
+        let create = || Request::put("http://s3/logs/a").header(IF_NONE_MATCH, "*");
+        assert_eq!([kind(create(), 412), kind(create(), 409), kind(create(), 500)], [Exists, Exists, Failed]);
+        assert_eq!(kind(Request::put("http://s3/logs/a"), 409), Failed);
+        assert_eq!(kind(Request::head("http://s3/logs/a"), 404), NotFound);
+        assert_eq!(kind(Request::get("http://s3/logs/a"), 404), Failed);
     }
 }

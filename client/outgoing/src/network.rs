@@ -8,7 +8,7 @@ use highwater_client::embedded::Duplex;
 use tokio::net::{TcpStream, lookup_host};
 
 /// All that the client does outside the process.
-pub(crate) trait Network: Send + Sync {
+pub trait Network: Send + Sync {
     /// Returns the addresses of a name.
     fn resolve<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>>;
     /// Opens a connection.
@@ -18,7 +18,7 @@ pub(crate) trait Network: Send + Sync {
 }
 
 /// The operating system's network.
-pub(crate) struct SystemNetwork;
+pub struct SystemNetwork;
 
 impl Network for SystemNetwork {
     fn resolve<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>> {

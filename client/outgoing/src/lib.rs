@@ -1,0 +1,16 @@
+//! HTTP requests that nodes and commands send: to the endpoints of subscriptions, identity providers, catalogs and S3.
+//!
+//! The client follows no redirect and uses no proxy. With an [`AddressCheck`], it connects only to an address that it has
+//! just checked. Nothing here knows what the bytes mean, and no error contains a secret.
+
+mod authorities;
+mod client;
+mod connector;
+pub mod limits;
+mod network;
+pub mod s3;
+
+pub use crate::authorities::Authorities;
+pub use crate::client::{HttpClient, HttpResponse};
+pub use crate::connector::{AddressCheck, RequestError};
+pub use crate::network::{Network, SystemNetwork};

@@ -1,0 +1,207 @@
+//! A bucket of an S3 server, through `object_store`.
+//!
+//! Each request signs the SHA-256 of its body, which every server checks. Newer checksums are cheaper, but some servers
+//! reject them and others ignore them. Every request may arrive more than once.
+
+mod answers;
+mod credentials;
+mod signer;
+mod transport;
+mod user;
+
+use std::future::ready;
+use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use highwater_common::bucket::{NAME_IN_ENDPOINT, parse_endpoint, parse_region};
+use object_store::aws::{AmazonS3, AmazonS3ConfigKey};
+use object_store::path::Path;
+use object_store::{GetOptions, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
+
+pub use self::answers::{Failure, FailureKind};
+pub use self::credentials::{Credentials, Keys, Variables};
+pub use self::signer::Signer;
+use self::transport::Transport;
+pub use self::user::User;
+use crate::Authorities;
+use crate::limits::BUCKET_SLOW_TIME;
+
+/// Where the objects are, and who asks for them.
+#[derive(Clone, Debug)]
+pub struct S3Settings {
+    pub bucket: String,
+    /// Is empty, or ends with `/`. All keys are relative to it.
+    pub prefix: String,
+    /// Without it, AWS's variables name the region.
+    pub region: Option<String>,
+    /// The URL of the server, which gets to see the credentials. Without it, AWS's variables name it, or it is AWS.
+    pub endpoint: Option<String>,
+    pub credentials: Credentials,
+    pub user: User,
+}
+
+/// The bucket of `s3://NAME/PREFIX`.
+pub struct S3 {
+    client: AmazonS3,
+    /// Deletes one object with each request, for servers such as Google's that know no other way.
+    single_deletes: AmazonS3,
+    lacks_bulk_delete: AtomicBool,
+    prefix: String,
+    region: String,
+    endpoint: Option<String>,
+}
+
+impl S3 {
+    /// Checks the settings, and sends no request.
+    pub fn open(settings: S3Settings, variable: Variables<'_>) -> Result<Self, String> {
+        let S3Settings { bucket, prefix, region, endpoint, credentials, user } = settings;
+        let words = user.words();
+        let filled = |value: String| Some(value.trim().to_owned()).filter(|value| !value.is_empty());
+        let variable = |name: &str| filled(variable(name)?);
+
+        let region = region.and_then(filled).or_else(|| variable("AWS_REGION"));
+        let region = parse_region(&region.or_else(|| variable("AWS_DEFAULT_REGION")).unwrap_or("us-east-1".into()));
+        let region = region.map_err(|why| why.replace(User::Node.words().region, words.region))?;
+        let endpoint = endpoint.and_then(filled).map(|url| (words.endpoint, url));
+        let of_variable = |name| Some((name, variable(name)?));
+        let endpoint =
+            endpoint.or_else(|| of_variable("AWS_ENDPOINT_URL_S3")).or_else(|| of_variable("AWS_ENDPOINT_URL"));
+        let endpoint = endpoint.map(|(setting, url)| parse_endpoint(setting, &url)).transpose()?;
+        let region = if endpoint.is_some() { region } else { region.to_ascii_lowercase() };
+
+        let authorities = variable("AWS_CA_BUNDLE").map(|path| Authorities::of_file(path.into()));
+        let builder = credentials::builder(credentials, &variable, words)?
+            .with_bucket_name(&bucket)
+            .with_region(&region)
+            // The URL has the bucket's name in it already.
+            .with_endpoint(url_of(&bucket, &region, endpoint.as_deref()))
+            .with_virtual_hosted_style_request(true)
+            // The transport tries again by itself.
+            .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
+            .with_http_connector(Transport::new(region.clone(), authorities.unwrap_or_default(), words));
+        let client = builder.clone().build().map_err(|error| error.to_string())?;
+        let single_deletes = builder
+            .with_credentials(client.credentials().clone())
+            .with_config(AmazonS3ConfigKey::DisableBulkDelete, "true")
+            .build()
+            .map_err(|error| error.to_string())?;
+        Ok(Self { client, single_deletes, lacks_bulk_delete: AtomicBool::new(false), prefix, region, endpoint })
+    }
+
+    pub fn region(&self) -> &str {
+        &self.region
+    }
+
+    /// Returns the URL of the server, unless that is AWS. It may have [`NAME_IN_ENDPOINT`] in it.
+    pub fn endpoint(&self) -> Option<&str> {
+        self.endpoint.as_deref()
+    }
+
+    /// Returns the keys that a request would be signed with now.
+    pub async fn keys(&self) -> Result<Keys, Failure> {
+        let keys = self.client.credentials().get_credential().await?;
+        Ok(Keys { id: keys.key_id.clone(), secret: keys.secret_key.clone(), token: keys.token.clone() })
+    }
+
+    /// Returns fewer bytes than the range has if the object ends before it does.
+    pub async fn get(&self, key: &str, range: Option<Range<u64>>) -> Result<Bytes, Failure> {
+        let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
+        Ok(self.client.get_opts(&self.path_of(key)?, options).await?.bytes().await?)
+    }
+
+    /// Returns the length of an object. The answer does not tell a missing bucket from a missing object.
+    pub async fn length(&self, key: &str) -> Result<u64, Failure> {
+        Ok(self.client.head(&self.path_of(key)?).await?.size)
+    }
+
+    pub async fn put(&self, key: &str, bytes: Bytes) -> Result<(), Failure> {
+        Ok(self.client.put(&self.path_of(key)?, bytes.into()).await.map(drop)?)
+    }
+
+    /// Writes an object unless it exists. After [`FailureKind::Exists`], only reading it tells who wrote it: that may
+    /// have been an earlier try of this call, or a writer that has failed since.
+    pub async fn create(&self, key: &str, bytes: Bytes) -> Result<(), Failure> {
+        Ok(self.client.put_opts(&self.path_of(key)?, bytes.into(), PutMode::Create.into()).await.map(drop)?)
+    }
+
+    pub async fn begin_upload(&self, key: &str) -> Result<Box<dyn MultipartUpload>, Failure> {
+        Ok(self.client.put_multipart(&self.path_of(key)?).await?)
+    }
+
+    pub async fn copy(&self, from: &str, to: &str) -> Result<(), Failure> {
+        Ok(self.client.copy(&self.path_of(from)?, &self.path_of(to)?).await?)
+    }
+
+    /// Returns the key and the length of each object below a folder.
+    pub async fn list(&self, folder: &str) -> Result<Vec<(String, u64)>, Failure> {
+        let listed = |object: ObjectMeta| self.key_of(&object.location).map(|key| (key, object.size));
+        let objects = self.client.list(Some(&self.path_of(folder)?));
+        all_pages(objects.try_filter_map(|object| ready(Ok(listed(object)))).try_collect()).await
+    }
+
+    /// Returns the keys below a folder that sort after `key`.
+    pub async fn list_after(&self, folder: &str, key: &str) -> Result<Vec<String>, Failure> {
+        let objects = self.client.list_with_offset(Some(&self.path_of(folder)?), &self.path_of(key)?);
+        all_pages(objects.try_filter_map(|object| ready(Ok(self.key_of(&object.location)))).try_collect()).await
+    }
+
+    /// Returns the folders directly below the prefix.
+    pub async fn list_folders(&self) -> Result<Vec<String>, Failure> {
+        let listing = all_pages(self.client.list_with_delimiter(Some(&self.path_of("")?))).await?;
+        Ok(listing.common_prefixes.iter().filter_map(|folder| self.key_of(folder)).collect())
+    }
+
+    /// A missing object counts as deleted.
+    pub async fn delete(&self, keys: &[String]) -> Result<(), Failure> {
+        let paths = keys.iter().map(|key| self.path_of(key)).collect::<Result<Vec<_>, _>>()?;
+        if !self.lacks_bulk_delete.load(Ordering::Relaxed) {
+            match delete(&self.client, paths.clone()).await {
+                Err(failure) if failure.is_unsupported() => {}
+                deleted => return deleted,
+            }
+        }
+        delete(&self.single_deletes, paths).await?;
+        self.lacks_bulk_delete.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn path_of(&self, key: &str) -> Result<Path, Failure> {
+        Path::parse(format!("{}{key}", self.prefix)).map_err(|error| Failure::unanswered(error.to_string()))
+    }
+
+    fn key_of(&self, path: &Path) -> Option<String> {
+        path.as_ref().strip_prefix(&self.prefix).map(str::to_owned)
+    }
+}
+
+/// Returns the URL below which the objects are.
+fn url_of(name: &str, region: &str, endpoint: Option<&str>) -> String {
+    let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
+    match endpoint {
+        Some(endpoint) if endpoint.contains(NAME_IN_ENDPOINT) => endpoint.replace(NAME_IN_ENDPOINT, name),
+        Some(endpoint) => format!("{endpoint}/{name}"),
+        // AWS's certificate does not cover such host names.
+        None if name.contains(['.', '_']) => format!("https://s3.{region}.{domain}/{name}"),
+        None => format!("https://{name}.s3.{region}.{domain}"),
+    }
+}
+
+/// Waits for a listing, whose pages might never end.
+async fn all_pages<T>(listing: impl Future<Output = object_store::Result<T>>) -> Result<T, Failure> {
+    let endless = |_| Failure::unanswered(format!("the listing has not ended after {BUCKET_SLOW_TIME:?}"));
+    Ok(tokio::time::timeout(BUCKET_SLOW_TIME, listing).await.map_err(endless)??)
+}
+
+async fn delete(client: &AmazonS3, paths: Vec<Path>) -> Result<(), Failure> {
+    let mut results = client.delete_stream(stream::iter(paths).map(Ok).boxed());
+    while let Some(result) = results.next().await {
+        match result.map_err(Failure::from) {
+            // Only the text has the code of one key among many.
+            Err(failure) if !failure.text.contains("NoSuchKey") && failure.code != "NoSuchKey" => return Err(failure),
+            _ => {}
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,37 @@
+//! Signs requests to other services of AWS, with the credentials that S3 would get.
+
+use bytes::Bytes;
+use hyper::Request;
+use object_store::aws::AwsAuthorizer;
+
+use super::{Credentials, Failure, S3, S3Settings, User, Variables};
+
+/// Signs with SigV4.
+pub struct Signer {
+    /// Only finds and renews the credentials.
+    source: S3,
+    service: String,
+}
+
+impl Signer {
+    /// `service` is a name such as `glue`. Without a region, AWS's variables name it.
+    pub fn new(
+        service: &str,
+        region: Option<String>,
+        credentials: Credentials,
+        variable: Variables<'_>,
+    ) -> Result<Self, String> {
+        let (bucket, prefix) = ("unused".to_owned(), String::new());
+        let settings = S3Settings { bucket, prefix, region, endpoint: None, credentials, user: User::Command };
+        Ok(Self { source: S3::open(settings, variable)?, service: service.to_owned() })
+    }
+
+    /// Adds the headers of the signature. The request needs an absolute URL, and must not change afterwards.
+    pub async fn sign(&self, request: &mut Request<Bytes>) -> Result<(), Failure> {
+        let credential = self.source.client.credentials().get_credential().await?;
+        let mut signed = request.clone().map(Into::into);
+        AwsAuthorizer::new(&credential, &self.service, &self.source.region).try_authorize(&mut signed, None)?;
+        *request.headers_mut() = signed.into_parts().0.headers;
+        Ok(())
+    }
+}

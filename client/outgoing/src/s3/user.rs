@@ -1,0 +1,47 @@
+//! Who uses S3, and so which settings an error advises to change.
+
+/// The program that sends the requests.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum User {
+    /// A node, which has settings.
+    Node,
+    /// A command, which has flags and variables.
+    Command,
+}
+
+/// What errors call a user and its settings.
+pub(super) struct Words {
+    pub(super) user: &'static str,
+    pub(super) bucket: &'static str,
+    pub(super) region: &'static str,
+    pub(super) endpoint: &'static str,
+    /// How to give it variables, how to make it read them again, and how to choose the role of the host.
+    pub(super) start: &'static str,
+    pub(super) restart: &'static str,
+    pub(super) instance: &'static str,
+}
+
+impl User {
+    pub(super) fn words(self) -> &'static Words {
+        match self {
+            Self::Node => &Words {
+                user: "the node",
+                bucket: "remote.bucket",
+                region: "remote.region",
+                endpoint: "remote.endpoint",
+                start: "start it",
+                restart: "restart the node",
+                instance: "remote.credentials=instance",
+            },
+            Self::Command => &Words {
+                user: "the command",
+                bucket: "its name",
+                region: "--s3-region",
+                endpoint: "--s3-endpoint",
+                start: "run it",
+                restart: "run the command again",
+                instance: "--instance-credentials",
+            },
+        }
+    }
+}
