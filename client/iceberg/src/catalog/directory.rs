@@ -1,0 +1,176 @@
+//! A table without a catalog. A commit creates `metadata/vN.metadata.json`, which fails if that exists.
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
+use std::time::SystemTime;
+
+use bytes::Bytes;
+use uuid::Uuid;
+
+use super::Version;
+use crate::files::{cause_in_folder, folder};
+use crate::format::metadata::{DaySpec, Metadata, Properties};
+use crate::format::update::{self, Update};
+use crate::limits::{COMMIT_TRIES, METADATA_VERSIONS};
+use crate::{Error, Files, Result, S3Options, Schema, epoch_ms};
+
+const HINT: &str = "version-hint.text";
+
+pub(crate) struct Directory {
+    pub files: Files,
+}
+
+impl Directory {
+    pub(super) fn at(location: &str, options: &S3Options) -> Result<Self> {
+        Ok(Self { files: Files::open(location, options, None, &Properties::new())? })
+    }
+
+    pub(super) fn in_folder(path: &Path) -> Result<Option<Self>> {
+        let path = match path.canonicalize() {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            found => found.map_err(|error| unusable(path, error))?,
+        };
+        let not_text = || Error::Invalid(format!("the path {} is not UTF-8: choose another one", path.display()));
+        Self::at(path.to_str().ok_or_else(not_text)?, &S3Options::default()).map(Some)
+    }
+
+    pub(crate) fn create_folder(path: &Path) -> Result<()> {
+        folder::create_root(path).map(drop).map_err(|error| unusable(path, error))
+    }
+
+    /// Checks that the store lets only one of two writers create a file.
+    pub(crate) async fn check_store(&self) -> Result<()> {
+        let probe = self.files.in_metadata(&format!(".{}.probe", Uuid::new_v4()));
+        self.files.create(&probe, Bytes::from_static(b"1")).await?;
+        let is_overwritten = self.files.create(&probe, Bytes::from_static(b"2")).await?;
+        self.files.delete(&[probe]).await?;
+        if is_overwritten {
+            return Err(Error::Invalid(format!(
+                "the server of {} ignores If-None-Match, so one commit could overwrite another: use a REST catalog, or \
+                 another server",
+                self.files.location()
+            )));
+        }
+        Ok(())
+    }
+
+    /// Finds the newest version by listing, because the hint may be behind.
+    pub(super) async fn load(&self) -> Result<Option<Version>> {
+        let Some((location, bytes)) = self.read_newest().await? else { return Ok(None) };
+        let metadata =
+            Metadata::parse(&bytes).map_err(|why| Error::Invalid(format!("cannot use {location}: {why}")))?;
+        // The expiry of a copy would delete the files of the original.
+        if !self.files.is_at(&metadata.location) {
+            return Err(Error::Invalid(format!(
+                "the table in {} was created at {}, and names its files by that location: use it there, or choose a \
+                 new table",
+                self.files.location(),
+                metadata.location
+            )));
+        }
+        Ok(Some(Version { metadata, location, bytes, config: Properties::new() }))
+    }
+
+    pub(super) async fn create(&self, schema: &Schema, spec: &DaySpec, properties: &Properties) -> Result<()> {
+        let names = self.files.list_metadata("").await?;
+        if names.iter().any(|name| number_of(name).is_some()) {
+            return Ok(());
+        }
+        if let Some(name) = names.iter().find(|name| name.contains(".metadata.json")) {
+            return Err(Error::Invalid(format!(
+                "{} belongs to a table of a catalog: name that catalog, or choose another location",
+                self.files.in_metadata(name)
+            )));
+        }
+        self.check_store().await?;
+        let metadata = Metadata::new(self.files.location(), schema, spec, properties, epoch_ms(SystemTime::now()));
+        self.files.create(&self.location_of(1, &metadata), metadata.to_bytes().into()).await.map(drop)
+    }
+
+    pub(super) async fn commit(&self, base: &Version, updates: &[Update]) -> Result<Option<Version>> {
+        // Old versions are deleted, and so are whole tables. A free name does not prove that `base` is the newest.
+        if self.read_newest().await?.is_none_or(|(_, bytes)| bytes != base.bytes) {
+            return Ok(None);
+        }
+        let number = base.number() + 1;
+        let metadata = next_metadata(base, updates);
+        let (location, bytes) = (self.location_of(number, &metadata), Bytes::from(metadata.to_bytes()));
+        if !self.files.create(&location, bytes.clone()).await? {
+            return Ok(None);
+        }
+
+        // This process may have paused before it created the file, for so long that the name was free again.
+        let versions = self.versions().await?;
+        if versions.last().is_none_or(|(_, newest)| *newest != location) {
+            return Ok(None);
+        }
+        if metadata.has_property("write.metadata.delete-after-commit.enabled", "true") {
+            let old = &versions[..versions.len().saturating_sub(kept_versions(&metadata) + 1)];
+            self.files.delete(&Vec::from_iter(old.iter().map(|(_, location)| location.clone()))).await?;
+        }
+        Ok(Some(Version { metadata, location, bytes, config: Properties::new() }))
+    }
+
+    /// Tells readers that do not list which version to read.
+    pub(crate) async fn write_hint(&self, version: &Version) -> Result<()> {
+        self.files.write(&self.files.in_metadata(HINT), version.number().to_string().into()).await
+    }
+
+    async fn read_newest(&self) -> Result<Option<(String, Bytes)>> {
+        let mut tries = 1;
+        loop {
+            let Some((_, location)) = self.versions().await?.pop() else { return Ok(None) };
+            match self.files.read(&location).await {
+                Err(Error::Missing(_)) if tries < COMMIT_TRIES => tries += 1,
+                bytes => return Ok(Some((location, bytes?))),
+            }
+        }
+    }
+
+    /// Returns the number and the location of each version, the oldest first.
+    async fn versions(&self) -> Result<Vec<(u64, String)>> {
+        let names = self.files.list_metadata("v").await?;
+        let mut versions =
+            Vec::from_iter(names.iter().filter_map(|name| Some((number_of(name)?, self.files.in_metadata(name)))));
+        versions.sort();
+        Ok(versions)
+    }
+
+    /// All writers of a table must choose the same name, or none would fail.
+    fn location_of(&self, number: u64, metadata: &Metadata) -> String {
+        let codec = if metadata.is_compressed() { ".gz" } else { "" };
+        self.files.in_metadata(&format!("v{number}{codec}.metadata.json"))
+    }
+}
+
+impl Version {
+    fn number(&self) -> u64 {
+        self.location.rsplit('/').next().and_then(number_of).expect("a directory has named it")
+    }
+}
+
+fn next_metadata(base: &Version, updates: &[Update]) -> Metadata {
+    let mut metadata = update::apply(&base.metadata, updates, epoch_ms(SystemTime::now()));
+    let logged = serde_json::json!({"metadata-file": base.location, "timestamp-ms": base.metadata.last_updated_ms});
+    metadata.metadata_log.push(logged);
+    let surplus = metadata.metadata_log.len().saturating_sub(kept_versions(&metadata));
+    metadata.metadata_log.drain(..surplus);
+    metadata
+}
+
+fn kept_versions(metadata: &Metadata) -> usize {
+    metadata
+        .number_property("write.metadata.previous-versions-max")
+        .map_or(METADATA_VERSIONS, |count| count.max(1) as usize)
+}
+
+fn number_of(name: &str) -> Option<u64> {
+    let (number, ending) = name.strip_prefix('v')?.split_once('.')?;
+    let number = number.parse::<u32>().ok()?;
+    ["metadata.json", "gz.metadata.json", "metadata.json.gz"].contains(&ending).then_some(number.into())
+}
+
+fn unusable(path: &Path, error: io::Error) -> Error {
+    let (kind, why) = cause_in_folder(error);
+    kind(format!("cannot use the folder {}: {why}", path.display()))
+}

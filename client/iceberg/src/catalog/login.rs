@@ -1,0 +1,184 @@
+//! Sends requests to a REST catalog as its user, and explains the answers.
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use highwater_outgoing::s3::{FailureKind, Signer};
+use highwater_outgoing::{Authorities, HttpClient};
+use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
+use http::{HeaderValue, Method, Request, StatusCode, Uri};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::Value;
+use tokio::sync::Mutex;
+
+use crate::limits::{CATALOG_TIME, CREDENTIALS_TIME, METADATA_BYTES, QUOTED_CHARS};
+use crate::{CatalogPlace, Error, Login, Result, variable};
+
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+
+pub(super) struct Session {
+    http: HttpClient,
+    proof: Proof,
+}
+
+enum Proof {
+    None,
+    Token(String),
+    OAuth { url: String, form: String, secret: String, token: Mutex<Option<(String, Instant)>> },
+    Signature(Signer),
+}
+
+pub(super) struct Answer {
+    pub status: StatusCode,
+    pub body: Bytes,
+    /// What the request had that an error must not repeat.
+    secret: Option<String>,
+}
+
+impl Session {
+    /// `base` is the catalog's URL up to `/v1`.
+    pub(super) fn new(place: &CatalogPlace, base: &str) -> Result<Self> {
+        let proof = match &place.login {
+            Login::None => Proof::None,
+            Login::Token(token) => Proof::Token(token.trim().to_owned()),
+            Login::OAuth { client_id, secret, scope, token_url } => {
+                let url = token_url.as_deref().map(|url| checked_url("the URL for tokens", url)).transpose()?;
+                let form = format!(
+                    "grant_type=client_credentials&client_id={}&client_secret={}&scope={}",
+                    encode(client_id),
+                    encode(secret),
+                    encode(scope.as_deref().unwrap_or("catalog"))
+                );
+                let url = url.map_or_else(|| format!("{base}/oauth/tokens"), str::to_owned);
+                Proof::OAuth { url, form, secret: secret.clone(), token: Mutex::new(None) }
+            }
+            Login::SigV4 { service, region } => {
+                let region = region.clone().or(place.options.region.clone());
+                let signer = Signer::new(service, region, place.options.credentials(), &variable);
+                Proof::Signature(signer.map_err(Error::Invalid)?)
+            }
+        };
+        let authorities = variable("AWS_CA_BUNDLE").map(|path| Authorities::of_file(path.into()));
+        Ok(Self { http: HttpClient::direct(authorities.unwrap_or_default()), proof })
+    }
+
+    /// Sends a GET, or a POST if there is a body.
+    pub(super) async fn send(&self, url: &str, body: Option<&Value>) -> Result<Answer> {
+        let answer = self.send_once(url, body).await?;
+        // A token may end before its time. Iceberg's own status for that is 419.
+        if let (Proof::OAuth { token, .. }, 401 | 419) = (&self.proof, answer.status.as_u16()) {
+            *token.lock().await = None;
+            return self.send_once(url, body).await;
+        }
+        Ok(answer)
+    }
+
+    async fn send_once(&self, url: &str, body: Option<&Value>) -> Result<Answer> {
+        let mut request = request(url, body.map(|body| ("application/json", body.to_string())))?;
+        request.headers_mut().insert("x-iceberg-access-delegation", HeaderValue::from_static("vended-credentials"));
+
+        let token = self.token().await?;
+        if let Some(token) = &token {
+            let invalid =
+                |_| Error::Invalid("the catalog's token has a line break or another control character".into());
+            request.headers_mut().insert(AUTHORIZATION, format!("Bearer {token}").try_into().map_err(invalid)?);
+        }
+        if let Proof::Signature(signer) = &self.proof {
+            signer.sign(&mut request).await.map_err(|failure| {
+                let kind = if failure.kind == FailureKind::Denied { Error::Denied } else { Error::Unavailable };
+                kind(format!("cannot sign a request to the catalog: {failure}"))
+            })?;
+        }
+        let session_token = request.headers().get("x-amz-security-token").and_then(|token| token.to_str().ok());
+        let secret = token.or(session_token.map(str::to_owned));
+        self.exchange(request, secret).await
+    }
+
+    async fn token(&self) -> Result<Option<String>> {
+        let (url, form, secret, token) = match &self.proof {
+            Proof::None | Proof::Signature(_) => return Ok(None),
+            Proof::Token(token) => return Ok(Some(token.clone())),
+            Proof::OAuth { url, form, secret, token } => (url, form, secret, token),
+        };
+        let mut token = token.lock().await;
+        if token.as_ref().is_none_or(|(_, renew_at)| *renew_at <= Instant::now()) {
+            let request = request(url, Some(("application/x-www-form-urlencoded", form.clone())))?;
+            *token = Some(self.exchange(request, Some(secret.clone())).await?.issued_token(url)?);
+        }
+        Ok(token.as_ref().map(|(token, _)| token.clone()))
+    }
+
+    async fn exchange(&self, request: Request<Bytes>, secret: Option<String>) -> Result<Answer> {
+        let server = request.uri().authority().map_or(String::new(), ToString::to_string);
+        let failed = |error| {
+            let text = format!("the request to the catalog at {server} failed: {error}");
+            let hint = if text.contains("UnknownIssuer") { "; name its CA in AWS_CA_BUNDLE" } else { "" };
+            Error::Unavailable(text.replace("ssl.truststore", "AWS_CA_BUNDLE") + hint)
+        };
+        let response = self.http.send(request, CATALOG_TIME, METADATA_BYTES).await.map_err(failed)?;
+        Ok(Answer { status: response.status, body: response.body.map_err(failed)?, secret })
+    }
+}
+
+impl Answer {
+    /// Returns the body of a success. `action` follows "cannot".
+    pub(super) fn success(self, action: &str) -> Result<Bytes> {
+        let (kind, advice): (fn(String) -> Error, _) = match self.status.as_u16() {
+            200..=299 => return Ok(self.body),
+            300..=399 => (Error::Invalid, "; use the URL that it redirects to"),
+            401 | 419 => (Error::Denied, "; check the login for the catalog"),
+            403 => (Error::Denied, "; check the rights of the catalog's user"),
+            408 | 429 | 500.. => (Error::Unavailable, ""),
+            _ => (Error::Invalid, ""),
+        };
+        Err(kind(format!("cannot {action}: the catalog answered {}{}{advice}", self.status, self.message())))
+    }
+
+    /// Returns a token, and when half of its time is over.
+    fn issued_token(self, url: &str) -> Result<(String, Instant)> {
+        let action = format!("get a token from {url}");
+        // OAuth2 rejects a wrong secret with 400.
+        let status = if self.status == StatusCode::BAD_REQUEST { StatusCode::UNAUTHORIZED } else { self.status };
+        let json: Value = serde_json::from_slice(&Self { status, ..self }.success(&action)?).unwrap_or_default();
+        let token = json["access_token"].as_str();
+        let token = token.ok_or_else(|| Error::Invalid(format!("cannot {action}: its answer has none")))?;
+        let seconds = json["expires_in"].as_u64().map(|seconds| seconds.min(u32::MAX.into()));
+        Ok((token.to_owned(), Instant::now() + seconds.map_or(CREDENTIALS_TIME, Duration::from_secs) / 2))
+    }
+
+    /// Returns the server's own words, after a colon.
+    fn message(&self) -> String {
+        let json: Value = serde_json::from_slice(&self.body).unwrap_or_default();
+        let texts = [&json["error"]["message"], &json["error_description"], &json["message"], &json["error"]];
+        let Some(text) = texts.into_iter().find_map(Value::as_str) else { return String::new() };
+        let text = match self.secret.as_deref().filter(|secret| !secret.is_empty()) {
+            Some(secret) => text.replace(secret, "(hidden)"),
+            None => text.to_owned(),
+        };
+        ": ".chars().chain(text.chars().filter(|one| !one.is_control()).take(QUOTED_CHARS)).collect()
+    }
+}
+
+/// Encodes a name for a path, a query or a form.
+pub(super) fn encode(text: &str) -> String {
+    utf8_percent_encode(text, RESERVED).to_string()
+}
+
+/// An error does not repeat the URL, which may have a password in it.
+pub(super) fn checked_url<'a>(what: &str, url: &'a str) -> Result<&'a str> {
+    let url = url.trim();
+    let is_http = url.parse::<Uri>().is_ok_and(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
+    if !is_http || url.contains(['@', '?', '#']) {
+        return Err(Error::Invalid(format!("write {what} as https://HOST/PATH, without a password or a query")));
+    }
+    Ok(url)
+}
+
+fn request(url: &str, body: Option<(&str, String)>) -> Result<Request<Bytes>> {
+    let builder = Request::builder().uri(url).header(ACCEPT, "application/json");
+    let request = match body {
+        Some((kind, body)) => builder.method(Method::POST).header(CONTENT_TYPE, kind).body(body.into()),
+        None => builder.body(Bytes::new()),
+    };
+    request.map_err(|error| Error::Invalid(format!("cannot send a request to {url}: {error}")))
+}

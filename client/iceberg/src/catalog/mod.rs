@@ -1,0 +1,74 @@
+//! Who says which metadata of a table is the current one: a REST catalog, or the names of its files.
+
+mod directory;
+mod login;
+pub(crate) mod rest;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+pub(crate) use self::directory::Directory;
+use self::rest::Rest;
+use crate::format::metadata::{DaySpec, Metadata, Properties};
+use crate::format::update::Update;
+use crate::{Files, Place, Result, Schema};
+
+pub(crate) enum Catalog {
+    Directory(Directory),
+    Rest(Arc<Rest>),
+}
+
+/// The metadata as it was loaded.
+pub(crate) struct Version {
+    pub metadata: Metadata,
+    pub location: String,
+    /// The file, where there is no catalog.
+    bytes: Bytes,
+    /// What a catalog says about the table's files. It may have keys.
+    config: Properties,
+}
+
+impl Catalog {
+    /// Returns `None` for a folder that does not exist.
+    pub(crate) async fn open(place: &Place) -> Result<Option<Self>> {
+        Ok(match place {
+            Place::Folder(path) => Directory::in_folder(path)?.map(Self::Directory),
+            Place::S3 { url, options } => Some(Self::Directory(Directory::at(url, options)?)),
+            Place::Catalog(place) => Some(Self::Rest(Arc::new(Rest::connect(place).await?))),
+        })
+    }
+
+    pub(crate) fn files(&self, version: &Version) -> Result<Files> {
+        match self {
+            Self::Directory(directory) => Ok(directory.files.clone()),
+            Self::Rest(rest) => {
+                Files::open(&version.metadata.location, &rest.options, Some(Arc::clone(rest)), &version.config)
+            }
+        }
+    }
+
+    pub(crate) async fn load(&self) -> Result<Option<Version>> {
+        match self {
+            Self::Directory(directory) => directory.load().await,
+            Self::Rest(rest) => rest.load().await,
+        }
+    }
+
+    /// Creates the table, unless it exists.
+    pub(crate) async fn create(&self, schema: &Schema, spec: &DaySpec, properties: &Properties) -> Result<()> {
+        match self {
+            Self::Directory(directory) => directory.create(schema, spec, properties).await,
+            Self::Rest(rest) => rest.create(schema, spec, properties).await,
+        }
+    }
+
+    /// Returns the next version, or `None` if the table has changed. After `None` or an error, the updates may still have
+    /// had their effect, because a request may arrive twice.
+    pub(crate) async fn commit(&self, base: &Version, updates: &[Update]) -> Result<Option<Version>> {
+        match self {
+            Self::Directory(directory) => directory.commit(base, updates).await,
+            Self::Rest(rest) => rest.commit(base, updates).await,
+        }
+    }
+}

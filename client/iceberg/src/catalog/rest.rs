@@ -1,0 +1,187 @@
+//! One table of a REST catalog.
+
+use bytes::Bytes;
+use http::StatusCode;
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+
+use super::Version;
+use super::login::{Session, checked_url, encode};
+use crate::format::metadata::{DaySpec, Metadata, Properties};
+use crate::format::update::{self, Update};
+use crate::{CatalogPlace, Error, Login, Result, S3Options, Schema};
+
+/// Catalogs send parts of a path with slashes and escapes, but not all of them escape these.
+const NOT_IN_PATH: &AsciiSet = &CONTROLS.add(b' ').add(b'|').add(b'?').add(b'#').add(b'"').add(b'<').add(b'>');
+
+pub(crate) struct Rest {
+    session: Session,
+    pub options: S3Options,
+    /// The URL of all namespaces.
+    namespaces: String,
+    /// What stands between the parts of a namespace in a URL.
+    separator: String,
+    namespace: Vec<String>,
+    name: String,
+    /// The name as the user wrote it.
+    label: String,
+    /// The catalog's settings for all tables.
+    config: Properties,
+    /// Glue does not choose the location of a new table.
+    needs_location: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct LoadedTable<'a> {
+    #[serde(borrow)]
+    metadata: &'a RawValue,
+    metadata_location: String,
+    #[serde(default)]
+    config: Value,
+    #[serde(default)]
+    storage_credentials: Value,
+}
+
+impl Rest {
+    pub(super) async fn connect(place: &CatalogPlace) -> Result<Self> {
+        let (namespace, name) = split_name(&place.table)?;
+        let url = checked_url("the catalog's URL", &place.url)?.trim_end_matches('/');
+        let base = format!("{}/v1", url.strip_suffix("/v1").unwrap_or(url));
+        let session = Session::new(place, &base)?;
+
+        let query = place.warehouse.as_ref().map_or(String::new(), |name| format!("?warehouse={}", encode(name)));
+        let action = format!("read {base}/config{query}");
+        let body = session.send(&format!("{base}/config{query}"), None).await?.success(&action)?;
+        let json: Value = serde_json::from_slice(&body)
+            .map_err(|_| Error::Invalid(format!("cannot {action}: it is no JSON; check the catalog's URL")))?;
+        let mut config = texts(&json["defaults"]);
+        config.extend(texts(&json["overrides"]));
+
+        let in_path =
+            |name| config.get(name).map(|text| utf8_percent_encode(text.trim_matches('/'), NOT_IN_PATH).to_string());
+        let prefix = in_path("prefix").filter(|prefix| !prefix.is_empty());
+        Ok(Self {
+            session,
+            options: place.options.clone(),
+            namespaces: format!("{base}/{}namespaces", prefix.map_or(String::new(), |prefix| prefix + "/")),
+            separator: in_path("namespace-separator").unwrap_or("%1F".to_owned()),
+            namespace,
+            name,
+            label: place.table.clone(),
+            config,
+            needs_location: matches!(&place.login, Login::SigV4 { service, .. } if service == "glue"),
+        })
+    }
+
+    pub(super) async fn load(&self) -> Result<Option<Version>> {
+        let answer = self.session.send(&self.table_url(), None).await?;
+        if answer.status == StatusCode::NOT_FOUND {
+            return Ok(None);
+        }
+        self.version(&answer.success(&format!("load the table {}", self.label))?).map(Some)
+    }
+
+    /// Returns the settings of the table's files, with new keys if the catalog hands out any.
+    pub(crate) async fn storage_config(&self) -> Result<Properties> {
+        let gone = || Error::Invalid(format!("the table {} was dropped", self.label));
+        Ok(self.load().await?.ok_or_else(gone)?.config)
+    }
+
+    pub(super) async fn create(&self, schema: &Schema, spec: &DaySpec, properties: &Properties) -> Result<()> {
+        let mut namespace = Value::Null;
+        for depth in 1..=self.namespace.len() {
+            namespace = self.create_namespace(&self.namespace[..depth]).await?;
+        }
+        let mut body = json!({
+            "name": self.name,
+            "schema": schema.to_json(),
+            "partition-spec": spec.to_json(),
+            "stage-create": false,
+            "properties": properties,
+        });
+        body["properties"]["format-version"] = "2".into();
+        if let Some(parent) = namespace["properties"]["location"].as_str().filter(|_| self.needs_location) {
+            body["location"] = format!("{}/{}", parent.trim_end_matches('/'), self.name).into();
+        }
+        let url = format!("{}/tables", self.namespace_url(&self.namespace));
+        self.post(&url, &body, &format!("create the table {}", self.label)).await.map(drop)
+    }
+
+    pub(super) async fn commit(&self, base: &Version, updates: &[Update]) -> Result<Option<Version>> {
+        let mut body = update::to_request(&base.metadata, updates);
+        body["identifier"] = json!({"namespace": self.namespace, "name": self.name});
+        let answer = self.post(&self.table_url(), &body, &format!("commit to the table {}", self.label)).await?;
+        answer.map(|body| self.version(&body)).transpose()
+    }
+
+    /// Creates a namespace if it is missing. Otherwise returns what the catalog says about it: a user who may not see it
+    /// may still have the right to create tables in it.
+    async fn create_namespace(&self, parts: &[String]) -> Result<Value> {
+        let answer = self.session.send(&self.namespace_url(parts), None).await?;
+        let action = format!("create the namespace {}", parts.join("."));
+        if answer.status == StatusCode::NOT_FOUND {
+            self.post(&self.namespaces, &json!({"namespace": parts, "properties": {}}), &action).await?;
+        }
+        Ok(serde_json::from_slice(&answer.body).unwrap_or_default())
+    }
+
+    /// Returns `None` for a conflict.
+    async fn post(&self, url: &str, body: &Value, action: &str) -> Result<Option<Bytes>> {
+        let answer = self.session.send(url, Some(body)).await?;
+        (answer.status != StatusCode::CONFLICT).then(|| answer.success(action)).transpose()
+    }
+
+    fn version(&self, body: &[u8]) -> Result<Version> {
+        let unusable = |why: String| Error::Invalid(format!("cannot use the table {}: {why}", self.label));
+        let loaded: LoadedTable<'_> = serde_json::from_slice(body).map_err(|error| unusable(error.to_string()))?;
+        let metadata = Metadata::parse(loaded.metadata.get().as_bytes()).map_err(unusable)?;
+
+        // The credentials with the longest prefix of the table's location count.
+        let folder = format!("{}/", metadata.location.trim_end_matches('/'));
+        let credentials = loaded.storage_credentials.as_array().into_iter().flatten();
+        let fitting = credentials
+            .filter_map(|one| Some((one["prefix"].as_str().filter(|prefix| folder.starts_with(prefix))?, one)));
+        let best = fitting.max_by_key(|(prefix, _)| prefix.len());
+        let mut config = self.config.clone();
+        config.extend(texts(&loaded.config));
+        config.extend(best.into_iter().flat_map(|(_, credential)| texts(&credential["config"])));
+        Ok(Version { metadata, location: loaded.metadata_location, bytes: Bytes::new(), config })
+    }
+
+    fn namespace_url(&self, parts: &[String]) -> String {
+        let parts: Vec<_> = parts.iter().map(|part| encode(part)).collect();
+        format!("{}/{}", self.namespaces, parts.join(&self.separator))
+    }
+
+    fn table_url(&self) -> String {
+        format!("{}/tables/{}", self.namespace_url(&self.namespace), encode(&self.name))
+    }
+}
+
+fn texts(object: &Value) -> Properties {
+    let entries = object.as_object().into_iter().flatten();
+    entries.filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned()))).collect()
+}
+
+/// Returns the parts of the namespace, and the name of the table.
+fn split_name(text: &str) -> Result<(Vec<String>, String)> {
+    let (mut namespace, mut name, mut quote) = (Vec::new(), String::new(), None);
+    for character in text.trim().chars() {
+        match (character, quote) {
+            ('"' | '`', None) => quote = Some(character),
+            ('.', None) => namespace.push(std::mem::take(&mut name)),
+            _ if quote == Some(character) => quote = None,
+            _ => name.push(character),
+        }
+    }
+    let is_nameless = |part: &String| ["", ".", ".."].contains(&part.as_str());
+    if quote.is_some() || namespace.is_empty() || namespace.iter().chain([&name]).any(is_nameless) {
+        return Err(Error::Invalid(format!(
+            "{text} is not the name of a table: write NAMESPACE.NAME, and double quotes around a part with a dot"
+        )));
+    }
+    Ok((namespace, name))
+}

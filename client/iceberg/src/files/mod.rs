@@ -1,0 +1,215 @@
+//! The files of a table, in a folder or in S3. They are named by their whole location, as Iceberg names them.
+//!
+//! Nothing outside the table's location is written or deleted, whatever a manifest says.
+
+mod bucket;
+pub(crate) mod folder;
+
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use highwater_outgoing::s3::{Failure, FailureKind, S3};
+use jiff::civil::date;
+use uuid::Uuid;
+
+use self::bucket::Bucket;
+use crate::catalog::rest::Rest;
+use crate::format::metadata::Properties;
+use crate::{Error, Result, S3Options};
+
+/// What the names of our data files begin with. The id of their schema follows.
+const DATA_PREFIX: &str = "highwater-";
+
+#[derive(Clone)]
+pub struct Files {
+    /// Has no `/` at its end.
+    location: Arc<str>,
+    /// A folder has none.
+    bucket: Option<Arc<Bucket>>,
+}
+
+/// A location, whichever way it was spelled.
+#[derive(PartialEq, Eq)]
+struct Address<'a> {
+    bucket: Option<&'a str>,
+    /// A key, or an absolute path.
+    path: &'a str,
+}
+
+#[derive(Clone)]
+enum Request {
+    Read,
+    Write(Bytes),
+    Create(Bytes),
+    List { after: String },
+    Delete(Vec<String>),
+}
+
+enum Reply {
+    Done,
+    Exists,
+    Bytes(Bytes),
+    Names(Vec<String>),
+}
+
+impl Files {
+    /// Writes a Parquet file under a new name, and returns its location. It is not yet part of the table.
+    pub async fn write_data(&self, day: Option<i32>, schema_id: i32, bytes: Bytes) -> Result<String> {
+        let first = date(1970, 1, 1);
+        let date = day.and_then(|day| first.checked_add(jiff::Span::new().try_days(day).ok()?).ok());
+        let folder = date.map_or("undated".to_owned(), |date| date.to_string());
+        let location = format!("{}/data/{folder}/{DATA_PREFIX}{schema_id}-{}.parquet", self.location, Uuid::new_v4());
+        self.write(&location, bytes).await?;
+        Ok(location)
+    }
+
+    pub async fn read(&self, location: &str) -> Result<Bytes> {
+        let Reply::Bytes(bytes) = self.run(location, Request::Read).await? else { unreachable!("a read has bytes") };
+        Ok(bytes)
+    }
+
+    /// Returns the client of a table in S3, which knows its server and its present keys.
+    pub async fn s3(&self) -> Result<Option<Arc<S3>>> {
+        let Some(bucket) = &self.bucket else { return Ok(None) };
+        bucket.s3().await.map(Some)
+    }
+
+    /// `catalog` renews the keys that `config` may have.
+    pub(crate) fn open(
+        location: &str,
+        options: &S3Options,
+        catalog: Option<Arc<Rest>>,
+        config: &Properties,
+    ) -> Result<Self> {
+        let Some(address) = Address::parse(location) else {
+            return Err(Error::Invalid(format!(
+                "the table is at {location}, but an archive must be in S3 or a folder"
+            )));
+        };
+        let bucket = address.bucket.map(|name| Bucket::open(name, options, catalog, config)).transpose()?;
+        Ok(Self { location: location.trim_end_matches('/').into(), bucket: bucket.map(Arc::new) })
+    }
+
+    /// Returns the schema's id of a file that [`Self::write_data`] has written.
+    pub(crate) fn schema_of_data(location: &str) -> Option<i32> {
+        location.rsplit('/').next()?.strip_prefix(DATA_PREFIX)?.split('-').next()?.parse().ok()
+    }
+
+    pub(crate) fn location(&self) -> &str {
+        &self.location
+    }
+
+    pub(crate) fn in_metadata(&self, name: &str) -> String {
+        format!("{}/metadata/{name}", self.location)
+    }
+
+    /// Whether a location is that of the table, perhaps by a link or in another spelling.
+    pub(crate) fn is_at(&self, location: &str) -> bool {
+        let (own, Some(other)) = (self.address(), Address::parse(location)) else { return false };
+        let is_local = own.bucket.is_none() && other.bucket.is_none();
+        own == other || is_local && Path::new(other.path).canonicalize().is_ok_and(|path| path == Path::new(own.path))
+    }
+
+    pub(crate) async fn write(&self, location: &str, bytes: Bytes) -> Result<()> {
+        self.run(location, Request::Write(bytes)).await.map(drop)
+    }
+
+    /// Returns false if the file exists. That may be this very call's work, because a request may arrive twice.
+    pub(crate) async fn create(&self, location: &str, bytes: Bytes) -> Result<bool> {
+        Ok(matches!(self.run(location, Request::Create(bytes)).await?, Reply::Done))
+    }
+
+    /// Returns the names in the folder `metadata` that sort after this one.
+    pub(crate) async fn list_metadata(&self, after: &str) -> Result<Vec<String>> {
+        let reply = self.run(&self.in_metadata(""), Request::List { after: after.to_owned() }).await?;
+        let Reply::Names(names) = reply else { unreachable!("a listing has names") };
+        Ok(names)
+    }
+
+    /// Deletes those of the files that are below the table's location, and returns their number.
+    pub(crate) async fn delete(&self, locations: &[String]) -> Result<usize> {
+        let names: Vec<_> = locations.iter().filter_map(|file| self.name_of(file)).map(str::to_owned).collect();
+        let count = names.len();
+        if count > 0 {
+            self.run(&self.location, Request::Delete(names)).await?;
+        }
+        Ok(count)
+    }
+
+    /// Returns what follows the table's location in that of a file.
+    pub(crate) fn name_of<'a>(&self, location: &'a str) -> Option<&'a str> {
+        let (own, file) = (self.address(), Address::parse(location)?);
+        let name = file.path.strip_prefix(own.path)?;
+        let name = if own.path.is_empty() { name } else { name.strip_prefix('/')? };
+        let is_plain = name.split('/').all(|part| !["", ".", ".."].contains(&part));
+        (own.bucket == file.bucket && is_plain).then_some(name)
+    }
+
+    fn address(&self) -> Address<'_> {
+        Address::parse(&self.location).expect("`open` has parsed it")
+    }
+
+    async fn run(&self, location: &str, request: Request) -> Result<Reply> {
+        let verb = match request {
+            Request::Read => "read",
+            Request::Write(_) | Request::Create(_) => "write",
+            Request::List { .. } => "list",
+            Request::Delete(_) => "delete files in",
+        };
+        let failed = |why: &str| format!("cannot {verb} {location}: {why}");
+        let Some(address) = Address::parse(location).filter(|address| address.bucket == self.address().bucket) else {
+            return Err(Error::Invalid(failed(&format!("it is not in the same store as {}", self.location))));
+        };
+        let reply = match &self.bucket {
+            Some(bucket) => bucket.run(address.path, request).await?.map_err(cause_in_bucket),
+            None => {
+                let (root, path) = (PathBuf::from(self.address().path), PathBuf::from(address.path));
+                let task = tokio::task::spawn_blocking(move || folder::run(&root, &path, request));
+                task.await.unwrap_or_else(|error| Err(io::Error::other(error))).map_err(cause_in_folder)
+            }
+        };
+        reply.map_err(|(kind, why)| kind(failed(&why)))
+    }
+}
+
+impl<'a> Address<'a> {
+    fn parse(location: &'a str) -> Option<Self> {
+        let location = location.trim_end_matches('/');
+        if let Some(rest) = ["s3://", "s3a://", "s3n://"].iter().find_map(|scheme| location.strip_prefix(scheme)) {
+            let (bucket, path) = rest.split_once('/').unwrap_or((rest, ""));
+            let is_name = bucket.chars().all(|one| one.is_ascii_alphanumeric() || ".-_".contains(one));
+            return (is_name && !bucket.is_empty()).then_some(Self { bucket: Some(bucket), path });
+        }
+        let path = location.strip_prefix("file://").or(location.strip_prefix("file:")).unwrap_or(location);
+        path.starts_with('/').then_some(Self { bucket: None, path })
+    }
+}
+
+/// A variant of [`Error`], and the cause for its text.
+type Cause = (fn(String) -> Error, String);
+
+fn cause_in_bucket(failure: Failure) -> Cause {
+    let kind = match failure.kind {
+        FailureKind::NotFound => Error::Missing,
+        FailureKind::Denied => Error::Denied,
+        _ if ["NoSuchBucket", "NotImplemented", "PermanentRedirect"].contains(&failure.code.as_str()) => Error::Invalid,
+        _ => Error::Unavailable,
+    };
+    (kind, failure.text)
+}
+
+pub(crate) fn cause_in_folder(error: io::Error) -> Cause {
+    let kind = match error.kind() {
+        ErrorKind::NotFound => Error::Missing,
+        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => Error::Denied,
+        ErrorKind::NotADirectory
+        | ErrorKind::IsADirectory
+        | ErrorKind::InvalidInput
+        | ErrorKind::InvalidFilename
+        | ErrorKind::Unsupported => Error::Invalid,
+        _ => Error::Unavailable,
+    };
+    (kind, error.to_string())
+}

@@ -1,0 +1,109 @@
+//! Where a table is, and how to log in there.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use highwater_common::bucket::BucketUrl;
+use highwater_outgoing::s3::Credentials;
+
+use crate::{Error, Result};
+
+#[derive(Clone, Debug)]
+pub enum Place {
+    Folder(PathBuf),
+    S3 { url: String, options: S3Options },
+    Catalog(CatalogPlace),
+}
+
+/// AWS's variables fill in what is missing here.
+#[derive(Clone, Debug, Default)]
+pub struct S3Options {
+    pub endpoint: Option<String>,
+    pub region: Option<String>,
+    /// Whether the credentials come from the metadata service of the host.
+    pub asks_instance: bool,
+}
+
+/// A table of a REST catalog.
+#[derive(Clone, Debug)]
+pub struct CatalogPlace {
+    pub url: String,
+    /// `NAMESPACE.NAME`. A part with a dot in it stands in double quotes.
+    pub table: String,
+    pub warehouse: Option<String>,
+    pub login: Login,
+    pub options: S3Options,
+}
+
+#[derive(Clone)]
+pub enum Login {
+    None,
+    Token(String),
+    /// OAuth2 client credentials. Without `token_url`, the catalog issues the tokens.
+    OAuth {
+        client_id: String,
+        secret: String,
+        scope: Option<String>,
+        token_url: Option<String>,
+    },
+    /// AWS's signature, for a service such as `glue` or `s3tables`.
+    SigV4 {
+        service: String,
+        region: Option<String>,
+    },
+}
+
+impl Place {
+    /// Parses the path of a folder, `file:///PATH` or `s3://BUCKET/PREFIX`.
+    pub fn parse(text: &str, options: S3Options) -> Result<Self> {
+        let invalid = |why: &str| Error::Invalid(why.to_owned());
+        let Some((scheme, rest)) = text.trim().split_once("://") else {
+            if text.trim().is_empty() || text.starts_with("s3:") {
+                return Err(invalid("write the table's location as the path of a folder, or as s3://BUCKET/PREFIX"));
+            }
+            return Ok(Self::Folder(text.into()));
+        };
+        let url = match scheme.to_ascii_lowercase().as_str() {
+            "s3" | "s3a" | "s3n" => BucketUrl::parse(&format!("s3://{rest}")),
+            _ => BucketUrl::parse(text),
+        };
+        let reworded = |why: String| {
+            let why = why.replace("remote.bucket", "the location").replace("remote.endpoint=", "--s3-endpoint ");
+            Error::Invalid(why.replace("remote.endpoint", "--s3-endpoint"))
+        };
+        Ok(match url.map_err(reworded)? {
+            BucketUrl::Folder(path) => Self::Folder(path),
+            BucketUrl::S3 { name, prefix } => {
+                Self::S3 { url: format!("s3://{name}/{prefix}").trim_end_matches('/').to_owned(), options }
+            }
+        })
+    }
+}
+
+impl S3Options {
+    pub(crate) fn credentials(&self) -> Credentials {
+        if self.asks_instance { Credentials::Instance } else { Credentials::Variables }
+    }
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Folder(path) => path.display().fmt(formatter),
+            Self::S3 { url, .. } => url.fmt(formatter),
+            Self::Catalog(catalog) => catalog.table.fmt(formatter),
+        }
+    }
+}
+
+/// Prints no secret.
+impl fmt::Debug for Login {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::None => "None",
+            Self::Token(_) => "Token",
+            Self::OAuth { .. } => "OAuth",
+            Self::SigV4 { .. } => "SigV4",
+        })
+    }
+}

@@ -1,0 +1,156 @@
+//! Chooses small data files to merge, and replaces them.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use super::{Change, Outcome, Plan, Table};
+use crate::format::manifest::Manifest;
+use crate::limits::{MERGE_BYTES, SMALL_FILE_BYTES, SMALL_FILES};
+use crate::{DataFile, Error, Files, Result};
+
+/// Files that [`Files::write_data`] has written for one day and one schema.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Merge {
+    pub day: Option<i32>,
+    pub schema_id: i32,
+    /// The oldest first, and without their `columns`.
+    pub files: Vec<DataFile>,
+}
+
+/// What a manifest means for merges. A manifest never changes, so it is read once.
+#[derive(Default)]
+pub(super) struct Contents {
+    small: Vec<SmallFile>,
+    /// The days that have delete files. Merging their data files would bring deleted rows back.
+    days_with_deletes: HashSet<Option<i32>>,
+    /// Whether it has delete files of another partition spec, which may apply to any day.
+    deletes_anywhere: bool,
+}
+
+struct SmallFile {
+    file: DataFile,
+    schema_id: i32,
+    sequence_number: Option<i64>,
+}
+
+impl Table {
+    /// Returns the merges that are due.
+    pub async fn small_files(&mut self) -> Result<Vec<Merge>> {
+        self.read_contents().await?;
+        let mut days = BTreeMap::<_, Vec<_>>::new();
+        for small in self.contents.values().flat_map(|contents| &contents.small) {
+            days.entry(small.file.day).or_default().push(small);
+        }
+        days.retain(|day, files| files.len() >= SMALL_FILES && !self.has_deletes(*day));
+
+        let mut merges = Vec::new();
+        for mut files in days.into_values() {
+            files.sort_by_key(|small| (small.schema_id, Reverse(small.file.bytes)));
+            merges.extend(files.chunk_by(|one, next| one.schema_id == next.schema_id).flat_map(merges_of));
+        }
+        Ok(merges)
+    }
+
+    /// Replaces files by others with the same rows. After [`Outcome::Overtaken`], leave this merge out.
+    pub async fn replace(&mut self, old: &Merge, new: &[DataFile]) -> Result<Outcome> {
+        let rows = |files: &[DataFile]| files.iter().map(|file| file.records).sum::<u64>();
+        let (before, after) = (rows(&old.files), rows(new));
+        if before != after || new.is_empty() || new.iter().any(|file| file.day != old.day) {
+            return Err(Error::Invalid(format!("cannot replace {before} rows of one day by {after} other rows")));
+        }
+        self.commit(&Change::Replace { old, new }).await
+    }
+
+    pub(super) async fn plan_replace(&mut self, old: &Merge, new: &[DataFile]) -> Result<Plan> {
+        let manifests = self.read_contents().await?;
+        let small = self.contents.values().flat_map(|contents| &contents.small);
+        let live: HashSet<_> = small.map(|small| &small.file.location).collect();
+        let has_old = old.files.iter().all(|file| live.contains(&file.location));
+        match self.offsets() {
+            Some(offsets) if has_old && !self.has_deletes(old.day) => {
+                self.plan_snapshot(manifests, new, Some(old), offsets).await
+            }
+            _ if self.has_file(&manifests, &new[0].location).await? => Ok(Plan::Done(Outcome::Committed)),
+            _ => Ok(Plan::Done(Outcome::Overtaken)),
+        }
+    }
+
+    /// Whether a manifest has any of these small files.
+    pub(super) fn has_any(&self, manifest: &Manifest, locations: &HashSet<&str>) -> bool {
+        let contents = self.contents.get(&manifest.manifest_path).filter(|_| !locations.is_empty());
+        contents.is_some_and(|contents| contents.small.iter().any(|small| locations.contains(&*small.file.location)))
+    }
+
+    async fn has_file(&self, manifests: &[Manifest], location: &str) -> Result<bool> {
+        for manifest in manifests {
+            if self.read_entries(manifest).await?.iter().any(|entry| entry.data_file.file_path == location) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn has_deletes(&self, day: Option<i32>) -> bool {
+        self.contents.values().any(|contents| contents.deletes_anywhere || contents.days_with_deletes.contains(&day))
+    }
+
+    /// Brings `contents` up to date, and returns the manifests of the current snapshot.
+    async fn read_contents(&mut self) -> Result<Vec<Manifest>> {
+        let (spec_id, manifests) = (self.day_spec()?.id, self.manifests().await?);
+        let mut current = HashMap::new();
+        for manifest in &manifests {
+            let contents = match self.contents.remove(&manifest.manifest_path) {
+                _ if manifest.partition_spec_id != spec_id => {
+                    Contents { deletes_anywhere: manifest.has_deletes(), ..Contents::default() }
+                }
+                Some(contents) => contents,
+                None => self.contents_of(manifest).await?,
+            };
+            current.insert(manifest.manifest_path.clone(), contents);
+        }
+        self.contents = current;
+        Ok(manifests)
+    }
+
+    async fn contents_of(&self, manifest: &Manifest) -> Result<Contents> {
+        let mut contents = Contents::default();
+        for entry in self.read_entries(manifest).await? {
+            let (day, listed) = (entry.day(), entry.data_file);
+            let (location, records, bytes) = (listed.file_path, listed.record_count, listed.file_size_in_bytes);
+            if manifest.has_deletes() {
+                contents.days_with_deletes.insert(day);
+            } else if let Some(schema_id) = Files::schema_of_data(&location).filter(|_| bytes < SMALL_FILE_BYTES) {
+                let file = DataFile { location, day, records, bytes, columns: Vec::new() };
+                contents.small.push(SmallFile { file, schema_id, sequence_number: entry.sequence_number });
+            }
+        }
+        Ok(contents)
+    }
+}
+
+/// Groups files of one day and one schema, of which the largest comes first.
+fn merges_of(files: &[&SmallFile]) -> Vec<Merge> {
+    // A file waits until the smaller ones together have its size. So each rewrite of a row doubles its file.
+    let mut files = files.to_vec();
+    let mut rest: u64 = files.iter().map(|small| small.file.bytes).sum();
+    let waiting = files.iter().take_while(|small| {
+        rest -= small.file.bytes;
+        small.file.bytes > rest
+    });
+    files.drain(..waiting.count());
+    files.sort_by_key(|small| (small.sequence_number, &small.file.location));
+
+    let (mut merges, mut bytes) = (Vec::<Merge>::new(), 0);
+    for SmallFile { file, schema_id, .. } in files {
+        bytes += file.bytes;
+        match merges.last_mut() {
+            Some(merge) if bytes <= MERGE_BYTES => merge.files.push(file.clone()),
+            _ => {
+                merges.push(Merge { day: file.day, schema_id: *schema_id, files: vec![file.clone()] });
+                bytes = file.bytes;
+            }
+        }
+    }
+    merges.retain(|merge| merge.files.len() > 1);
+    merges
+}

@@ -1,0 +1,290 @@
+//! A table, and the one loop by which it changes: plan, commit, and after anything but a success load it and plan again.
+//!
+//! A plan first looks whether the table has the change already. So a commit whose answer was lost is never made twice.
+
+mod expiry;
+mod merge;
+mod progress;
+mod snapshot;
+mod widening;
+
+use std::collections::{BTreeMap, HashMap};
+
+use uuid::Uuid;
+
+pub use self::expiry::Expired;
+use self::expiry::Expiry;
+use self::merge::Contents;
+pub use self::merge::Merge;
+use self::progress::Progress;
+use crate::catalog::{Catalog, Directory, Version};
+use crate::format::metadata::{DaySpec, Metadata, Properties};
+use crate::format::update::Update;
+use crate::limits::{COMMIT_PAUSE, COMMIT_TRIES};
+use crate::{DAY_COLUMN, DataFile, Error, Files, Offsets, Place, Result, Schema};
+
+/// A table as it was when it was last loaded. Every change may load it again.
+pub struct Table {
+    place: Place,
+    catalog: Catalog,
+    files: Files,
+    state: State,
+    /// The metadata file that this process last named in the version hint.
+    hinted: String,
+    /// By manifest of the current snapshot, what merges need to know of it.
+    contents: HashMap<String, Contents>,
+    /// The snapshots whose files are still to be deleted.
+    expiry: Option<Expiry>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub enum Outcome {
+    /// The table has the change.
+    Committed,
+    /// Another writer has changed what the change rested on.
+    Overtaken,
+}
+
+struct State {
+    version: Version,
+    schema: Schema,
+    progress: Progress,
+}
+
+enum Change<'a> {
+    Append { files: &'a [DataFile], from: Option<&'a Offsets>, to: &'a Offsets },
+    Replace { old: &'a Merge, new: &'a [DataFile] },
+    Schema(&'a Schema, &'a Properties),
+    Expire { ids: &'a [i64], now_ms: i64 },
+}
+
+enum Plan {
+    Done(Outcome),
+    Commit(Vec<Update>),
+}
+
+impl Table {
+    /// Returns `None` if there is no table. It writes nothing.
+    pub async fn load(place: &Place) -> Result<Option<Self>> {
+        let Some(catalog) = Catalog::open(place).await? else { return Ok(None) };
+        Self::load_from(place, catalog).await
+    }
+
+    /// Creates a table, partitioned by the day of [`DAY_COLUMN`], or loads the one that is there. A catalog gives the
+    /// fields ids of its own.
+    pub async fn create(place: &Place, schema: &Schema, mut properties: BTreeMap<String, String>) -> Result<Self> {
+        let spec = DaySpec::first(schema);
+        let spec = spec.ok_or_else(|| Error::Invalid(format!("the schema has no column {DAY_COLUMN}")))?;
+        properties.entry("write.metadata.delete-after-commit.enabled".to_owned()).or_insert("true".to_owned());
+        if let Place::Folder(path) = place {
+            Directory::create_folder(path)?;
+        }
+
+        let missing = || Error::Invalid(format!("cannot create the table {place}: check whether a view has its name"));
+        let catalog = Catalog::open(place).await?.ok_or_else(missing)?;
+        catalog.create(schema, &spec, &properties).await?;
+        let mut table = Self::load_from(place, catalog).await?.ok_or_else(missing)?;
+        table.write_hint().await?;
+        Ok(table)
+    }
+
+    /// Checks at a writer's start what would otherwise fail later, or silently. It also repairs the version hint, which a
+    /// writer that was killed leaves behind.
+    pub async fn check_writable(&mut self) -> Result<()> {
+        self.day_spec()?;
+        if let Catalog::Directory(directory) = &self.catalog {
+            directory.check_store().await?;
+        }
+        self.write_hint().await
+    }
+
+    /// Loads the table again.
+    pub async fn refresh(&mut self) -> Result<()> {
+        let place = &self.place;
+        let gone =
+            || Error::Invalid(format!("the table {place} is gone: bring it back, or start again to create a new one"));
+        let version = self.catalog.load().await?.ok_or_else(gone)?;
+        self.adopt(version)
+    }
+
+    /// Adds the files with the records between two offsets. `from` is what [`Self::offsets`] was when the reading began.
+    ///
+    /// After [`Outcome::Overtaken`], read again from [`Self::offsets`]. Never delete the files: they may be in the table.
+    pub async fn append(&mut self, files: &[DataFile], from: Option<&Offsets>, to: &Offsets) -> Result<Outcome> {
+        if !files.is_empty() && from == Some(to) {
+            return Err(Error::Invalid("cannot add files without new offsets".to_owned()));
+        }
+        self.commit(&Change::Append { files, from, to }).await
+    }
+
+    /// Widens the schema, and sets properties with it. The table chooses the schema's id. New fields need ids above
+    /// [`Self::last_field_id`]. A schema that is no widening of the table's is [`Outcome::Overtaken`].
+    pub async fn set_schema(&mut self, schema: &Schema, properties: &BTreeMap<String, String>) -> Result<Outcome> {
+        self.commit(&Change::Schema(schema, properties)).await
+    }
+
+    pub fn files(&self) -> Files {
+        self.files.clone()
+    }
+
+    pub fn uuid(&self) -> &str {
+        &self.metadata().table_uuid
+    }
+
+    pub fn location(&self) -> &str {
+        self.files.location()
+    }
+
+    pub fn metadata_location(&self) -> &str {
+        &self.state.version.location
+    }
+
+    /// Returns the metadata as it was loaded. A copy of it stays readable after its file was deleted.
+    pub fn metadata_json(&self) -> Vec<u8> {
+        self.metadata().to_json()
+    }
+
+    pub fn snapshot_id(&self) -> Option<i64> {
+        self.metadata().current_snapshot_id
+    }
+
+    pub fn schema(&self) -> &Schema {
+        &self.state.schema
+    }
+
+    pub fn schema_by_id(&self, id: i32) -> Option<Schema> {
+        Schema::from_json(self.metadata().schema_json(id)?)
+    }
+
+    pub fn last_field_id(&self) -> i32 {
+        self.metadata().last_column_id
+    }
+
+    pub fn properties(&self) -> &BTreeMap<String, String> {
+        &self.metadata().properties
+    }
+
+    /// Returns the offsets that the current snapshot covers, or `None` if nothing was archived.
+    pub fn offsets(&self) -> Option<&Offsets> {
+        self.state.progress.offsets.as_ref()
+    }
+
+    /// Whether somebody has gone back to a snapshot before our last commit.
+    pub fn was_rolled_back(&self) -> bool {
+        self.state.progress.was_rolled_back
+    }
+
+    async fn load_from(place: &Place, catalog: Catalog) -> Result<Option<Self>> {
+        let Some(version) = catalog.load().await? else { return Ok(None) };
+        let (files, state) = (catalog.files(&version)?, State::new(place, version)?);
+        let (place, hinted, contents) = (place.clone(), String::new(), HashMap::new());
+        Ok(Some(Self { place, catalog, files, state, hinted, contents, expiry: None }))
+    }
+
+    fn adopt(&mut self, version: Version) -> Result<()> {
+        if version.metadata.table_uuid != self.uuid() || version.metadata.location != self.metadata().location {
+            return Err(Error::Invalid(format!(
+                "the table {} was replaced or moved: start again to use the one that is there now",
+                self.place
+            )));
+        }
+        self.state = State::new(&self.place, version)?;
+        Ok(())
+    }
+
+    async fn commit(&mut self, change: &Change<'_>) -> Result<Outcome> {
+        let mut tries = 1;
+        loop {
+            let base = self.metadata_location().to_owned();
+            let error = match self.try_commit(change).await {
+                Ok(Some(outcome)) => return self.write_hint().await.map(|()| outcome),
+                Ok(None) => Error::Unavailable(format!("other writers keep changing the table {}", self.place)),
+                Err(error) => error,
+            };
+            if tries == COMMIT_TRIES {
+                return Err(error);
+            }
+            // A random share of the pause keeps two writers from meeting again.
+            tokio::time::sleep(COMMIT_PAUSE * (1 << (tries - 1)) * u32::from(Uuid::new_v4().as_bytes()[0]) / 255).await;
+            tries += 1;
+
+            // Any error may come from an old version: its files may be gone, or its sequence number taken.
+            self.refresh().await?;
+            if self.metadata_location() == base {
+                return Err(error);
+            }
+        }
+    }
+
+    /// Returns `None` if the table has changed.
+    async fn try_commit(&mut self, change: &Change<'_>) -> Result<Option<Outcome>> {
+        let updates = match self.plan(change).await? {
+            Plan::Done(outcome) => return Ok(Some(outcome)),
+            Plan::Commit(updates) => updates,
+        };
+        let Some(version) = self.catalog.commit(&self.state.version, &updates).await? else { return Ok(None) };
+        self.adopt(version)?;
+        Ok(Some(Outcome::Committed))
+    }
+
+    async fn plan(&mut self, change: &Change<'_>) -> Result<Plan> {
+        match *change {
+            // It does not matter whose commit this was: the same offsets mean the same records.
+            Change::Append { to, .. } if self.offsets() == Some(to) => Ok(Plan::Done(Outcome::Committed)),
+            Change::Append { from, .. } if self.offsets() != from => Ok(Plan::Done(Outcome::Overtaken)),
+            Change::Append { files, to, .. } => self.plan_snapshot(self.manifests().await?, files, None, to).await,
+            Change::Replace { old, new } => self.plan_replace(old, new).await,
+            Change::Schema(schema, properties) => Ok(self.plan_schema(schema, properties)),
+            Change::Expire { ids, now_ms } => Ok(self.plan_expiry(ids, now_ms)),
+        }
+    }
+
+    fn plan_schema(&self, schema: &Schema, properties: &Properties) -> Plan {
+        if !widening::is_widening(self.schema(), self.last_field_id(), schema) {
+            return Plan::Done(Outcome::Overtaken);
+        }
+        let mut updates = Vec::new();
+        if schema.fields != self.schema().fields {
+            updates.push(Update::Schema(schema.clone()));
+        }
+        if properties.iter().any(|(name, value)| self.properties().get(name) != Some(value)) {
+            updates.push(Update::Properties(properties.clone()));
+        }
+        if updates.is_empty() { Plan::Done(Outcome::Committed) } else { Plan::Commit(updates) }
+    }
+
+    async fn write_hint(&mut self) -> Result<()> {
+        if let Catalog::Directory(directory) = &self.catalog
+            && self.hinted != self.metadata_location()
+        {
+            directory.write_hint(&self.state.version).await?;
+            self.hinted = self.metadata_location().to_owned();
+        }
+        Ok(())
+    }
+
+    fn metadata(&self) -> &Metadata {
+        &self.state.version.metadata
+    }
+
+    fn day_spec(&self) -> Result<DaySpec> {
+        self.metadata().day_spec(self.schema()).ok_or_else(|| {
+            Error::Invalid(format!(
+                "the table {} is not partitioned by day({DAY_COLUMN}) alone: set that partitioning, or choose a new table",
+                self.place
+            ))
+        })
+    }
+}
+
+impl State {
+    fn new(place: &Place, version: Version) -> Result<Self> {
+        let unusable = |why: String| Error::Invalid(format!("cannot use the table {place}: {why}"));
+        let metadata = &version.metadata;
+        let schema = metadata.schema_json(metadata.current_schema_id).and_then(Schema::from_json);
+        let schema = schema.ok_or_else(|| unusable("its schema is not one of format version 2".to_owned()))?;
+        let progress = Progress::of(metadata).map_err(unusable)?;
+        Ok(Self { version, schema, progress })
+    }
+}
