@@ -29,6 +29,12 @@ create_venv() {
   "$2/bin/python3" -m pip install -q --disable-pip-version-check --no-deps --no-compile -r "$1"
 }
 
+install_duckdb() {
+  local folder
+  folder=$("$root/tests/archive/install")
+  PATH=$folder:$PATH
+}
+
 install_jars() { # name, pom.xml
   command -v javac > /dev/null || "$root/tests/apt-install" openjdk-17-jdk-headless
   install_once "$1" "$(cat "$2")" copy_jars "$2"
