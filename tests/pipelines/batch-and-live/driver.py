@@ -1,14 +1,15 @@
 """Sends page views while each part is killed in turn, and compares the merged view with the sent records at every look."""
 
 import json
+import os
 import random
+import shutil
 import sys
 import time
 from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
-import archive
 import topics
 import view
 from confluent_kafka import Producer
@@ -17,7 +18,7 @@ from support import Pipeline, Process, check, check_equal, check_page, pipeline,
 from broker import Broker
 
 HERE = Path(__file__).resolve().parent
-BATCH = [sys.executable, HERE / "batch.py", "archive", "views.db"]
+BATCH = [sys.executable, HERE / "batch.py", "views", "lake/views", "views.db"]
 PARTITIONS = 3
 RECORDS_PER_SECOND = 1000
 PAGES = ["/", "/two\nlines", "/café", '/search?q="it\'s"', *(f"/products/{number}" for number in range(40))]
@@ -70,8 +71,12 @@ class Traffic:
 
         self.run.wait_for(what, step, seconds=90, interval=0.03)
 
-    def until_archived(self, count: int) -> None:
-        self.until(f"{count} archived records", lambda: sum(archive.contents(self.run.folder / "archive")[1].values()) >= count)
+    def until_archived(self, archiver: Process, count: int) -> None:
+        def archived() -> int:
+            commits = [line for line in archiver.output().splitlines() if '"commit"' in line and line.endswith("}")]
+            return sum(json.loads(commits[-1])["offsets"].values()) if commits else 0
+
+        self.until(f"{count} archived records", lambda: archived() >= count)
 
     def run_batch(self) -> None:
         job = self.run.start("batch", *BATCH).process
@@ -79,42 +84,43 @@ class Traffic:
 
 
 def check_archive(run: Pipeline, traffic: Traffic) -> None:
-    files, _ = archive.contents(run.folder / "archive")
-    values = [archive.value_of(line) for file in files for line in file.read_bytes().splitlines()]
+    query = "SELECT hex(kafka_value) AS value FROM views ORDER BY kafka_partition, kafka_offset"
+    rows = run.highwater("sql", "views", "--archive", "lake/views", "--json", "-c", query).splitlines()
+    values = [bytes.fromhex(json.loads(row)["value"] or "") for row in rows]
     check_equal("archived records", dict(enumerate(values)), dict(enumerate(value or b"" for sent in traffic.sent for value, _ in sent)))
-    files[-1].write_text("")
-    run.check_rejected("does not end with offset", *BATCH)
-    files[-1].unlink()
-    run.check_rejected("counted already", *BATCH)
-    files[0].unlink()
-    run.check_rejected("does not begin at offset 0", *BATCH)
+
+    run.check_rejected("counted already", sys.executable, HERE / "batch.py", "views", "older", "views.db")
+    max((run.folder / "lake/views").rglob("*.parquet"), key=lambda file: file.stat().st_mtime_ns).unlink()
+    run.check_rejected("cannot read the table", *BATCH)
     traffic.look()
 
 
 def main(run: Pipeline) -> str:
     run.highwater("topic", "create", "views", "-p", PARTITIONS)
-    (run.folder / "archive").mkdir()
     traffic = Traffic(run)
     count_live = [sys.executable, HERE / "live.py", "-b", run.address, "views"]
     live = run.start("live", *count_live, "views.db")
-    archiver = run.start("archive", sys.executable, HERE / "archive.py", "-b", run.address, "views", "archive", "--every", 0.3)
+    archive = ["archive", "views", "--to", "lake/views", "--every", "300ms", "--json", "-b", run.address]
+    archiver = run.start("archive", os.environ["HIGHWATER"], *archive)
     victims: list[tuple[str, Process | Broker]] = [("archiver", archiver), ("live counter", live), ("broker", run.broker)]
     for name, victim in 2 * victims:
-        traffic.until_archived(traffic.total + traffic.random.randrange(100, 600))
+        traffic.until_archived(archiver, traffic.total + traffic.random.randrange(100, 600))
         victim.kill()
+        if victim is archiver:
+            shutil.copytree(run.folder / "lake/views", run.folder / "older", dirs_exist_ok=True)
         if victim is live:
             # The batch layer overtakes the live layer.
-            traffic.until_archived(traffic.total + 100)
+            traffic.until_archived(archiver, traffic.total + 100)
         traffic.run_batch()
         victim.start()
         goal = traffic.total + 100
         traffic.until("the live layer to catch up", lambda: traffic.counted >= goal)
-        say(f"killed the {name}: {traffic.in_batch} views from files + {traffic.counted - traffic.in_batch} live")
+        say(f"killed the {name}: {traffic.in_batch} views from the table + {traffic.counted - traffic.in_batch} live")
     traffic.sending = False
     traffic.until("all views", lambda: traffic.counted == traffic.total)
     check(traffic.merged_looks, "no look saw both layers")
-    traffic.until_archived(traffic.total)
-    run.check_rejected("another process writes", *archiver.command)
+    traffic.until_archived(archiver, traffic.total)
+    archiver.stop()
 
     say("replaying the topic through the live counter alone")
     run.call(*count_live, "replay.db", "--alone", "--until-end")
