@@ -1,7 +1,15 @@
 //! A topic as an Iceberg table.
 //!
-//! [`rows`] turns records into columns, and [`files`] turns those into Parquet. Neither does any I/O.
+//! [`rows`] turns records into columns, and [`files`] turns those into Parquet. Neither does any I/O. [`reader`] reads a topic
+//! from a table's offsets on, and [`archiver`] commits what it reads.
 
+pub mod archiver;
+mod error;
 pub mod files;
 pub mod limits;
+mod patience;
+pub mod reader;
 pub mod rows;
+
+pub use error::{Error, Result};
+pub use patience::Patience;

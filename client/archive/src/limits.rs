@@ -38,3 +38,18 @@ pub const COMPRESSED_BYTES: usize = 96 << 20;
 pub const OPEN_DAYS: usize = 50_000;
 /// The schemas of the records that wait.
 pub const SCHEMAS_BYTES: usize = 32 << 20;
+
+/// The response of one node to a fetch, and the decompressed records that wait for the writer. One batch may be larger.
+pub const FETCH_BYTES: i32 = 8 << 20;
+pub const FETCH_BUFFER_BYTES: usize = 16 << 20;
+/// The newest records that a proposal looks at, their values, and the partitions that they come from.
+pub const SAMPLE_RECORDS: usize = 1_000;
+pub const SAMPLE_BYTES: usize = 16 << 20;
+pub const SAMPLE_PARTITIONS: usize = 20;
+/// With so many stored files, the archiver commits before its time.
+pub const COMMIT_FILES: usize = 10_000;
+/// The files that are stored at a time. After so many bytes, no further one is finished until they are stored.
+pub const UPLOADS: usize = 8;
+pub const UPLOAD_BYTES: usize = 16 << 20;
+/// The ranges of lost records that a table notes. The oldest are dropped.
+pub const LOST_RANGES: usize = 1_000;

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use highwater_iceberg::Type;
 use highwater_schema::Outline;
 
-use super::columns::DECIMAL_DIGITS;
+use super::columns::{DECIMAL_DIGITS, holds, scalar_type};
 use super::names::split_quoted;
 use crate::limits;
 
@@ -43,6 +43,14 @@ pub struct DeclaredColumn {
 impl DeclaredColumn {
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Whether the other column has the same values, in the same type or a wider one.
+    pub fn can_become(&self, other: &Self) -> bool {
+        let types = scalar_type(&self.outline).zip(scalar_type(&other.outline));
+        let is_wider = types.is_some_and(|(narrow, wide)| narrow != wide && holds(&wide, &narrow));
+        (&self.path, self.epoch_scale) == (&other.path, other.epoch_scale)
+            && (self.outline == other.outline || is_wider)
     }
 }
 

@@ -1,0 +1,153 @@
+//! The consumer group of a table's archivers. It chooses the one that works, and shows the lag. The table is right without it.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use highwater_client::admin::CommittedOffset;
+use highwater_client::consumer::Fetch;
+use highwater_client::{Assignor, Commit, Consumer, Kind, OffsetAndMetadata, TopicPartition};
+use highwater_iceberg::Offsets;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, timeout};
+
+use crate::error::Result;
+use crate::reader::Source;
+
+/// After this time, another archiver takes over from a dead one.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// A member has no partitions for a moment after it has joined, too.
+const STANDBY_DELAY: Duration = Duration::from_secs(2);
+/// How long the group may delay the end of the archiver.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The handle of the task that talks to the group.
+pub(super) struct Group {
+    offsets: watch::Sender<Option<Offsets>>,
+    is_standby: Arc<AtomicBool>,
+    task: JoinHandle<()>,
+}
+
+struct Task {
+    source: Source,
+    name: String,
+    member: Option<Consumer>,
+    /// Since when the group has this member, and has not given it partition 0.
+    passed_over_since: Option<Instant>,
+    /// The offsets that the group has.
+    shown: Option<Offsets>,
+    has_warned: bool,
+}
+
+impl Group {
+    /// An archiver that does not join always works, and shows its lag only while the group has no members.
+    pub(super) async fn start(source: &Source, name: String, joins: bool) -> Result<Self> {
+        let member = if joins { Some(join(source, &name).await?) } else { None };
+        let task =
+            Task { source: source.clone(), name, member, passed_over_since: None, shown: None, has_warned: false };
+        let (offsets, receiver) = watch::channel(None);
+        let is_standby = Arc::new(AtomicBool::new(false));
+        let task = tokio::spawn(task.run(receiver, Arc::clone(&is_standby)));
+        Ok(Self { offsets, is_standby, task })
+    }
+
+    /// Whether the group has chosen another archiver. Until it has chosen, this one works: the group waits for a killed member.
+    pub(super) fn is_standby(&self) -> bool {
+        self.is_standby.load(Ordering::Relaxed)
+    }
+
+    /// Commits the table's offsets to the group, in the background.
+    pub(super) fn show(&self, offsets: Option<Offsets>) {
+        self.offsets.send_replace(offsets);
+    }
+
+    pub(super) async fn leave(self) {
+        drop(self.offsets);
+        // Otherwise the group removes the member after its session timeout.
+        let _late = timeout(LEAVE_TIMEOUT, self.task).await;
+    }
+}
+
+impl Task {
+    async fn run(mut self, mut offsets: watch::Receiver<Option<Offsets>>, is_standby: Arc<AtomicBool>) {
+        loop {
+            let is_last = matches!(timeout(CHECK_INTERVAL, offsets.changed()).await, Ok(Err(_)));
+            is_standby.store(self.is_standby().await, Ordering::Relaxed);
+
+            let newest = offsets.borrow_and_update().clone().filter(|newest| Some(newest) != self.shown.as_ref());
+            if let Some(newest) = &newest {
+                self.commit(newest).await;
+            }
+            if is_last {
+                break;
+            }
+        }
+
+        if let Some(member) = self.member.take() {
+            // Only a commit can make this fail, and it makes none.
+            let _left = member.leave().await;
+        }
+    }
+
+    async fn is_standby(&mut self) -> bool {
+        let Some(member) = &mut self.member else { return false };
+        let polled = member.poll(1, Duration::ZERO).await;
+        let is_passed_over = member.is_member() && member.assignment().iter().all(|one| one.partition != 0);
+        self.passed_over_since = is_passed_over.then(|| self.passed_over_since.unwrap_or_else(Instant::now));
+
+        if let Err(error) = polled
+            && member.is_ended()
+        {
+            self.member = None;
+            self.warn(&error);
+        }
+        self.passed_over_since.is_some_and(|since| since.elapsed() >= STANDBY_DELAY)
+    }
+
+    async fn commit(&mut self, offsets: &Offsets) {
+        let topic = &self.source.topic;
+        let next = offsets.next.iter().map(|(partition, position)| (*partition, position.offset));
+        let result = match &self.member {
+            Some(member) => {
+                let entry =
+                    |(partition, offset)| (TopicPartition::new(topic, partition), OffsetAndMetadata::new(offset));
+                member.commit_for_all(&next.map(entry).collect()).await
+            }
+            None => {
+                let entry = |(partition, offset)| CommittedOffset { topic: topic.clone(), partition, offset };
+                self.source.client.admin().alter_group_offsets(&self.name, &next.map(entry).collect::<Vec<_>>()).await
+            }
+        };
+
+        match result {
+            // A member is rejected until it has joined, so it tries again.
+            Err(_) if self.member.is_some() => return,
+            Err(error) if error.kind() == Kind::Denied => self.warn(&error),
+            _ => {}
+        }
+        self.shown = Some(offsets.clone());
+    }
+
+    fn warn(&mut self, error: &highwater_client::Error) {
+        if !std::mem::replace(&mut self.has_warned, true) {
+            self.source.patience.say(&format!(
+                "archiving without the group {}, so its lag is not shown, and a second archiver would repeat the work: {error}",
+                self.name
+            ));
+        }
+    }
+}
+
+async fn join(source: &Source, name: &str) -> highwater_client::Result<Consumer> {
+    let builder = source.client.consumer().group(name).topic(&source.topic).commit(Commit::Manual);
+    let builder = builder.session_timeout(SESSION_TIMEOUT).heartbeat_interval(HEARTBEAT_INTERVAL);
+    // This assignor leaves partition 0 with its owner, and without a buffer the member fetches nothing.
+    builder
+        .assignors([Assignor::CooperativeSticky])
+        .fetch(Fetch { max_buffered_bytes: 0, ..Fetch::default() })
+        .build()
+        .await
+}

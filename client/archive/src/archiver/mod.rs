@@ -1,0 +1,244 @@
+//! The archiver: reads a topic from its table's offsets on, and commits files together with the offsets after them.
+//!
+//! The table is its only state, so it may be killed at any time. A commit counts only if the table still has the offsets at
+//! which its records begin. Otherwise the archiver drops them, and begins again at the table's offsets.
+
+mod group;
+mod maintenance;
+mod pending;
+mod setup;
+mod tombstones;
+
+use std::time::Duration;
+
+use highwater_common::archive::group_of;
+use highwater_iceberg::{Offsets, Outcome, Table};
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use group::Group;
+use pending::Pending;
+pub use setup::{create_table, prepare_table, stored_format};
+use tombstones::TombstoneRetention;
+
+use crate::error::Result;
+use crate::reader::{Decisions, Ends, Reader, Source, Step};
+
+const TABLE: &str = "the table";
+/// How often to do what takes time for each partition.
+const TICK: Duration = Duration::from_millis(50);
+const STANDBY_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The time between two commits.
+    pub every: Duration,
+    /// With so many bytes of Parquet, it commits earlier.
+    pub commit_bytes: u64,
+    /// Ends at the present end of the topic.
+    pub exits: bool,
+    pub decisions: Decisions,
+    /// Merges files and expires snapshots.
+    pub maintains: bool,
+    /// In place of the table's own group.
+    pub group: Option<String>,
+}
+
+/// What an archiver has done.
+#[derive(Clone, Debug)]
+pub enum Event {
+    /// It has read so many more records, and about so many are left.
+    Read {
+        records: u64,
+        left: u64,
+    },
+    Committed(Commit),
+    /// It has replaced files.
+    Merged {
+        read: usize,
+        written: usize,
+    },
+    Expired {
+        snapshots: usize,
+        files: usize,
+    },
+}
+
+#[derive(Clone, Debug)]
+pub struct Commit {
+    pub snapshot_id: Option<i64>,
+    pub records: u64,
+    /// Those of the records that have `kafka_error`.
+    pub misfits: u64,
+    pub files: usize,
+    pub bytes: u64,
+    pub offsets: Offsets,
+}
+
+/// Archives until the end, or until `stop` is true, and then commits what it has read.
+pub async fn run(
+    source: &Source,
+    table: Table,
+    options: &Options,
+    stop: watch::Receiver<bool>,
+    report: &dyn Fn(Event),
+) -> Result<()> {
+    let backlog = source.ends().await?;
+    // A table that begins now has no older value that a tombstone could delete.
+    let tombstones = if table.offsets().is_some() { TombstoneRetention::of(source).await } else { None };
+    let name = options.group.clone().unwrap_or_else(|| group_of(&source.topic, table.uuid()));
+    let group = Group::start(source, name, !options.exits).await?;
+
+    let mut archiver = Archiver { source, table, options, stop, report, group, backlog: Some(backlog), tombstones };
+    let result = archiver.run().await;
+    archiver.group.leave().await;
+    result
+}
+
+struct Archiver<'a> {
+    source: &'a Source,
+    table: Table,
+    options: &'a Options,
+    stop: watch::Receiver<bool>,
+    report: &'a dyn Fn(Event),
+    group: Group,
+    /// The ends at the start. Once they are reached, it commits without waiting for its interval.
+    backlog: Option<Ends>,
+    /// `None` after the warning.
+    tombstones: Option<TombstoneRetention>,
+}
+
+/// Why the archiver stops to collect records for a commit.
+enum Pause {
+    Due,
+    /// The end is reached, or the archiver is asked to stop.
+    Finished,
+    /// The reader has failed. What it has returned until then is right.
+    Failed(crate::Error),
+    Overtaken,
+    Standby,
+}
+
+impl Archiver<'_> {
+    async fn run(&mut self) -> Result<()> {
+        let patience = &self.source.patience;
+        loop {
+            if self.table.was_rolled_back() {
+                patience.say("the table was rolled back to an earlier snapshot; archiving its missing records again");
+            }
+            match self.work().await? {
+                Pause::Overtaken => {
+                    patience.say("another program has changed the table; continuing at the table's offsets")
+                }
+                Pause::Standby => self.stand_by().await,
+                _ => return Ok(()),
+            }
+            if *self.stop.borrow() {
+                return Ok(());
+            }
+            patience.retry(TABLE, async || self.table.refresh().await).await?;
+        }
+    }
+
+    /// Reads from the table's offsets on, and commits, for as long as no other archiver does.
+    async fn work(&mut self) -> Result<Pause> {
+        let mut committed = self.table.offsets().cloned();
+        let ends = self.backlog.clone().filter(|_| self.options.exits);
+        let mut reader = tokio::select! {
+            reader = Reader::open(self.source, committed.clone(), ends, self.options.decisions) => reader?,
+            _ = self.stop.wait_for(|stop| *stop) => return Ok(Pause::Finished),
+        };
+        self.group.show(Some(committed.clone().unwrap_or_else(|| reader.offsets().clone())));
+
+        loop {
+            let mut pending = Pending::new(&self.table)?;
+            let pause = self.collect(&mut reader, &mut pending, committed.as_ref()).await?;
+            if matches!(pause, Pause::Overtaken | Pause::Standby) {
+                return Ok(pause);
+            }
+
+            let offsets = reader.offsets();
+            if committed.as_ref() != Some(offsets) {
+                let commit =
+                    pending.commit((committed.as_ref(), offsets), &mut self.table, &self.source.patience).await?;
+                let Some(commit) = commit else { return Ok(Pause::Overtaken) };
+                committed = Some(offsets.clone());
+                self.group.show(committed.clone());
+                (self.report)(Event::Committed(commit));
+            }
+            drop(pending);
+
+            if let Pause::Failed(error) = pause {
+                return Err(error);
+            }
+            self.maintain().await;
+            if matches!(pause, Pause::Finished) {
+                return Ok(pause);
+            }
+            if self.table.offsets() != committed.as_ref() {
+                return Ok(Pause::Overtaken);
+            }
+        }
+    }
+
+    /// Reads records and stores the files that get full, until it is time for something else.
+    async fn collect(&mut self, reader: &mut Reader, pending: &mut Pending, from: Option<&Offsets>) -> Result<Pause> {
+        let (started, mut ticked, mut records) = (Instant::now(), Instant::now(), 0);
+        let pause = loop {
+            let step = tokio::select! {
+                biased;
+                _ = self.stop.wait_for(|stop| *stop) => break Pause::Finished,
+                step = reader.next() => step,
+            };
+            match step {
+                Ok(Step::Batch(batch)) => {
+                    if let Some(warning) = self.tombstones.and_then(|retention| retention.warning(&batch)) {
+                        self.source.patience.say(&warning);
+                        self.tombstones = None;
+                    }
+                    records += batch.len() as u64;
+                    let files = self.source.feed(&batch, &mut pending.writer).await?;
+                    if pending.store(&files, &mut self.table, &self.source.patience).await? == Outcome::Overtaken {
+                        break Pause::Overtaken;
+                    }
+                    if pending.is_full(self.options.commit_bytes) {
+                        break Pause::Due;
+                    }
+                }
+                Ok(Step::Idle) => {}
+                Ok(Step::End) => break Pause::Finished,
+                Err(error) => break Pause::Failed(error),
+            }
+
+            if ticked.elapsed() >= TICK {
+                ticked = Instant::now();
+                (self.report)(Event::Read { records: std::mem::take(&mut records), left: reader.left() });
+                if self.group.is_standby() {
+                    break Pause::Standby;
+                }
+                if self.is_due(started, from, reader.offsets()) {
+                    break Pause::Due;
+                }
+            }
+        };
+        (self.report)(Event::Read { records, left: reader.left() });
+        Ok(pause)
+    }
+
+    fn is_due(&mut self, started: Instant, from: Option<&Offsets>, to: &Offsets) -> bool {
+        let has_caught_up = !self.options.exits && self.backlog.take_if(|ends| ends.left_after(to) == 0).is_some();
+        (has_caught_up || started.elapsed() >= self.options.every) && from != Some(to)
+    }
+
+    async fn stand_by(&mut self) {
+        self.group.show(None);
+        self.source.patience.say("another archiver of the group writes this table; waiting to take over");
+        while self.group.is_standby() {
+            if *self.stop.borrow() {
+                return;
+            }
+            tokio::time::sleep(STANDBY_CHECK_INTERVAL).await;
+        }
+        self.source.patience.say("taking over as the archiver of this table");
+    }
+}

@@ -1,0 +1,124 @@
+//! The records and files of the next commit.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+use highwater_iceberg::{DataFile, Files, Offsets, Outcome, Schema, Table};
+
+use super::setup::stored_format;
+use super::{Commit, TABLE};
+use crate::error::{Error, Result};
+use crate::files::{ParquetFile, Writer};
+use crate::limits::{COMMIT_FILES, UPLOAD_BYTES, UPLOADS};
+use crate::patience::Patience;
+
+/// No snapshot names its files yet, so dropping it changes nothing in the table.
+pub(super) struct Pending {
+    pub(super) writer: Writer,
+    /// The table's schema that the writer may have widened.
+    schema: Schema,
+    files: Vec<DataFile>,
+    bytes: u64,
+    misfits: u64,
+}
+
+impl Pending {
+    pub(super) fn new(table: &Table) -> Result<Self> {
+        let writer = Writer::new(&stored_format(table)?, table.schema(), table.last_field_id());
+        let writer = writer.map_err(Error::Contradiction)?;
+        Ok(Self { writer, schema: table.schema().clone(), files: Vec::new(), bytes: 0, misfits: 0 })
+    }
+
+    pub(super) fn is_full(&self, commit_bytes: u64) -> bool {
+        self.bytes + self.writer.held_bytes() as u64 >= commit_bytes || self.files.len() >= COMMIT_FILES
+    }
+
+    /// Writes files of the writer to the table's store. If the writer has new columns, the table gets them first.
+    pub(super) async fn store(
+        &mut self,
+        files: &[ParquetFile],
+        table: &mut Table,
+        patience: &Patience,
+    ) -> Result<Outcome> {
+        if !files.is_empty() && self.writer.schema().fields != self.schema.fields {
+            let wider = self.writer.schema();
+            let outcome = patience.retry(TABLE, async || table.set_schema(wider, &BTreeMap::new()).await).await?;
+            // Otherwise the field ids of the files may mean other columns.
+            if outcome == Outcome::Overtaken || table.schema().fields != wider.fields {
+                return Ok(Outcome::Overtaken);
+            }
+            self.schema = table.schema().clone();
+        }
+
+        for files in files.chunks(UPLOADS) {
+            let (store, mut left) = (table.files(), files.iter().collect());
+            patience.retry(TABLE, async || self.upload(&mut left, &store).await).await?;
+        }
+        Ok(Outcome::Committed)
+    }
+
+    /// Writes files side by side, and leaves those that have failed.
+    async fn upload(&mut self, left: &mut Vec<&ParquetFile>, store: &Files) -> highwater_iceberg::Result<()> {
+        let files = std::mem::take(left);
+        let written =
+            join_all(files.iter().map(|file| store.write_data(file.day, self.schema.id, file.bytes.clone()))).await;
+
+        let mut result = Ok(());
+        for (file, location) in files.into_iter().zip(written) {
+            match location {
+                Ok(location) => {
+                    self.bytes += file.bytes.len() as u64;
+                    self.misfits += file.errors;
+                    self.files.push(file.data_file(location));
+                }
+                Err(error) => {
+                    left.push(file);
+                    result = Err(error);
+                }
+            }
+        }
+        result
+    }
+
+    /// Returns as many of the writer's files as are stored at a time.
+    fn take_files(&mut self) -> Vec<ParquetFile> {
+        let (mut files, mut bytes) = (Vec::new(), 0);
+        while files.len() < UPLOADS
+            && bytes < UPLOAD_BYTES
+            && let Some(file) = self.writer.take_file()
+        {
+            bytes += file.bytes.len();
+            files.push(file);
+        }
+        files
+    }
+
+    /// Commits all records, which are those between `from` and `to`. Returns `None` if another archiver was faster.
+    pub(super) async fn commit(
+        &mut self,
+        (from, to): (Option<&Offsets>, &Offsets),
+        table: &mut Table,
+        patience: &Patience,
+    ) -> Result<Option<Commit>> {
+        self.writer.flush();
+        loop {
+            let files = self.take_files();
+            if files.is_empty() {
+                break;
+            }
+            if self.store(&files, table, patience).await? == Outcome::Overtaken {
+                return Ok(None);
+            }
+        }
+
+        let outcome = patience.retry(TABLE, async || table.append(&self.files, from, to).await).await?;
+        Ok((outcome == Outcome::Committed).then(|| Commit {
+            snapshot_id: table.snapshot_id(),
+            records: self.files.iter().map(|file| file.records).sum(),
+            misfits: self.misfits,
+            files: self.files.len(),
+            bytes: self.bytes,
+            offsets: to.clone(),
+        }))
+    }
+}

@@ -1,0 +1,93 @@
+//! Creates a table, or checks that an existing one fits the arguments.
+
+use highwater_client::Topic;
+use highwater_iceberg::{Outcome, Place, Table};
+
+use crate::error::{Error, Result};
+use crate::files::Writer;
+use crate::reader::{Decisions, id_of};
+use crate::rows::{DeclaredColumn, Format};
+
+/// The property with the name of the topic that a table was created for.
+const TOPIC_PROPERTY: &str = "highwater.topic";
+
+/// Creates a table. If another archiver was faster, returns that one's.
+pub async fn create_table(place: &Place, topic: &str, format: &Format) -> Result<Table> {
+    let mut properties = format.to_properties();
+    properties.insert(TOPIC_PROPERTY.to_owned(), topic.to_owned());
+    Ok(Table::create(place, &format.first_schema().map_err(Error::Contradiction)?, properties).await?)
+}
+
+/// Returns the format in which a table is written.
+pub fn stored_format(table: &Table) -> Result<Format> {
+    let invalid = |why: &str| highwater_iceberg::Error::Invalid(format!("the table at {}: {why}", table.location()));
+    let format = Format::from_properties(table.properties()).map_err(|why| invalid(&why))?;
+    Ok(format.ok_or_else(|| invalid("`highwater archive` has not created it: name an archive, or a new table"))?)
+}
+
+/// Checks that a topic may be written to a table, and adds the new columns of `wanted`. Returns the table's format.
+pub async fn prepare_table(
+    table: &mut Table,
+    topic: &Topic,
+    wanted: Option<&Format>,
+    decisions: Decisions,
+) -> Result<Format> {
+    stored_format(table)?;
+    if decisions.if_replaced.is_none() {
+        check_topic(table, topic)?;
+    }
+    table.check_writable().await?;
+
+    loop {
+        let stored = stored_format(table)?;
+        let Some(format) = wanted.map(|wanted| combined(&stored, wanted)).transpose()? else { return Ok(stored) };
+        if format == stored {
+            return Ok(format);
+        }
+        let writer = Writer::new(&format, table.schema(), table.last_field_id()).map_err(Error::Contradiction)?;
+        if table.set_schema(writer.schema(), &format.to_properties()).await? == Outcome::Committed {
+            return Ok(format);
+        }
+    }
+}
+
+/// A table that has continued with a topic of another name knows that one by its id.
+fn check_topic(table: &Table, topic: &Topic) -> Result<()> {
+    let has_id = table.offsets().is_some_and(|offsets| !topic.id.is_nil() && offsets.topic_id == id_of(topic));
+    match table.properties().get(TOPIC_PROPERTY) {
+        Some(first) if *first != topic.name && !has_id => Err(Error::Contradiction(format!(
+            "the table at {} was created for the topic {first}: give {} a table of its own. If it is a copy of that topic \
+             with the same offsets, add --if-replaced same-offsets",
+            table.location(),
+            topic.name
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Returns the stored format with the columns of the wanted one.
+fn combined(stored: &Format, wanted: &Format) -> Result<Format> {
+    if stored.name() != wanted.name() {
+        return Err(Error::Contradiction(format!(
+            "the table has the format {}, and cannot change to {}: leave out --format and --column, or name a new table",
+            stored.name(),
+            wanted.name()
+        )));
+    }
+    let (Format::Json(stored), Format::Json(wanted)) = (stored, wanted) else { return Ok(stored.clone()) };
+
+    let mut columns: Vec<DeclaredColumn> = stored.clone();
+    for column in wanted {
+        match columns.iter_mut().find(|known| known.name() == column.name()) {
+            None => columns.push(column.clone()),
+            Some(known) if known.can_become(column) => *known = column.clone(),
+            Some(known) => {
+                return Err(Error::Contradiction(format!(
+                    "the table has the column {known}, which cannot change to {column}: leave out that --column, or give \
+                     the new one another name"
+                )));
+            }
+        }
+    }
+    Ok(Format::Json(columns))
+}

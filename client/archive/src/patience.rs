@@ -1,0 +1,88 @@
+//! Waits for a cluster, registry, bucket or catalog that is unavailable, and says so.
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_common::units::human_duration;
+use tokio::time::Instant;
+
+use crate::error::{Error, Result};
+
+/// A shorter outage, such as an election, is not reported.
+const FIRST_REPORT: Duration = Duration::from_secs(2);
+const NEXT_REPORT: Duration = Duration::from_secs(60);
+const MIN_PAUSE: Duration = Duration::from_millis(100);
+const MAX_PAUSE: Duration = Duration::from_secs(5);
+
+/// How long to wait, and where messages for people go.
+#[derive(Clone)]
+pub struct Patience {
+    max_wait: Option<Duration>,
+    say: Arc<dyn Fn(&str) + Send + Sync>,
+}
+
+/// The time for which one thing has been unavailable.
+pub(crate) struct Outage {
+    what: &'static str,
+    since: Option<Instant>,
+    /// How long it had lasted at the last report.
+    reported: Option<Duration>,
+}
+
+impl Patience {
+    /// Without `max_wait`, it waits for ever.
+    pub fn new(max_wait: Option<Duration>, say: impl Fn(&str) + Send + Sync + 'static) -> Self {
+        Self { max_wait, say: Arc::new(say) }
+    }
+
+    pub(crate) fn say(&self, message: &str) {
+        (self.say)(message);
+    }
+
+    /// Repeats a call while its error may pass.
+    pub(crate) async fn retry<T, E: Into<Error>>(
+        &self,
+        what: &'static str,
+        mut call: impl AsyncFnMut() -> std::result::Result<T, E>,
+    ) -> Result<T> {
+        let mut outage = Outage::of(what);
+        loop {
+            match call().await.map_err(Into::into) {
+                Err(error) if error.is_transient() => tokio::time::sleep(outage.note(self, &error)?).await,
+                Err(error) => return Err(error),
+                Ok(result) => {
+                    outage.end(self);
+                    return Ok(result);
+                }
+            }
+        }
+    }
+}
+
+impl Outage {
+    pub(crate) fn of(what: &'static str) -> Self {
+        Self { what, since: None, reported: None }
+    }
+
+    /// Notes a failure, and returns the pause before the next attempt. Fails if the outage has lasted too long.
+    pub(crate) fn note(&mut self, patience: &Patience, cause: &dyn Display) -> Result<Duration> {
+        let (what, lasted) = (self.what, self.since.get_or_insert_with(Instant::now).elapsed());
+        if let Some(max_wait) = patience.max_wait.filter(|max_wait| lasted >= *max_wait) {
+            let waited = human_duration(max_wait);
+            return Err(Error::TimedOut(format!("waited {waited} for {what}, the limit of --max-wait: {cause}")));
+        }
+
+        if lasted >= self.reported.map_or(FIRST_REPORT, |reported| reported + NEXT_REPORT) {
+            self.reported = Some(lasted);
+            patience.say(&format!("waiting for {what}, for {} so far: {cause}", human_duration(lasted)));
+        }
+        Ok((lasted / 2).clamp(MIN_PAUSE, MAX_PAUSE))
+    }
+
+    pub(crate) fn end(&mut self, patience: &Patience) {
+        if let (Some(since), Some(_)) = (self.since.take(), self.reported.take()) {
+            patience.say(&format!("{} is available again, after {}", self.what, human_duration(since.elapsed())));
+        }
+    }
+}

@@ -1,0 +1,225 @@
+//! Checks that a topic continues where a table ends.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use highwater_client::{Isolation, StartFrom, Topic};
+use highwater_iceberg::{LostRange, Offsets, Position};
+
+use super::{NO_EPOCH, Source, id_of};
+use crate::error::{Error, Result};
+use crate::limits::LOST_RANGES;
+
+/// The ranges that a message lists.
+const SHOWN_RANGES: usize = 5;
+
+/// Why a topic does not continue a table. `Display` states the facts, and gives no advice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Gap {
+    /// The table lacks these offsets, and the topic no longer has them.
+    Deleted { topic: String, ranges: Vec<LostRange> },
+    /// The table has these offsets, and the topic has lost them.
+    Truncated { topic: String, ranges: Vec<LostRange> },
+    /// It is another topic, of the same name.
+    Replaced { topic: String, evidence: String },
+}
+
+/// What a person has decided about gaps.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Decisions {
+    /// Continues after deleted records, and at a truncation.
+    pub accepts_loss: bool,
+    pub if_replaced: Option<IfReplaced>,
+}
+
+/// Where to continue in another topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IfReplaced {
+    SameOffsets,
+    LogStart,
+}
+
+/// What the cluster says about a topic.
+pub(super) struct Log {
+    pub(super) topic: Topic,
+    starts: BTreeMap<i32, i64>,
+    pub(super) high_watermarks: BTreeMap<i32, i64>,
+    /// Where the epoch of each position has ended, or -1 if the log has not reached it.
+    epoch_ends: BTreeMap<i32, i64>,
+}
+
+impl Log {
+    pub(super) async fn look_up(source: &Source, offsets: Option<&Offsets>) -> Result<Self> {
+        let admin = source.client.admin();
+        let topic = admin.describe_topic(&source.topic).await?;
+        let starts = source.list_offsets(&topic, StartFrom::Earliest, Isolation::ReadUncommitted).await?;
+        let high_watermarks = source.list_offsets(&topic, StartFrom::Latest, Isolation::ReadUncommitted).await?;
+
+        let positions = offsets.iter().flat_map(|offsets| &offsets.next);
+        let known = positions.filter(|(partition, position)| position.epoch >= 0 && starts.contains_key(partition));
+        let epochs: Vec<_> = known.map(|(partition, position)| (*partition, position.epoch)).collect();
+        let epoch_ends = admin.epoch_ends(&topic, &epochs).await?;
+        Ok(Self { topic, starts, high_watermarks, epoch_ends })
+    }
+
+    /// Returns where to read on, and the gaps that were accepted on the way. Without offsets, that is the log start.
+    pub(super) fn continuation(&self, from: Option<&Offsets>, decisions: Decisions) -> Result<(Offsets, Vec<Gap>)> {
+        let Some(mut offsets) = from.cloned() else { return Ok((self.log_start(), Vec::new())) };
+        let topic = || self.topic.name.clone();
+        let mut gaps = Vec::new();
+
+        if let Some(evidence) = self.evidence_of_replacement(&offsets) {
+            let gap = Gap::Replaced { topic: topic(), evidence };
+            match decisions.if_replaced {
+                None => return Err(Error::Gap(gap)),
+                Some(IfReplaced::LogStart) => return Ok((self.log_start(), vec![gap])),
+                Some(IfReplaced::SameOffsets) => {
+                    offsets.next.retain(|partition, _| self.starts.contains_key(partition));
+                    offsets.next.values_mut().for_each(|position| position.epoch = NO_EPOCH);
+                    gaps.push(gap);
+                }
+            }
+        }
+        offsets.topic_id = id_of(&self.topic);
+
+        let (truncated, deleted) = self.move_into_log(&mut offsets);
+        let truncated = (!truncated.is_empty()).then(|| Gap::Truncated { topic: topic(), ranges: truncated });
+        offsets.lost.extend(&deleted);
+        offsets.lost.drain(..offsets.lost.len().saturating_sub(LOST_RANGES));
+        let deleted = (!deleted.is_empty()).then(|| Gap::Deleted { topic: topic(), ranges: deleted });
+
+        for gap in truncated.into_iter().chain(deleted) {
+            if !decisions.accepts_loss {
+                return Err(Error::Gap(gap));
+            }
+            gaps.push(gap);
+        }
+        Ok((offsets, gaps))
+    }
+
+    fn log_start(&self) -> Offsets {
+        let position = |(partition, start): (&i32, &i64)| (*partition, Position { offset: *start, epoch: NO_EPOCH });
+        Offsets { topic_id: id_of(&self.topic), next: self.starts.iter().map(position).collect(), lost: Vec::new() }
+    }
+
+    fn evidence_of_replacement(&self, offsets: &Offsets) -> Option<String> {
+        let (old, new) = (&offsets.topic_id, id_of(&self.topic));
+        // A cluster gives its topics ids when it is upgraded to Kafka 2.8.
+        if !old.is_empty() && *old != new {
+            let new = if new.is_empty() { "no id".to_owned() } else { format!("the id {new}") };
+            return Some(format!("it has {new}, and the archived one had the id {old}"));
+        }
+        if let Some(partition) = offsets.next.keys().find(|partition| !self.starts.contains_key(partition)) {
+            return Some(format!("it has no partition {partition}"));
+        }
+        let (partition, _) = self.epoch_ends.iter().find(|(_, end)| **end < 0)?;
+        let epoch = offsets.next.get(partition)?.epoch;
+        Some(format!("its partition {partition} has not reached the leader epoch {epoch} of the archived records"))
+    }
+
+    /// Moves each position to an offset that the log has. Returns the ranges that were truncated, and those that were deleted.
+    fn move_into_log(&self, offsets: &mut Offsets) -> (Vec<LostRange>, Vec<LostRange>) {
+        let (mut truncated, mut deleted) = (Vec::new(), Vec::new());
+        for (&partition, &start) in &self.starts {
+            // All records of a partition that was added belong into the table.
+            let position = offsets.next.entry(partition).or_insert(Position { offset: 0, epoch: NO_EPOCH });
+
+            let epoch_end = self.epoch_ends.get(&partition).filter(|_| position.epoch >= 0);
+            let end = *epoch_end.unwrap_or(&self.high_watermarks[&partition]);
+            if end < position.offset {
+                truncated.push(LostRange { partition, from: end, to: position.offset });
+                *position = Position { offset: end, epoch: NO_EPOCH };
+            }
+            if position.offset < start {
+                deleted.push(LostRange { partition, from: position.offset, to: start });
+                *position = Position { offset: start, epoch: NO_EPOCH };
+            }
+        }
+        (truncated, deleted)
+    }
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Deleted { topic, ranges } => {
+                write!(out, "records were deleted before they were archived: {}", listed(topic, ranges))
+            }
+            Self::Truncated { topic, ranges } => {
+                write!(out, "the log was truncated, and has lost archived records: {}", listed(topic, ranges))
+            }
+            Self::Replaced { topic, evidence } => write!(out, "{topic} is not the topic that was archived: {evidence}"),
+        }
+    }
+}
+
+fn listed(topic: &str, ranges: &[LostRange]) -> String {
+    let text = |range: &LostRange| format!("offsets {} to {} of {topic}-{}", range.from, range.to - 1, range.partition);
+    let shown = ranges.iter().take(SHOWN_RANGES).map(text).collect::<Vec<_>>().join(", ");
+    match ranges.len().saturating_sub(SHOWN_RANGES) {
+        0 => shown,
+        more => format!("{shown}, and offsets of {}", highwater_common::wording::count(more, "more partition")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use uuid::Uuid;
+
+    use super::*;
+
+    const ACCEPTING: Decisions = Decisions { accepts_loss: true, if_replaced: None };
+
+    /// Two partitions. The first has the offsets 10 to 99, the second 0 to 4.
+    fn log(id: u128, epoch_end: i64) -> Log {
+        let topic = Topic { name: "t".into(), id: Uuid::from_u128(id), is_internal: false, partitions: Vec::new() };
+        let (starts, high_watermarks) = ([(0, 10), (1, 0)].into(), [(0, 100), (1, 5)].into());
+        Log { topic, starts, high_watermarks, epoch_ends: [(0, epoch_end)].into() }
+    }
+
+    fn archived(id: u128, offset: i64, epoch: i32) -> Offsets {
+        Offsets { topic_id: id_of(&log(id, 0).topic), next: [(0, Position { offset, epoch })].into(), lost: Vec::new() }
+    }
+
+    /// `expected` is a part of the error, or of the next offsets and the number of lost ranges.
+    #[track_caller]
+    fn check(log: Log, from: &Offsets, decisions: Decisions, expected: &str) {
+        let actual = match log.continuation(Some(from), decisions) {
+            Ok((offsets, _)) => {
+                assert_eq!(offsets.topic_id, id_of(&log.topic));
+                let next: Vec<_> = offsets.next.values().map(|position| (position.offset, position.epoch)).collect();
+                format!("{next:?}, {} lost", offsets.lost.len())
+            }
+            Err(error) => error.to_string(),
+        };
+        assert!(actual.contains(expected), "{actual}");
+    }
+
+    #[test]
+    fn a_log_that_continues_the_table_has_no_gap() {
+        check(log(1, 50), &archived(1, 50, 3), Decisions::default(), "[(50, 3), (0, -1)], 0 lost");
+        check(log(1, 10), &archived(1, 10, 3), Decisions::default(), "[(10, 3), (0, -1)], 0 lost");
+        check(log(0, 50), &archived(0, 50, 3), Decisions::default(), "[(50, 3), (0, -1)], 0 lost");
+        check(log(1, 50), &archived(0, 50, 3), Decisions::default(), "[(50, 3), (0, -1)], 0 lost");
+    }
+
+    #[test]
+    fn losses_need_a_decision() {
+        check(log(1, 10), &archived(1, 7, 3), Decisions::default(), "archived: offsets 7 to 9 of t-0");
+        check(log(1, 10), &archived(1, 7, 3), ACCEPTING, "[(10, -1), (0, -1)], 1 lost");
+        check(log(1, 40), &archived(1, 50, 3), Decisions::default(), "records: offsets 40 to 49 of t-0");
+        check(log(1, 40), &archived(1, 50, 3), ACCEPTING, "[(40, -1), (0, -1)], 0 lost");
+        check(log(1, 0), &archived(1, 120, -1), Decisions::default(), "records: offsets 100 to 119 of t-0");
+    }
+
+    #[test]
+    fn another_topic_needs_a_decision_of_its_own() {
+        let deciding = |choice| Decisions { accepts_loss: false, if_replaced: Some(choice) };
+        check(log(2, 50), &archived(1, 50, 3), ACCEPTING, "t is not the topic that was archived");
+        check(log(1, -1), &archived(1, 50, 3), ACCEPTING, "has not reached the leader epoch 3");
+        check(log(2, -1), &archived(1, 50, 3), deciding(IfReplaced::SameOffsets), "[(50, -1), (0, -1)]");
+        check(log(2, -1), &archived(1, 50, 3), deciding(IfReplaced::LogStart), "[(10, -1), (0, -1)]");
+        check(log(2, -1), &archived(1, 120, 3), deciding(IfReplaced::SameOffsets), "offsets 100 to 119");
+        check(log(1, 50), &archived(1, 50, 3), deciding(IfReplaced::LogStart), "[(50, 3), (0, -1)]");
+    }
+}

@@ -1,0 +1,248 @@
+//! Reads the committed records of a topic from given offsets on, for the archiver and for SQL.
+//!
+//! It never chooses another offset by itself. Whenever anything is unusual, it closes its consumer, compares its offsets with
+//! the log (`gap.rs`), and opens a new one. Its offsets are always those after the last batch that it has returned.
+
+mod gap;
+mod source;
+
+use std::time::Duration;
+
+use highwater_client::consumer::Fetch;
+use highwater_client::{Consumer, ConsumerBatch, ErrorCode, Topic};
+use highwater_iceberg::{Offsets, Position};
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use gap::Log;
+pub use gap::{Decisions, Gap, IfReplaced};
+pub use source::{Ends, Source};
+
+use crate::error::{Error, Result};
+use crate::limits::{FETCH_BUFFER_BYTES, FETCH_BYTES};
+use crate::patience::Outage;
+
+const NO_EPOCH: i32 = -1;
+const CLUSTER: &str = "the cluster";
+/// How long [`Reader::next`] waits for records.
+const IDLE: Duration = Duration::from_millis(100);
+/// How often to look for new partitions, and whether the cluster answers.
+const SURVEY_INTERVAL: Duration = Duration::from_secs(3);
+/// Records that have not arrived after so long a wait are an outage.
+const STALL: Duration = Duration::from_secs(30);
+
+type Survey = highwater_client::Result<(Topic, Ends)>;
+
+/// What has happened.
+pub enum Step {
+    Batch(ConsumerBatch),
+    /// There are no records at the moment.
+    Idle,
+    /// All partitions have reached their ends.
+    End,
+}
+
+pub struct Reader {
+    source: Source,
+    decisions: Decisions,
+    /// The consumer may be further, past markers and aborted records.
+    offsets: Offsets,
+    /// The partitions that have not reached their end, if there is one.
+    unfinished: Option<Ends>,
+    consumer: Option<Consumer>,
+    surveys: mpsc::Receiver<Survey>,
+    /// Of the last survey.
+    ends: Ends,
+    /// How long it has waited for a batch.
+    waited: Duration,
+    outage: Outage,
+}
+
+impl Reader {
+    /// Begins at `from` or at the log start. Without `ends`, it follows the topic. A batch may reach beyond its end.
+    pub async fn open(
+        source: &Source,
+        from: Option<Offsets>,
+        ends: Option<Ends>,
+        decisions: Decisions,
+    ) -> Result<Self> {
+        let log = source.patience.retry(CLUSTER, async || Log::look_up(source, from.as_ref()).await).await?;
+        let (sender, surveys) = mpsc::channel(1);
+        tokio::spawn(survey(source.clone(), sender));
+
+        let mut reader = Self {
+            source: source.clone(),
+            decisions,
+            offsets: Offsets::default(),
+            ends: ends.clone().unwrap_or_default(),
+            unfinished: ends,
+            consumer: None,
+            surveys,
+            waited: Duration::ZERO,
+            outage: Outage::of(CLUSTER),
+        };
+        reader.start(&log, from.as_ref())?;
+        Ok(reader)
+    }
+
+    /// Returns the next records. None is lost if the future is dropped, and after an error the offsets are still right.
+    pub async fn next(&mut self) -> Result<Step> {
+        let error = match self.step().await {
+            Err(error) => error,
+            step => return step,
+        };
+        self.close();
+        // The next look at the log explains an offset that is out of range.
+        let is_out_of_range = matches!(&error, Error::Client(one) if one.code() == Some(ErrorCode::OffsetOutOfRange));
+        if !error.is_transient() && !is_out_of_range {
+            return Err(error);
+        }
+        tokio::time::sleep(self.outage.note(&self.source.patience, &error)?).await;
+        Ok(Step::Idle)
+    }
+
+    /// Returns the offsets after all batches so far.
+    pub fn offsets(&mut self) -> &Offsets {
+        for (partition, offset, epoch) in self.consumer.iter().flat_map(Consumer::exact_positions) {
+            self.offsets.next.insert(partition, Position { offset, epoch });
+        }
+        &self.offsets
+    }
+
+    /// Returns about how many records are still to be read.
+    pub fn left(&self) -> u64 {
+        self.unfinished.as_ref().unwrap_or(&self.ends).left_after(&self.offsets)
+    }
+
+    async fn step(&mut self) -> Result<Step> {
+        if self.unfinished.as_ref().is_some_and(|ends| ends.0.is_empty()) {
+            return Ok(Step::End);
+        }
+        if let Ok(survey) = self.surveys.try_recv() {
+            self.handle_survey(survey)?;
+        }
+        let Some(consumer) = &mut self.consumer else {
+            let offsets = self.offsets.clone();
+            let log = Log::look_up(&self.source, Some(&offsets)).await?;
+            self.start(&log, Some(&offsets))?;
+            return Ok(Step::Idle);
+        };
+
+        let Ok(fetched) = timeout(IDLE, consumer.next_batch()).await else {
+            self.waited += IDLE;
+            self.offsets();
+            let partitions: Vec<i32> = self.unfinished.iter().flat_map(|ends| ends.0.keys().copied()).collect();
+            partitions.into_iter().try_for_each(|partition| self.finish_at_end(partition))?;
+            return Ok(Step::Idle);
+        };
+        let batch = fetched.expect("only a group ends a consumer")?;
+        if !self.follows(&batch).await? {
+            return Ok(Step::Idle);
+        }
+
+        let position = Position { offset: batch.last_offset().saturating_add(1), epoch: batch.leader_epoch() };
+        self.offsets.next.insert(batch.partition(), position);
+        self.waited = Duration::ZERO;
+        self.finish_at_end(batch.partition())?;
+        Ok(Step::Batch(batch))
+    }
+
+    /// Compares offsets with the log, and starts a consumer.
+    fn start(&mut self, log: &Log, from: Option<&Offsets>) -> Result<()> {
+        let (offsets, gaps) = log.continuation(from, self.decisions)?;
+        for gap in gaps {
+            self.source.patience.say(&format!("{gap}; continuing, as the flags allow"));
+        }
+        self.offsets = offsets;
+
+        if let Some(Ends(ends)) = &mut self.unfinished {
+            // An end of a log that was truncated or replaced since then may never be reached.
+            ends.retain(|partition, end| {
+                *end = log.high_watermarks.get(partition).map_or(0, |high_watermark| *high_watermark.min(end));
+                self.offsets.next.get(partition).is_some_and(|position| position.offset < *end)
+            });
+        }
+        let is_wanted = |partition: &i32| self.unfinished.as_ref().is_none_or(|ends| ends.0.contains_key(partition));
+        let wanted = self.offsets.next.iter().filter(|(partition, _)| is_wanted(partition));
+        let positions: Vec<_> = wanted.map(|(partition, next)| (*partition, next.offset, next.epoch)).collect();
+
+        let fetch = Fetch { max_bytes: FETCH_BYTES, max_buffered_bytes: FETCH_BUFFER_BYTES, ..Fetch::default() };
+        let topic = (log.topic.name.as_str(), log.topic.id);
+        self.consumer = Some(Consumer::exactly_from(&self.source.client, topic, &positions, fetch));
+        Ok(())
+    }
+
+    fn close(&mut self) {
+        self.offsets();
+        self.consumer = None;
+    }
+
+    /// Whether a batch continues the one before it. A fetch checks that itself from Kafka 2.7 on, and topics have ids from 2.8 on.
+    async fn follows(&mut self, batch: &ConsumerBatch) -> Result<bool> {
+        let (partition, position) = (batch.partition(), self.offsets.next[&batch.partition()]);
+        if !self.offsets.topic_id.is_empty() || position.epoch == NO_EPOCH || position.epoch == batch.leader_epoch() {
+            return Ok(true);
+        }
+
+        // The consumer is past the batch, so it comes back only if the batch counts.
+        let consumer = self.consumer.take();
+        let admin = self.source.client.admin();
+        let topic = admin.describe_topic(&self.source.topic).await?;
+        let ends = admin.epoch_ends(&topic, &[(partition, position.epoch)]).await?;
+        self.consumer = consumer.filter(|_| ends.get(&partition).is_some_and(|end| *end >= position.offset));
+        Ok(self.consumer.is_some())
+    }
+
+    fn finish_at_end(&mut self, partition: i32) -> Result<()> {
+        let (Some(Ends(ends)), Some(consumer)) = (&mut self.unfinished, &mut self.consumer) else { return Ok(()) };
+        if ends.get(&partition).is_some_and(|end| self.offsets.next[&partition].offset >= *end) {
+            ends.remove(&partition);
+            consumer.pause(&self.source.topic, partition)?;
+        }
+        Ok(())
+    }
+
+    /// The consumer retries silently, so only a survey shows that the cluster is unavailable.
+    fn handle_survey(&mut self, survey: Survey) -> Result<()> {
+        let (topic, ends) = match survey {
+            Err(error) if error.is_retriable() => {
+                self.waited = Duration::ZERO;
+                return self.outage.note(&self.source.patience, &Error::Client(error)).map(drop);
+            }
+            survey => survey?,
+        };
+
+        // By the ends of the survey before, whose records have had time to arrive.
+        if self.left() == 0 {
+            self.waited = Duration::ZERO;
+        }
+        if self.waited >= STALL {
+            self.outage.note(&self.source.patience, &"the topic has more records, but the leader sends none")?;
+        } else if self.consumer.is_some() {
+            self.outage.end(&self.source.patience);
+        }
+        self.ends = ends;
+
+        let is_as_known = |one: &highwater_client::Partition| {
+            let position = self.offsets.next.get(&one.index);
+            position.is_some_and(|position| one.leader_epoch == NO_EPOCH || one.leader_epoch >= position.epoch)
+        };
+        if id_of(&topic) != self.offsets.topic_id || !topic.partitions.iter().all(is_as_known) {
+            self.close();
+        }
+        Ok(())
+    }
+}
+
+/// Describes the topic again and again, until the reader is dropped.
+async fn survey(source: Source, surveys: mpsc::Sender<Survey>) {
+    while let Ok(room) = surveys.reserve().await {
+        room.send(source.describe().await);
+        tokio::time::sleep(SURVEY_INTERVAL).await;
+    }
+}
+
+/// Returns a topic's id as a table stores it: empty if the cluster has none.
+pub(crate) fn id_of(topic: &Topic) -> String {
+    if topic.id.is_nil() { String::new() } else { topic.id.to_string() }
+}

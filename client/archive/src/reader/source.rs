@@ -1,0 +1,141 @@
+//! A topic, and the registry of its schemas.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use highwater_client::registry::Codec;
+use highwater_client::{Client, ConsumerBatch, Isolation, StartFrom, Topic};
+use highwater_iceberg::{Offsets, Position};
+use highwater_schema::frame::SchemaId;
+
+use super::{Decisions, NO_EPOCH, Reader, Step, id_of};
+use crate::error::Result;
+use crate::files::{ParquetFile, Writer};
+use crate::limits::{SAMPLE_BYTES, SAMPLE_PARTITIONS, SAMPLE_RECORDS};
+use crate::patience::Patience;
+use crate::rows::Record;
+
+/// A record's schema, or why it has none.
+type Lookup = std::result::Result<Arc<highwater_schema::Schema>, String>;
+
+/// Where records come from.
+#[derive(Clone)]
+pub struct Source {
+    pub client: Client,
+    pub topic: String,
+    /// Only for the format `schema`.
+    pub codec: Option<Codec>,
+    pub patience: Patience,
+}
+
+/// The last stable offset of each partition, at one time.
+#[derive(Clone, Debug, Default)]
+pub struct Ends(pub BTreeMap<i32, i64>);
+
+impl Ends {
+    /// Returns how many offsets are between a position and these ends.
+    pub fn left_after(&self, offsets: &Offsets) -> u64 {
+        let next = |partition| offsets.next.get(partition).map_or(0, |position| position.offset);
+        let left = self.0.iter().map(|(partition, end)| end.saturating_sub(next(partition)).max(0).unsigned_abs());
+        left.fold(0, u64::saturating_add)
+    }
+}
+
+impl Source {
+    /// Returns the present ends. It does not wait for the cluster.
+    pub async fn ends(&self) -> Result<Ends> {
+        Ok(self.describe().await?.1)
+    }
+
+    /// Returns the values of some of the newest records.
+    pub async fn sample(&self) -> Result<Vec<Bytes>> {
+        let (topic, mut ends) = self.describe().await?;
+        let starts = self.list_offsets(&topic, StartFrom::Earliest, Isolation::ReadCommitted).await?;
+        let mut filled = ends.0.clone();
+        filled.retain(|partition, end| starts[partition] < *end);
+        ends.0 = filled.into_iter().take(SAMPLE_PARTITIONS).collect();
+
+        let each = (SAMPLE_RECORDS / ends.0.len().max(1)) as i64;
+        let first = |(partition, start): (&i32, &i64)| {
+            let offset = ends.0.get(partition).map_or(*start, |end| (end - each).max(*start));
+            (*partition, Position { offset, epoch: NO_EPOCH })
+        };
+        let from = Offsets { topic_id: id_of(&topic), next: starts.iter().map(first).collect(), lost: Vec::new() };
+
+        let mut reader = Reader::open(self, Some(from), Some(ends), Decisions::default()).await?;
+        let (mut values, mut bytes) = (Vec::new(), 0);
+        while bytes < SAMPLE_BYTES && values.len() < SAMPLE_RECORDS {
+            let batch = match reader.next().await? {
+                Step::Batch(batch) => batch,
+                Step::Idle => continue,
+                Step::End => break,
+            };
+            for value in batch.iter().filter_map(|record| record.value).take(SAMPLE_RECORDS - values.len()) {
+                bytes += value.len();
+                values.push(Bytes::copy_from_slice(value));
+            }
+        }
+        Ok(values)
+    }
+
+    /// Adds the records of a batch to a writer, and returns the files that it has finished. After an error, the writer has only
+    /// some of them.
+    pub async fn feed(&self, batch: &ConsumerBatch, writer: &mut Writer) -> Result<Vec<ParquetFile>> {
+        let (mut files, mut headers) = (Vec::new(), Vec::new());
+        let mut last: Option<(SchemaId, Lookup)> = None;
+        for record in batch {
+            headers.clear();
+            headers.extend(record.headers());
+            let record = Record {
+                partition: batch.partition(),
+                offset: record.offset,
+                timestamp: record.timestamp,
+                key: record.key,
+                value: record.value,
+                headers: &headers,
+            };
+
+            let mut schema = None;
+            if let Some(codec) = &self.codec
+                && let Some(id) = record.schema_id()
+            {
+                if last.as_ref().is_none_or(|(last_id, _)| *last_id != id) {
+                    last = Some((id, self.look_up(codec, id).await?));
+                }
+                schema = last.as_ref().map(|(_, lookup)| lookup.clone());
+            }
+
+            writer.push(&record, schema);
+            files.extend(std::iter::from_fn(|| writer.take_file()));
+        }
+        Ok(files)
+    }
+
+    /// A registry that does not answer says nothing about the record, so this waits for it.
+    async fn look_up(&self, codec: &Codec, id: SchemaId) -> Result<Lookup> {
+        let attempt = async || match codec.schema(id).await {
+            Err(error) if error.is_about_record() => Ok(Err(error.to_string())),
+            schema => schema.map(Ok),
+        };
+        self.patience.retry("the schema registry", attempt).await
+    }
+
+    pub(super) async fn describe(&self) -> highwater_client::Result<(Topic, Ends)> {
+        let topic = self.client.admin().describe_topic(&self.topic).await?;
+        let ends = self.list_offsets(&topic, StartFrom::Latest, Isolation::ReadCommitted).await?;
+        Ok((topic, Ends(ends)))
+    }
+
+    /// Returns one offset of each partition.
+    pub(super) async fn list_offsets(
+        &self,
+        topic: &Topic,
+        at: StartFrom,
+        isolation: Isolation,
+    ) -> highwater_client::Result<BTreeMap<i32, i64>> {
+        let wanted: Vec<_> = topic.partitions.iter().map(|one| (topic.name.clone(), one.index, at)).collect();
+        let listed = self.client.admin().isolation(isolation).list_offsets(&wanted).await?;
+        Ok(listed.into_iter().map(|one| (one.partition, one.offset)).collect())
+    }
+}
