@@ -13,6 +13,8 @@ mod acl;
 #[cfg(test)]
 mod any_record;
 mod apply;
+#[cfg(feature = "archive")]
+mod archive;
 mod bench;
 mod change;
 mod client_properties;
@@ -46,6 +48,8 @@ mod subscription;
 mod topic;
 mod topic_codecs;
 mod txn;
+#[cfg(not(feature = "archive"))]
+mod unbuilt;
 mod user;
 mod version;
 
@@ -81,6 +85,12 @@ pub enum Verb {
     /// List, show, register, check and delete schemas, and move them between registries.
     #[command(subcommand, alias = "schemas")]
     Schema(Box<schema::SchemaVerb>),
+    /// Write a topic to an Iceberg table of Parquet files, each record exactly once.
+    #[cfg(feature = "archive")]
+    Archive(Box<archive::ArchiveArguments>),
+    /// Write a topic to an Iceberg table (not in this build).
+    #[cfg(not(feature = "archive"))]
+    Archive(unbuilt::Arguments),
     /// List, show and abort transactions.
     #[command(subcommand, aliases = ["transaction", "transactions"])]
     Txn(txn::Txn),
@@ -147,6 +157,10 @@ impl Verb {
             Self::Subscription(command) => block_on(subscription::run(*command)),
             Self::DeadLetter(command) => block_on(dead_letter::run(command)),
             Self::Schema(command) => block_on(schema::run(*command)),
+            #[cfg(feature = "archive")]
+            Self::Archive(arguments) => block_on(archive::run(*arguments)),
+            #[cfg(not(feature = "archive"))]
+            Self::Archive(_) => Err(unbuilt::failure()),
             Self::Txn(txn) => block_on(txn::run(txn)),
             Self::User(user) => block_on(user::run(user)),
             Self::Acl(acl) => block_on(acl::run(acl)),

@@ -45,6 +45,8 @@ impl Named {
         let (connect, kind, names) = match verb {
             Verb::Produce(given) => (&given.connect, Kind::Topic, one(&given.topic())),
             Verb::Consume(given) => (&given.connect, Kind::Topic, given.topics.all()),
+            #[cfg(feature = "archive")]
+            Verb::Archive(given) => (&given.connect, Kind::Topic, one(given.topic.get())),
             Verb::Topic(Topic::Create(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Describe(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Alter(given)) => (&given.connect, Kind::Topic, given.topics.all()),

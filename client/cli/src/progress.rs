@@ -16,7 +16,14 @@ pub(crate) const CLEAR: &str = "\r\x1b[K";
 #[derive(Clone, Default)]
 pub(crate) struct Progress {
     /// `None` without a terminal.
-    done: Option<Arc<AtomicU64>>,
+    counts: Option<Arc<Counts>>,
+}
+
+#[derive(Default)]
+struct Counts {
+    done: AtomicU64,
+    /// 0 if it is not known.
+    left: AtomicU64,
 }
 
 /// The thread that writes the line.
@@ -32,27 +39,41 @@ impl Progress {
         if !std::io::stderr().is_terminal() {
             return (Self::default(), Line { end, thread: None });
         }
-        let done = Arc::new(AtomicU64::new(0));
-        let (counted, started) = (Arc::clone(&done), Instant::now());
+        let counts = Arc::new(Counts::default());
+        let (counted, started) = (Arc::clone(&counts), Instant::now());
         let thread = std::thread::spawn(move || {
             while ended.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
-                eprint!("{CLEAR}{}", text(items, counted.load(Ordering::Relaxed), started.elapsed(), total));
+                let [done, left] = [&counted.done, &counted.left].map(|count| count.load(Ordering::Relaxed));
+                eprint!("{CLEAR}{}", text(items, (done, left), started.elapsed(), total));
             }
             eprint!("{CLEAR}");
         });
-        (Self { done: Some(done) }, Line { end, thread: Some(thread) })
+        (Self { counts: Some(counts) }, Line { end, thread: Some(thread) })
     }
 
     /// Adds finished items.
     pub(crate) fn add(&self, count: u64) {
-        if let Some(done) = &self.done {
-            done.fetch_add(count, Ordering::Relaxed);
+        if let Some(counts) = &self.counts {
+            counts.done.fetch_add(count, Ordering::Relaxed);
         }
+    }
+
+    /// Sets the number of items that are still to do.
+    #[cfg(feature = "archive")]
+    pub(crate) fn set_left(&self, count: u64) {
+        if let Some(counts) = &self.counts {
+            counts.left.store(count, Ordering::Relaxed);
+        }
+    }
+
+    /// Removes the line, until it is next written.
+    pub(crate) fn clear(&self) {
+        eprint!("{}", if self.counts.is_some() { CLEAR } else { "" });
     }
 
     /// Prints a message in place of the line, which follows again below it.
     pub(crate) fn say(&self, message: &str) {
-        eprint!("{}", if self.done.is_some() { CLEAR } else { "" });
+        self.clear();
         eprintln!("{message}");
     }
 }
@@ -66,10 +87,11 @@ impl Line {
     }
 }
 
-fn text(items: &str, done: u64, elapsed: Duration, total: Option<Duration>) -> String {
+fn text(items: &str, (done, left): (u64, u64), elapsed: Duration, total: Option<Duration>) -> String {
     let rate = u128::from(done) * 1000 / elapsed.as_millis().max(1);
     let of = total.map(|total| format!(" of {}", total.as_secs())).unwrap_or_default();
-    format!("{done} {items}, {rate}/s, {}{of} s", elapsed.as_secs())
+    let left = if left > 0 { format!(", {left} left") } else { String::new() };
+    format!("{done} {items}{left}, {rate}/s, {}{of} s", elapsed.as_secs())
 }
 
 #[cfg(test)]
@@ -79,7 +101,8 @@ mod tests {
     #[test]
     fn the_line_shows_count_rate_and_time() {
         let elapsed = Duration::from_millis(2500);
-        assert_eq!(text("records", 5000, elapsed, None), "5000 records, 2000/s, 2 s");
-        assert_eq!(text("records", 0, Duration::ZERO, Some(Duration::from_secs(30))), "0 records, 0/s, 0 of 30 s");
+        assert_eq!(text("records", (5000, 0), elapsed, None), "5000 records, 2000/s, 2 s");
+        assert_eq!(text("records", (5000, 7), elapsed, None), "5000 records, 7 left, 2000/s, 2 s");
+        assert_eq!(text("records", (0, 0), Duration::ZERO, Some(Duration::from_secs(30))), "0 records, 0/s, 0 of 30 s");
     }
 }

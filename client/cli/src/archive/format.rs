@@ -1,0 +1,80 @@
+//! The arguments that choose a table's columns, and the proposal of columns for JSON.
+
+use std::io::{BufRead, IsTerminal};
+
+use highwater_archive::reader::Source;
+use highwater_archive::rows::{DeclaredColumn, Format, propose};
+use highwater_common::wording::count;
+
+use crate::failure::Failure;
+use crate::output::escaped;
+
+/// How values become columns.
+#[derive(clap::Args, Clone, Debug)]
+pub(crate) struct FormatFlags {
+    /// Keep values as bytes, as JSON with columns, or with a column for each field of their schemas.
+    #[arg(long, value_name = "FORMAT", ignore_case = true)]
+    format: Option<FormatName>,
+    /// Add a column for a field of JSON values, as in total:double or city:string=/address/city; repeat for several.
+    #[arg(long = "column", value_name = "NAME:TYPE[=/POINTER]")]
+    columns: Vec<DeclaredColumn>,
+}
+
+#[derive(clap::ValueEnum, Clone, Copy, Debug)]
+enum FormatName {
+    Raw,
+    Json,
+    Schema,
+}
+
+impl FormatFlags {
+    /// Returns the format, if the flags name one.
+    pub(crate) fn chosen(&self) -> Result<Option<Format>, Failure> {
+        let format = match (self.format, self.columns.is_empty()) {
+            (None, true) => return Ok(None),
+            (None | Some(FormatName::Json), _) => Format::Json(self.columns.clone()),
+            (Some(FormatName::Raw), true) => Format::Raw,
+            (Some(FormatName::Schema), true) => Format::Schema,
+            (Some(_), false) => return Err(Failure::Usage("--column needs --format json".to_owned())),
+        };
+        format.first_schema().map_err(Failure::Usage)?;
+        Ok(Some(format))
+    }
+}
+
+/// Prints the columns that the newest records suggest, and returns them if the user takes them.
+pub(super) async fn proposed_columns(source: &Source, yes: bool) -> Result<Vec<DeclaredColumn>, Failure> {
+    let sample = source.sample().await?;
+    let columns = propose(&sample.iter().map(|value| &value[..]).collect::<Vec<_>>());
+    if columns.is_empty() {
+        eprintln!(
+            "highwater: found no JSON fields to propose as columns; --column adds one later, for the rows from then on"
+        );
+        return Ok(columns);
+    }
+
+    eprintln!("Columns for the fields of the newest {}:", count(sample.len(), "record"));
+    for column in &columns {
+        let text = column.to_string();
+        eprintln!("  --column {}", escaped(&shlex::try_quote(&text).unwrap_or_default()));
+    }
+    if yes || is_confirmed()? {
+        return Ok(columns);
+    }
+    eprintln!(
+        "highwater: the table keeps the JSON in `value` alone; these flags add columns later, for the rows from then on"
+    );
+    Ok(Vec::new())
+}
+
+fn is_confirmed() -> Result<bool, Failure> {
+    if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+        return Ok(false);
+    }
+    eprint!("Create the table with these columns? [Y/n] ");
+    let mut answer = String::new();
+    if std::io::stdin().lock().read_line(&mut answer)? == 0 {
+        return Err(Failure::error("not confirmed: nothing was changed"));
+    }
+    Ok(matches!(answer.trim().to_ascii_lowercase().as_str(), "" | "y" | "yes"))
+}
