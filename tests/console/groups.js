@@ -57,6 +57,18 @@ export function testGroups(node) {
     });
   });
 
+  test("the group of an archive is marked, and says what its lag means", async () => {
+    const name = "highwater-archive.orders.0123abcd";
+    await node.run(`group reset ${name} -t orders --to -1 --yes`);
+    await withPage(node, "topics/orders/groups", async (page) => {
+      assert.equal(await row(page, name).locator(".badge.accent").innerText(), "archive");
+      await page.getByRole("link", { name }).click();
+      await seeLag(page, "3");
+      await see(page, "its lag is what the table lacks");
+    });
+    await node.run(`group delete ${name} --yes`);
+  });
+
   test("any text can be the name of a group", async () => {
     const names = ["..", `a/b?c#d&e=%2F+ <img src=x onerror=alert(1)> "ü"`];
     for (const name of names) await node.run(["group", "reset", name, "-t", "orders", "--to", "-1", "--yes"]);

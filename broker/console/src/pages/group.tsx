@@ -8,7 +8,7 @@ import { Chart } from "../ui/chart";
 import { Action, Field, FormAction } from "../ui/form";
 import { Answer, Bar, Card, Figures, Heading, Name, Notice, Tabs } from "../ui/parts";
 import { type Column, numbers, Table } from "../ui/table";
-import { GroupState, lagOf } from "./groups";
+import { GroupState, isArchive, lagOf } from "./groups";
 import { Letters } from "./letters";
 import { Reset } from "./reset";
 import { Settings } from "./settings";
@@ -97,12 +97,18 @@ function Partitions({ partitions, members, kind }: GroupDetails) {
   );
 }
 
-function Details({ group }: { group: GroupDetails }) {
+function Details({ name, group }: { name: string; group: GroupDetails }) {
   const isShare = group.kind === "share";
   const lag = lagOf(group.partitions);
   const uncommitted = group.partitions.filter(({ offset }) => offset === null).length;
   return (
     <>
+      {!isShare && isArchive(name) && (
+        <Notice tone="plain">
+          This group belongs to an archive: its lag is what the table lacks. The table has its own offsets, so a reset
+          of the group does not change what is archived.
+        </Notice>
+      )}
       {uncommitted > 0 && (
         <Notice tone="plain">
           The lag leaves out {count(uncommitted, "partition")} in which the group has not{" "}
@@ -203,7 +209,7 @@ export function GroupPage({ group, tab = "progress" }: { group: string; tab?: st
           if (isShare && tab === "dead letters") return <GroupLetters group={group} details={details} />;
           if (isShare && tab === "settings")
             return <Settings kind="group" owner={group} mayChange={details.allowed.includes("ALTER_CONFIGS")} />;
-          return <Details group={details} />;
+          return <Details name={group} group={details} />;
         }}
       </Answer>
     </>

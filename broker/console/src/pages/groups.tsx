@@ -16,6 +16,9 @@ export function lagOf(parts: Lag[]): Lag {
   };
 }
 
+/** Whether a group is that of `highwater archive`. */
+export const isArchive = (group: string) => group.startsWith("highwater-archive.");
+
 export function GroupState({ state }: { state: string }) {
   return <Badge tone={state === "Stable" ? "good" : state === "Empty" ? "plain" : "warning"}>{words(state)}</Badge>;
 }
@@ -33,6 +36,7 @@ const COLUMNS: Column<Group>[] = [
           name || "(empty id)"
         )}{" "}
         {is_share && <Badge tone="accent">{is_subscription ? "subscription" : "share group"}</Badge>}
+        {!is_share && isArchive(name) && <Badge tone="accent">archive</Badge>}
         <small>{topics.map(({ topic }) => topic).join(", ")}</small>
       </>
     ),
