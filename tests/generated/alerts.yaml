@@ -72,3 +72,13 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 21m
         exp_samples: [{ labels: '{alertname="HighwaterBucketNotOwned"}', value: 1 }]
+  # An archive that commits every 15 minutes is no alert. One that has stopped is, and only once.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x60 }
+      - { series: 'highwater_consumergroup_lag_seconds{job="highwater",consumergroup="highwater-archive.a.1",topic="a"}', values: 900x60 }
+      - { series: 'highwater_consumergroup_lag_seconds{job="highwater",consumergroup="highwater-archive.b.2",topic="b"}', values: 0+60x60 }
+    promql_expr_test:
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{ labels: '{alertname="HighwaterArchiveBehind",topic="b"}', value: 1 }]

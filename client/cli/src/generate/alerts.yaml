@@ -112,16 +112,26 @@ groups:
         annotations:
           summary: "{{ $value }} replicas of node {{ $labels.instance }} lost records in a power loss"
           description: "They were acknowledged with flush.mode=os. The node's log has the offsets."
-      # `highwater dead-letter resend` keeps its progress in groups that no consumer reads.
+      # `highwater dead-letter resend` keeps its progress in groups that no consumer reads. Archives have their own alert.
       - alert: HighwaterGroupBehind
         expr: >-
           max by (job, consumergroup, topic)
-          (highwater_consumergroup_lag_seconds{job="<job>",consumergroup!~".+[.]resent-letters"}) > 600
+          (highwater_consumergroup_lag_seconds{job="<job>",consumergroup!~".+[.]resent-letters|highwater-archive[.].+"}) > 600
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           description: "Run `highwater group lag`, and `highwater doctor` with --topic and --group."
+      # An archive is behind by up to its interval between commits.
+      - alert: HighwaterArchiveBehind
+        expr: >-
+          max by (job, consumergroup, topic)
+          (highwater_consumergroup_lag_seconds{job="<job>",consumergroup=~"highwater-archive[.].+"}) > 1800
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The archive of {{ $labels.topic }} is {{ $value | humanizeDuration }} behind"
+          description: "Read the log of `highwater archive`, before retention deletes records that the table lacks."
       - alert: HighwaterSubscriptionStopped
         expr: max by (job, subscription) (highwater_subscription_stopped{job="<job>"}) > 0
         for: 5m
