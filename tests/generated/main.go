@@ -1,6 +1,6 @@
 // Reads the output of `highwater generate kubernetes` as an API server with strict validation does: an unknown or duplicate field
 // and a wrong type are errors. Then checks that the objects refer to each other, and prints what a kubelet would give the pod whose
-// ordinal is the argument, one fact on each line.
+// ordinal is the argument, one fact on each line. For the output of `highwater generate archiver`, it prints the same of that pod.
 package main
 
 import (
@@ -26,6 +26,7 @@ import (
 
 type manifests struct {
 	set      *apps.StatefulSet
+	archiver *apps.Deployment
 	budget   *policy.PodDisruptionBudget
 	services []*core.Service
 }
@@ -33,6 +34,10 @@ type manifests struct {
 func main() {
 	log.SetFlags(0)
 	all := decode(os.Stdin)
+	if all.archiver != nil {
+		printArchiver(all.archiver.Spec)
+		return
+	}
 	all.check()
 	all.printPod(all.set.Name + "-" + os.Args[1])
 }
@@ -69,6 +74,8 @@ func decode(input io.Reader) (all manifests) {
 		switch object := object.(type) {
 		case *apps.StatefulSet:
 			all.set = object
+		case *apps.Deployment:
+			all.archiver = object
 		case *policy.PodDisruptionBudget:
 			all.budget = object
 		case *core.Service:
@@ -142,4 +149,22 @@ func (all manifests) printPod(name string) {
 	for _, probe := range []*core.Probe{container.LivenessProbe, container.ReadinessProbe} {
 		fmt.Printf("probe %d%s\n", all.port(probe.HTTPGet.Port), probe.HTTPGet.Path)
 	}
+}
+
+func printArchiver(spec apps.DeploymentSpec) {
+	pod := spec.Template.Spec
+	selector, err := meta.LabelSelectorAsSelector(spec.Selector)
+	require(err == nil && selector.Matches(labels.Set(spec.Template.Labels)), "the Deployment selects its pod")
+	require(spec.Template.Labels["app.kubernetes.io/name"] != "highwater", "no service of the nodes selects the archiver")
+	for _, variable := range pod.Containers[0].Env {
+		fmt.Printf("env %s=%s\n", variable.Name, variable.Value)
+	}
+	for _, argument := range pod.Containers[0].Args {
+		fmt.Printf("arg %s\n", strings.ReplaceAll(argument, "$$", "$"))
+	}
+	for _, mount := range pod.Containers[0].VolumeMounts {
+		require(slices.ContainsFunc(pod.Volumes, func(one core.Volume) bool { return one.Name == mount.Name }), "the volume "+mount.Name+" exists")
+		fmt.Printf("mount %s:%s\n", mount.Name, mount.MountPath)
+	}
+	fmt.Printf("host archiver\nuser %d:%d\n", *pod.SecurityContext.RunAsUser, *pod.SecurityContext.RunAsGroup)
 }

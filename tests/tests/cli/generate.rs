@@ -100,3 +100,36 @@ fn a_node_exports_every_metric_of_the_alerts_and_the_dashboard() {
         }
     }
 }
+
+#[test]
+fn an_archiver_gets_its_arguments_as_they_were_typed() {
+    let column = "a b:string=/$x%\"<name>";
+    for (system, command) in [
+        ("systemd", r#"highwater archive Shop.x --to s3://lake/a --column "a b:string=/$$x%%\"<name>""#),
+        ("compose", r#"["archive", "Shop.x", "--to", "s3://lake/a", "--column", "a b:string=/$$x%\"<name>"]"#),
+        ("kubernetes", r#""--column", "a b:string=/$$x%\"<name>"]"#),
+    ] {
+        let text = generate(&["archiver", system, "--", "Shop.x", "--to", "s3://lake/a", "--column", column]);
+        let parts = [command, "highwater-archive-shop-x", "AWS_SECRET_ACCESS_KEY=..."];
+        assert!(parts.iter().all(|part| text.contains(part)) && !text.contains("#if"), "{text}");
+    }
+}
+
+#[test]
+fn an_archiver_that_cannot_work_or_has_a_secret_is_rejected() {
+    for (arguments, why) in [
+        ("systemd -- a --to lake", "an absolute path"),
+        ("systemd -- a --to /home/lake", "cannot see /home"),
+        ("systemd -- a --to /lake -e", "remove --exit"),
+        ("systemd -- a --to /lake --evry 1m", "--every"),
+        ("systemd --image a -- a --to /lake", "only for compose"),
+        ("compose -- a --to /lake --password-file /a", "HIGHWATER_PASSWORD"),
+        ("compose -- a --to /lake -X sasl.password=hush", "has a secret"),
+        ("kubernetes -- a --to /lake -b user:hush@host", "has a secret"),
+    ] {
+        let arguments: Vec<&str> = ["generate", "archiver"].into_iter().chain(arguments.split(' ')).collect();
+        let done = finish(spawn_with(&arguments, &[]), b"");
+        let is_rejected = done.code == USAGE && done.stderr.contains(why) && !done.stderr.contains("hush");
+        assert!(is_rejected, "{arguments:?}: {}", done.stderr);
+    }
+}

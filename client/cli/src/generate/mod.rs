@@ -2,6 +2,8 @@
 //!
 //! The templates are beside this file. Values are checked for the characters that their kind may have, so none needs escaping.
 
+#[cfg(feature = "archive")]
+mod archiver;
 mod bucket;
 mod dashboard;
 
@@ -32,6 +34,9 @@ pub enum Generate {
     Systemd(SystemdArguments),
     /// Print a file for `docker compose`, with a cluster on one host.
     Compose(ComposeArguments),
+    /// Print a service that runs `highwater archive`, for systemd, Docker Compose or Kubernetes.
+    #[cfg(feature = "archive")]
+    Archiver(archiver::ArchiverArguments),
     /// Print alerting rules for Prometheus.
     PrometheusAlerts(AlertsArguments),
     /// Print a dashboard for Grafana, as JSON to import.
@@ -119,6 +124,8 @@ pub(crate) fn run(generate: Generate) -> Result<(), Failure> {
         Generate::Kubernetes(arguments) => kubernetes(&arguments),
         Generate::Systemd(arguments) => systemd(&arguments)?,
         Generate::Compose(arguments) => compose(&arguments),
+        #[cfg(feature = "archive")]
+        Generate::Archiver(arguments) => archiver::archiver(&arguments)?,
         Generate::PrometheusAlerts(arguments) => fill(include_str!("alerts.yaml"), &[("job", &arguments.job)], &[]),
         Generate::GrafanaDashboard => format!("{:#}\n", dashboard::dashboard()),
     };
