@@ -44,6 +44,8 @@ mod restore;
 mod schema;
 mod settings;
 mod signals;
+#[cfg(feature = "archive")]
+mod sql;
 mod subscription;
 mod topic;
 mod topic_codecs;
@@ -91,6 +93,12 @@ pub enum Verb {
     /// Write a topic to an Iceberg table (not in this build).
     #[cfg(not(feature = "archive"))]
     Archive(unbuilt::Arguments),
+    /// Query a topic and its archive with SQL, in DuckDB.
+    #[cfg(feature = "archive")]
+    Sql(Box<sql::SqlArguments>),
+    /// Query a topic with SQL (not in this build).
+    #[cfg(not(feature = "archive"))]
+    Sql(unbuilt::Arguments),
     /// List, show and abort transactions.
     #[command(subcommand, aliases = ["transaction", "transactions"])]
     Txn(txn::Txn),
@@ -159,8 +167,10 @@ impl Verb {
             Self::Schema(command) => block_on(schema::run(*command)),
             #[cfg(feature = "archive")]
             Self::Archive(arguments) => block_on(archive::run(*arguments)),
+            #[cfg(feature = "archive")]
+            Self::Sql(arguments) => block_on(sql::run(*arguments)),
             #[cfg(not(feature = "archive"))]
-            Self::Archive(_) => Err(unbuilt::failure()),
+            Self::Archive(_) | Self::Sql(_) => Err(unbuilt::failure()),
             Self::Txn(txn) => block_on(txn::run(txn)),
             Self::User(user) => block_on(user::run(user)),
             Self::Acl(acl) => block_on(acl::run(acl)),

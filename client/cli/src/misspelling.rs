@@ -47,6 +47,8 @@ impl Named {
             Verb::Consume(given) => (&given.connect, Kind::Topic, given.topics.all()),
             #[cfg(feature = "archive")]
             Verb::Archive(given) => (&given.connect, Kind::Topic, one(given.topic.get())),
+            #[cfg(feature = "archive")]
+            Verb::Sql(given) => (&given.connect, Kind::Topic, one(given.topic.get())),
             Verb::Topic(Topic::Create(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Describe(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Alter(given)) => (&given.connect, Kind::Topic, given.topics.all()),

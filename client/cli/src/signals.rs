@@ -6,26 +6,29 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use crate::failure::Failure;
 
 /// SIGINT, SIGTERM and SIGHUP. Once this exists, they no longer end the process by themselves.
-pub(crate) struct StopSignals(Vec<Signal>);
+pub(crate) struct StopSignals(Vec<(SignalKind, Signal)>);
 
 impl StopSignals {
     pub(crate) fn new() -> Result<Self, Failure> {
-        let mut signals = vec![signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?];
+        let mut kinds = vec![SignalKind::interrupt(), SignalKind::terminate()];
         if !is_hangup_ignored() {
-            signals.push(signal(SignalKind::hangup())?);
+            kinds.push(SignalKind::hangup());
         }
-        Ok(Self(signals))
+        let signals = kinds.into_iter().map(|kind| Ok((kind, signal(kind)?)));
+        signals.collect::<Result<_, _>>().map(Self)
     }
 
     /// Whether one has arrived.
     pub(crate) fn have_arrived(&mut self) -> bool {
-        self.0.iter_mut().any(|signal| signal.recv().now_or_never().is_some())
+        self.0.iter_mut().any(|(_, signal)| signal.recv().now_or_never().is_some())
     }
 
-    /// Waits for the next one.
+    /// Waits for the next one, and returns its number.
     #[cfg(feature = "archive")]
-    pub(crate) async fn arrival(&mut self) {
-        futures_util::future::select_all(self.0.iter_mut().map(|signal| Box::pin(signal.recv()))).await;
+    pub(crate) async fn arrival(&mut self) -> u8 {
+        let arrivals =
+            self.0.iter_mut().map(|(kind, signal)| Box::pin(signal.recv().map(|_| kind.as_raw_value() as u8)));
+        futures_util::future::select_all(arrivals).await.0
     }
 }
 

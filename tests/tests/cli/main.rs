@@ -15,6 +15,7 @@ mod records;
 mod restore;
 mod schemas;
 mod security;
+mod sql;
 mod subscriptions;
 mod test_broker;
 mod text_files;

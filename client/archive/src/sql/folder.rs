@@ -1,0 +1,90 @@
+//! The temporary files of a query: the table's metadata, and the records after its offsets.
+
+use highwater_iceberg::Table;
+
+use super::script::{Bucket, Script};
+use crate::Error;
+use crate::files::Writer;
+use crate::reader::{Reader, Source, Step};
+
+/// An empty folder that is filled. The caller deletes it.
+pub struct Folder {
+    script: Script,
+    files: usize,
+}
+
+/// Why the files are incomplete.
+#[derive(Debug, thiserror::Error)]
+pub enum FolderError {
+    #[error(transparent)]
+    Read(#[from] Error),
+    #[error("the records to read have more bytes than the limit")]
+    TooLarge,
+    #[error("cannot write {path}: {error}")]
+    Write { path: String, error: std::io::Error },
+}
+
+impl Folder {
+    /// `path` is absolute.
+    pub fn new(path: &str, topic: &str) -> Self {
+        let script = Script { topic: topic.to_owned(), folder: path.to_owned(), metadata: None, bucket: None };
+        Self { script, files: 0 }
+    }
+
+    /// Adds the table as it was loaded. The copy stays readable when an archiver deletes old versions of the metadata.
+    pub fn add_table(&mut self, table: &Table, bucket: Option<Bucket>) -> Result<(), FolderError> {
+        self.script.metadata = Some(self.write("table.metadata.json", &table.metadata_json())?);
+        self.script.bucket = bucket;
+        Ok(())
+    }
+
+    /// Adds all records of a reader that has an end, if their keys, values and headers have at most `max_bytes`.
+    pub async fn add_records(
+        &mut self,
+        source: &Source,
+        mut reader: Reader,
+        writer: &mut Writer,
+        max_bytes: usize,
+        count: &dyn Fn(u64),
+    ) -> Result<(), FolderError> {
+        let mut bytes_left = max_bytes;
+        loop {
+            let batch = match reader.next().await? {
+                Step::Batch(batch) => batch,
+                Step::Idle => continue,
+                Step::End => return Ok(()),
+            };
+            for record in batch.iter() {
+                let headers = record.headers().flat_map(|(key, value)| [Some(key), value]);
+                let bytes = [record.key, record.value].into_iter().chain(headers).flatten().map(<[u8]>::len).sum();
+                bytes_left = bytes_left.checked_sub(bytes).ok_or(FolderError::TooLarge)?;
+            }
+            for file in source.feed(&batch, writer).await? {
+                self.add_file(&file.bytes)?;
+            }
+            count(batch.len() as u64);
+        }
+    }
+
+    /// Adds what the writer still holds, and returns the script for all that was added.
+    pub fn finish(mut self, mut writer: Writer) -> Result<Script, FolderError> {
+        writer.flush();
+        while let Some(file) = writer.take_file() {
+            self.add_file(&file.bytes)?;
+        }
+        // This gives the views all columns, also if there is no record.
+        self.write("columns.parquet", &writer.empty_file())?;
+        Ok(self.script)
+    }
+
+    fn add_file(&mut self, bytes: &[u8]) -> Result<(), FolderError> {
+        self.files += 1;
+        self.write(&format!("records-{:06}.parquet", self.files), bytes).map(drop)
+    }
+
+    fn write(&self, name: &str, bytes: &[u8]) -> Result<String, FolderError> {
+        let path = format!("{}/{name}", self.script.folder);
+        std::fs::write(&path, bytes).map_err(|error| FolderError::Write { path: path.clone(), error })?;
+        Ok(path)
+    }
+}

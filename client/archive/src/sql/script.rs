@@ -1,0 +1,143 @@
+//! The script that creates the views in DuckDB. It has no secret, and names no column of a user.
+
+use highwater_common::bucket::NAME_IN_ENDPOINT;
+
+/// Offsets order the records of a partition, whatever their timestamps say. Only timestamps can compare partitions, in which a key
+/// may be after partitions were added.
+const LATEST: &str = "\
+SELECT * FROM (
+    SELECT * FROM <topic> WHERE kafka_key IS NOT NULL
+    QUALIFY row_number() OVER (PARTITION BY kafka_key, kafka_partition ORDER BY kafka_offset DESC) = 1
+  )
+  QUALIFY row_number() OVER (PARTITION BY kafka_key ORDER BY kafka_timestamp DESC NULLS LAST, kafka_partition DESC) = 1
+    AND NOT kafka_tombstone";
+
+/// What the views read.
+pub struct Script {
+    pub(super) topic: String,
+    /// The absolute path of the temporary files.
+    pub(super) folder: String,
+    /// The path of a copy of the table's metadata, if it has a snapshot.
+    pub(super) metadata: Option<String>,
+    pub(super) bucket: Option<Bucket>,
+}
+
+/// Where DuckDB finds a table in S3. It takes the keys from AWS's variables.
+pub struct Bucket {
+    pub name: String,
+    pub region: String,
+    pub endpoint: Option<String>,
+    /// The file with the CAs of the server.
+    pub authorities: Option<String>,
+}
+
+impl Script {
+    /// Returns the extensions of DuckDB that a table needs. `avro` reads its manifests.
+    pub fn extensions(is_in_s3: bool) -> &'static [&'static str] {
+        if is_in_s3 { &["avro", "iceberg", "httpfs"] } else { &["avro", "iceberg"] }
+    }
+
+    /// Returns the names of the two views, as a query writes them.
+    pub fn views(&self) -> [String; 2] {
+        [quoted_name(&self.topic), quoted_name(&format!("{}_latest", self.topic))]
+    }
+
+    pub fn text(&self) -> String {
+        // Otherwise DuckDB spills into the working directory.
+        let mut statements = vec![format!("SET temp_directory = {}", quoted_text(&format!("{}/spill", self.folder)))];
+        let files = quoted_text(&format!("{}/*.parquet", without_wildcards(&self.folder)));
+        let mut rows = format!("SELECT * FROM read_parquet({files}, union_by_name = true, hive_partitioning = false)");
+        if let Some(metadata) = &self.metadata {
+            statements.extend(Self::extensions(self.bucket.is_some()).iter().map(|name| format!("LOAD {name}")));
+            statements.extend(self.bucket.iter().flat_map(Bucket::statements));
+            // The copy never changes, so this is one snapshot. Naming that would give its columns, not the table's present ones.
+            rows = format!("SELECT * FROM iceberg_scan({})\n  UNION ALL BY NAME\n  {rows}", quoted_text(metadata));
+        }
+
+        let [all, latest] = self.views();
+        statements.push(format!("CREATE VIEW {all} AS\n  {rows}"));
+        statements.push(format!("CREATE VIEW {latest} AS\n  {}", LATEST.replace("<topic>", &all)));
+        statements.iter().flat_map(|statement| [statement, ";\n"]).collect()
+    }
+}
+
+impl Bucket {
+    fn statements(&self) -> Vec<String> {
+        let mut options = vec![
+            "TYPE s3".to_owned(),
+            format!("SCOPE {}", quoted_text(&format!("s3://{}/", self.name))),
+            "KEY_ID getenv('AWS_ACCESS_KEY_ID'), SECRET getenv('AWS_SECRET_ACCESS_KEY')".to_owned(),
+            "SESSION_TOKEN getenv('AWS_SESSION_TOKEN')".to_owned(),
+            format!("REGION {}", quoted_text(&self.region)),
+        ];
+        let (server, has_name_in_host) = self.server();
+        let (scheme, server) = server.split_once("://").expect("an endpoint is a URL");
+        options.push(format!("ENDPOINT {}, USE_SSL {}", quoted_text(server), scheme == "https"));
+        options.push(format!("URL_STYLE '{}'", if has_name_in_host { "vhost" } else { "path" }));
+
+        // Some versions check no certificate unless they are told to.
+        let mut statements = vec!["SET enable_server_cert_verification = true".to_owned()];
+        statements.extend(self.authorities.iter().map(|file| format!("SET ca_cert_file = {}", quoted_text(file))));
+        statements.push(format!("CREATE TEMPORARY SECRET highwater (\n  {}\n)", options.join(",\n  ")));
+        statements
+    }
+
+    /// Returns the URL of the server, and whether DuckDB should put the bucket's name before its host.
+    fn server(&self) -> (String, bool) {
+        let Some(endpoint) = &self.endpoint else {
+            let domain = if self.region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
+            // AWS's certificate does not cover host names with more dots.
+            return (format!("https://s3.{}.{domain}", self.region), !self.name.contains(['.', '_']));
+        };
+        match endpoint.split_once(&format!("://{NAME_IN_ENDPOINT}.")) {
+            Some((scheme, server)) => (format!("{scheme}://{server}"), true),
+            None => (endpoint.trim_end_matches(NAME_IN_ENDPOINT).trim_end_matches('/').to_owned(), false),
+        }
+    }
+}
+
+/// Returns a name as SQL writes it.
+fn quoted_name(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// Returns a string as SQL writes it.
+fn quoted_text(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
+fn without_wildcards(path: &str) -> String {
+    path.replace('[', "[[]").replace('*', "[*]").replace('?', "[?]")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn secret(name: &str, endpoint: Option<&str>) -> String {
+        let (name, region) = (name.to_owned(), "eu-west-1".to_owned());
+        Bucket { name, region, endpoint: endpoint.map(str::to_owned), authorities: None }.statements().concat()
+    }
+
+    #[test]
+    fn duckdb_asks_the_server_that_the_table_came_from() {
+        for (name, endpoint, server, style) in [
+            ("lake", None, "'s3.eu-west-1.amazonaws.com', USE_SSL true", "vhost"),
+            ("my.lake", None, "'s3.eu-west-1.amazonaws.com', USE_SSL true", "path"),
+            ("lake", Some("http://minio:9000"), "'minio:9000', USE_SSL false", "path"),
+            ("lake", Some("https://{bucket}.example"), "'example', USE_SSL true", "vhost"),
+            ("lake", Some("https://example/s3/{bucket}"), "'example/s3', USE_SSL true", "path"),
+        ] {
+            let text = secret(name, endpoint);
+            assert!(text.contains(&format!("ENDPOINT {server},\n  URL_STYLE '{style}'")), "{text}");
+        }
+    }
+
+    #[test]
+    fn names_and_paths_are_quoted() {
+        let script = Script { topic: "a.\"b".into(), folder: "/it's [*]".into(), metadata: None, bucket: None };
+        let text = script.text();
+        assert!(text.contains("VIEW \"a.\"\"b_latest\" AS") && text.contains("('/it''s [[][*]]/*.parquet'"), "{text}");
+        assert!(!text.contains("iceberg"), "without a table, DuckDB needs no extension");
+    }
+}

@@ -1,0 +1,172 @@
+//! `highwater sql`: runs DuckDB over a topic and its archive.
+
+mod duckdb;
+mod views;
+
+use std::io::IsTerminal;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use highwater_common::position::Position;
+use highwater_common::units;
+
+use self::duckdb::DuckDb;
+use self::views::Views;
+use crate::archive::{FormatFlags, PlaceFlags};
+use crate::connect::Connect;
+use crate::failure::Failure;
+use crate::names::TopicName;
+use crate::registry::RegistryFlags;
+use crate::signals::StopSignals;
+use crate::{now_ms, output};
+
+const INTERRUPT: u8 = 2;
+
+const EXAMPLES: &str = "\
+Examples:
+  highwater sql orders                                                  open a prompt
+  highwater sql orders -c 'select city, count(*) from orders group by city'
+  highwater sql orders --archive lake/orders -c 'from orders_latest'    read the table, and the records after it
+  highwater sql shop.events --from @-1h --json -c 'from \"shop.events\"'
+  highwater sql orders --output csv < report.sql
+
+The view TOPIC has every committed record, as of the start of the command. TOPIC_latest has the newest record of each key,
+unless that is a tombstone. Without a table, the newest records choose the format and the columns.";
+
+/// Arguments of `sql`.
+#[derive(clap::Args, Clone, Debug)]
+#[command(after_help = EXAMPLES)]
+pub struct SqlArguments {
+    #[command(flatten)]
+    pub(crate) connect: Connect,
+    #[command(flatten)]
+    pub(crate) topic: TopicName,
+    /// Run these statements and exit; repeat for several [default: open a prompt, or read standard input].
+    #[arg(short, long, value_name = "SQL", allow_hyphen_values = true)]
+    command: Vec<String>,
+    /// Read older records from the table in this folder, or in s3://BUCKET/PREFIX.
+    #[arg(long, value_name = "PLACE", conflicts_with = "catalog")]
+    archive: Option<String>,
+    /// Read only the table, and do not connect to the cluster.
+    #[arg(long)]
+    archive_only: bool,
+    /// Without a table, begin at this offset or time of each partition: 42, -1000, @-1h, … [default: start]
+    #[arg(long, value_name = "POSITION", allow_hyphen_values = true, value_parser = position)]
+    #[arg(conflicts_with_all = ["archive", "catalog"])]
+    from: Option<Position>,
+    #[command(flatten)]
+    format: FormatFlags,
+    /// Print results in this form.
+    #[arg(long, value_enum, default_value_t, ignore_case = true)]
+    output: Output,
+    /// Print JSON, one object per row (short for --output json).
+    #[arg(long, conflicts_with = "output")]
+    json: bool,
+    /// Fail if the records to read from the topic are larger than this.
+    #[arg(long, value_name = "SIZE", default_value = "1g", value_parser = units::size)]
+    max_size: usize,
+    /// Fail if the cluster or the registry is unavailable for this long.
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = units::duration)]
+    max_wait: Duration,
+    /// Print the script that creates the views, and keep its files, instead of running DuckDB.
+    #[arg(long, conflicts_with_all = ["command", "output", "json"])]
+    print: bool,
+    /// Run this program as DuckDB.
+    #[arg(long, value_name = "PROGRAM", env = "HIGHWATER_DUCKDB", default_value = "duckdb")]
+    duckdb: PathBuf,
+    #[command(flatten)]
+    registry: RegistryFlags,
+    #[command(flatten)]
+    place: PlaceFlags,
+}
+
+#[derive(clap::ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum Output {
+    /// A table for people.
+    #[default]
+    Table,
+    /// CSV with a header; null is an empty field.
+    Csv,
+    /// One JSON object per row.
+    Json,
+}
+
+impl SqlArguments {
+    fn has_prompt(&self) -> bool {
+        self.command.is_empty() && std::io::stdin().is_terminal()
+    }
+}
+
+fn position(text: &str) -> Result<Position, String> {
+    Position::parse_argument(text, now_ms())
+}
+
+pub(crate) async fn run(arguments: SqlArguments) -> Result<(), Failure> {
+    // Before the folder exists, so that no signal leaves it behind.
+    let mut signals = StopSignals::new()?;
+    let private = std::fs::Permissions::from_mode(0o700);
+    let folder = tempfile::Builder::new().prefix("highwater-sql-").permissions(private).tempdir();
+    let mut folder =
+        folder.map_err(|error| Failure::error(format!("cannot create a temporary folder: {error}; set TMPDIR")))?;
+
+    let is_at_prompt = AtomicBool::new(false);
+    let stopped = async {
+        loop {
+            match signals.arrival().await {
+                // There, Ctrl-C ends only the query.
+                INTERRUPT if is_at_prompt.load(Ordering::Relaxed) => {}
+                number => return Failure::Interrupted(number),
+            }
+        }
+    };
+    tokio::select! {
+        biased;
+        failure = stopped => return Err(failure),
+        result = work(&arguments, folder.path(), &is_at_prompt) => result?,
+    }
+    folder.disable_cleanup(arguments.print);
+    Ok(())
+}
+
+async fn work(arguments: &SqlArguments, folder: &Path, is_at_prompt: &AtomicBool) -> Result<(), Failure> {
+    let unusable = || Failure::error(format!("the name of {} is not plain UTF-8: set TMPDIR", folder.display()));
+    let folder = folder.to_str().filter(|path| !path.contains(char::is_control)).ok_or_else(unusable)?;
+    if arguments.print {
+        output::write(views::prepare(arguments, folder, None).await?.script.text().as_bytes())?;
+        eprintln!("highwater: the script reads the files in {folder}; delete that folder when you are done");
+        return Ok(());
+    }
+
+    let duckdb = DuckDb::find(&arguments.duckdb).await?;
+    let views = views::prepare(arguments, folder, Some(&duckdb)).await?;
+    if arguments.has_prompt() {
+        let [all, latest] = views.script.views();
+        eprintln!("The views are {all} and {latest}. To see their columns: describe {all};");
+        is_at_prompt.store(true, Ordering::Relaxed);
+    }
+    duckdb::run(command(arguments, &duckdb, &views)).await
+}
+
+fn command(arguments: &SqlArguments, duckdb: &DuckDb, views: &Views) -> Command {
+    let mut command = duckdb.with_script(&views.script.text());
+    if let Some(keys) = &views.keys {
+        command.env("AWS_ACCESS_KEY_ID", &keys.id).env("AWS_SECRET_ACCESS_KEY", &keys.secret);
+        command.env("AWS_SESSION_TOKEN", keys.token.as_deref().unwrap_or_default());
+    }
+
+    match if arguments.json { Output::Json } else { arguments.output } {
+        Output::Table if arguments.has_prompt() => &mut command,
+        // Otherwise it leaves out all but 40 rows.
+        Output::Table => command.args(["-cmd", ".maxrows -1"]),
+        Output::Csv => command.args(["-csv", "-header", "-nullvalue", ""]),
+        Output::Json => command.arg("-jsonlines"),
+    };
+    if arguments.has_prompt() {
+        command.args(["-cmd", ".bail off"]);
+    }
+    command.args(arguments.command.iter().flat_map(|statements| ["-c", statements]));
+    command
+}

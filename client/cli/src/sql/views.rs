@@ -1,0 +1,173 @@
+//! Loads the table, and reads the records after its offsets.
+
+use highwater_archive::archiver::stored_format;
+use highwater_archive::files::Writer;
+use highwater_archive::reader::{Decisions, Reader, Source};
+use highwater_archive::rows::Format;
+use highwater_archive::sql::{Bucket, Folder, FolderError, Script, guess_format};
+use highwater_archive::{Error, Patience};
+use highwater_common::position::{Position, resolve};
+use highwater_common::units::human_size;
+use highwater_iceberg::{Offsets, Table};
+use highwater_outgoing::s3::Keys;
+
+use super::SqlArguments;
+use super::duckdb::DuckDb;
+use crate::archive::codec;
+use crate::failure::Failure;
+use crate::progress::Progress;
+
+/// What DuckDB gets.
+pub(super) struct Views {
+    pub(super) script: Script,
+    /// For a table in S3.
+    pub(super) keys: Option<Keys>,
+}
+
+/// Fills the folder at `path`.
+pub(super) async fn prepare(arguments: &SqlArguments, path: &str, duckdb: Option<&DuckDb>) -> Result<Views, Failure> {
+    let mut folder = Folder::new(path, arguments.topic.get());
+    let table = load_table(arguments).await?;
+    let mut keys = None;
+    if let Some(table) = table.as_ref().filter(|table| table.snapshot_id().is_some()) {
+        let bucket;
+        (bucket, keys) = bucket_of(table).await?.unzip();
+        if let Some(duckdb) = duckdb {
+            duckdb.require(Script::extensions(bucket.is_some())).await?;
+        }
+        folder.add_table(table, bucket).map_err(|error| explained(error, arguments))?;
+    }
+
+    let writer = match &table {
+        Some(table) if arguments.archive_only => writer(&stored_format(table)?, Some(table))?,
+        table => read_topic(arguments, table.as_ref(), &mut folder).await?,
+    };
+    Ok(Views { script: folder.finish(writer).map_err(|error| explained(error, arguments))?, keys })
+}
+
+async fn load_table(arguments: &SqlArguments) -> Result<Option<Table>, Failure> {
+    let Some(place) = arguments.place.place(arguments.archive.as_deref())? else {
+        return match arguments.archive_only {
+            true => Err(Failure::Usage("--archive-only needs --archive or --catalog".to_owned())),
+            false => Ok(None),
+        };
+    };
+    if arguments.format.chosen()?.is_some() {
+        let why = "a table has its own format and columns: remove --format and --column";
+        return Err(Failure::Usage(why.to_owned()));
+    }
+    let missing = || Failure::NotFound(format!("there is no table at {place}: `highwater archive` creates one"));
+    let table = Table::load(&place).await?.ok_or_else(missing)?;
+    if table.offsets().is_some_and(|offsets| !offsets.lost.is_empty()) {
+        eprintln!("highwater: the table lacks records that were deleted before they were archived");
+    }
+    Ok(Some(table))
+}
+
+async fn bucket_of(table: &Table) -> Result<Option<(Bucket, Keys)>, Failure> {
+    let Some(s3) = table.files().s3().await? else { return Ok(None) };
+    let keys = s3.keys().await.map_err(|failure| Failure::error(failure.text))?;
+    let bucket = Bucket {
+        name: table.location().split('/').nth(2).unwrap_or_default().to_owned(),
+        region: s3.region().to_owned(),
+        endpoint: s3.endpoint().map(str::to_owned),
+        authorities: std::env::var("AWS_CA_BUNDLE").ok().filter(|file| !file.trim().is_empty()),
+    };
+    Ok(Some((bucket, keys)))
+}
+
+/// Returns the writer, which still holds the last records.
+async fn read_topic(arguments: &SqlArguments, table: Option<&Table>, folder: &mut Folder) -> Result<Writer, Failure> {
+    let client = arguments.connect.client().await?;
+    let topic = client.admin().describe_topic(arguments.topic.get()).await?;
+    let patience = Patience::new(Some(arguments.max_wait), |message| eprintln!("highwater: {message}"));
+    let mut source = Source { client, topic: topic.name.clone(), codec: None, patience };
+    let format = choose_format(arguments, table, &mut source).await?;
+    let mut writer = writer(&format, table)?;
+
+    let from = match (table, arguments.from) {
+        (Some(table), _) => table.offsets().cloned(),
+        (None, Some(from)) => Some(offsets_at(&source, topic.partitions.len(), from).await?),
+        (None, None) => None,
+    };
+    // Without a table, nothing is missing when retention overtakes the reader.
+    let decisions = Decisions { accepts_loss: table.is_none_or(|table| table.offsets().is_none()), if_replaced: None };
+    let (progress, line) = Progress::start("records", None);
+    let read = async {
+        // The ends are asked for after the table was loaded, so they are not below its offsets.
+        let reader = Reader::open(&source, from, Some(source.ends().await?), decisions).await?;
+        folder.add_records(&source, reader, &mut writer, arguments.max_size, &|count| progress.add(count)).await
+    };
+    let result = read.await;
+    line.end();
+    result.map(|()| writer).map_err(|error| explained(error, arguments))
+}
+
+/// Gives the source the codec that the format needs.
+async fn choose_format(
+    arguments: &SqlArguments,
+    table: Option<&Table>,
+    source: &mut Source,
+) -> Result<Format, Failure> {
+    let named = table.map(stored_format).transpose()?.or(arguments.format.chosen()?);
+    let format = match named.clone() {
+        Some(Format::Json(columns)) if columns.is_empty() && table.is_none() => match guess(source).await? {
+            json @ Format::Json(_) => json,
+            _ => Format::Json(columns),
+        },
+        Some(format) => format,
+        None => guess(source).await?,
+    };
+    if format != Format::Schema {
+        return Ok(format);
+    }
+    match codec(&arguments.connect, &arguments.registry, &source.client, &source.topic).await {
+        Ok(codec) => source.codec = Some(codec),
+        Err(failure) if named.is_none() => {
+            return Err(failure.about("the values seem to name schemas (if they do not, add --format raw)"));
+        }
+        Err(failure) => return Err(failure),
+    }
+    Ok(format)
+}
+
+async fn guess(source: &Source) -> Result<Format, Failure> {
+    let sample = source.sample().await?;
+    Ok(guess_format(&sample.iter().map(|value| &value[..]).collect::<Vec<_>>()))
+}
+
+fn writer(format: &Format, table: Option<&Table>) -> Result<Writer, Failure> {
+    let writer = match table {
+        Some(table) => Writer::new(format, table.schema(), table.last_field_id()),
+        None => format.first_schema().and_then(|schema| {
+            Writer::new(format, &schema, schema.field_ids().into_iter().max().expect("it has fields"))
+        }),
+    };
+    writer.map_err(Failure::Error)
+}
+
+async fn offsets_at(source: &Source, partitions: usize, from: Position) -> Result<Offsets, Failure> {
+    let partitions: Vec<i32> = (0..).take(partitions).collect();
+    let resolved = resolve(&source.client.admin(), &source.topic, &partitions, [from, Position::Latest]).await?;
+    let mut offsets = Offsets::default();
+    for (partition, resolved) in partitions.into_iter().zip(resolved) {
+        let [offset, end] = resolved?;
+        offsets.next.insert(partition, (offset.min(end), -1).into());
+    }
+    Ok(offsets)
+}
+
+fn explained(error: FolderError, arguments: &SqlArguments) -> Failure {
+    match error {
+        FolderError::Read(Error::Gap(gap)) => Failure::Unhealthy(format!(
+            "{gap}. If this is the topic's table, `highwater archive` says how to continue it; --archive-only reads the table alone"
+        )),
+        FolderError::Read(error) => error.into(),
+        FolderError::TooLarge => Failure::error(format!(
+            "the records to read from {} have more than {}: raise --max-size, read fewer with --from, or archive them first",
+            arguments.topic.get(),
+            human_size(arguments.max_size as i64),
+        )),
+        FolderError::Write { .. } => Failure::error(format!("{error}; free some space, or set TMPDIR")),
+    }
+}

@@ -1,0 +1,56 @@
+//! `highwater sql` up to the start of DuckDB. `tests/archive/checks` has the queries.
+
+use std::fs;
+
+use crate::test_broker::{CommandOutput, ERROR, NOT_FOUND, OK, TestBroker, USAGE, finish, spawn_with};
+
+/// Returns the result, and the names of the temporary files that remain.
+fn sql(broker: &TestBroker, arguments: &[&str]) -> (CommandOutput, Vec<String>) {
+    let temporary = tempfile::tempdir().expect("a folder");
+    let path = temporary.path().to_str().expect("UTF-8");
+    let variables = [("TMPDIR", path), ("HIGHWATER_BOOTSTRAP", &broker.process.kafka().to_string())];
+    let done = finish(spawn_with(&[&["sql"], arguments].concat(), &variables), b"");
+
+    let mut names = Vec::new();
+    for folder in fs::read_dir(path).expect("is there").flatten() {
+        names.push("folder".to_owned());
+        let files = fs::read_dir(folder.path()).expect("a folder").flatten();
+        names.extend(files.map(|file| file.file_name().to_string_lossy().into_owned()));
+    }
+    names.sort();
+    (done, names)
+}
+
+#[test]
+fn the_script_reads_the_table_and_only_the_records_after_it() {
+    let broker = TestBroker::new();
+    let lake = tempfile::tempdir().expect("a folder");
+    let lake = lake.path().to_str().expect("UTF-8");
+    broker.ok(&["produce", "a.b", "--create"], "archived record\n");
+    broker.ok(&["archive", "a.b", "--to", lake, "--exit"], "");
+    broker.ok(&["produce", "a.b"], "new\n");
+
+    let (done, files) = sql(&broker, &["a.b", "--archive", lake, "--print", "--max-size", "3"]);
+    assert_eq!(done.code, OK, "{}", done.stderr);
+    assert!(done.text().contains("CREATE VIEW \"a.b\" AS\n  SELECT * FROM iceberg_scan("), "{}", done.text());
+    assert_eq!(files, ["columns.parquet", "folder", "records-000001.parquet", "table.metadata.json"]);
+}
+
+#[test]
+fn a_failure_says_what_to_do_and_leaves_no_file() {
+    let broker = TestBroker::new();
+    broker.ok(&["produce", "orders", "--create"], "a record\n");
+    for (arguments, code, advice) in [
+        (&["orders", "--duckdb", "/no/duckdb"][..], ERROR, "there is no program /no/duckdb: install it"),
+        (&["orders", "--duckdb", "true"], ERROR, "true is not DuckDB"),
+        (&["orders", "--print", "--max-size", "7"], ERROR, "raise --max-size"),
+        (&["order", "--print"], NOT_FOUND, "orders"),
+        (&["orders", "--print", "--archive", "/no/table"], NOT_FOUND, "there is no table at"),
+        (&["orders", "--print", "--archive", "/no/table", "--format", "raw"], USAGE, "its own format"),
+        (&["orders", "--print", "--archive-only"], USAGE, "needs --archive"),
+    ] {
+        let (done, files) = sql(&broker, arguments);
+        assert!(done.code == code && done.stderr.contains(advice), "{arguments:?}: {} {}", done.code, done.stderr);
+        assert!(files.is_empty(), "{arguments:?}: {files:?}");
+    }
+}
