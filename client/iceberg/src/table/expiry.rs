@@ -52,6 +52,8 @@ impl Table {
 
     async fn carry_out(&mut self, expiry: &Expiry, now_ms: i64) -> Result<Expired> {
         let ids: Vec<_> = expiry.snapshots.iter().map(|snapshot| snapshot.snapshot_id).collect();
+        // No requirement of a commit to a catalog notices a new tag.
+        self.refresh().await?;
         let _: Outcome = self.commit(&Change::Expire { ids: &ids, now_ms }).await?;
 
         // Only the table as it is now says what has expired.
