@@ -8,6 +8,10 @@ use highwater_archive::files::Writer;
 use highwater_archive::rows::{Format, Record, propose};
 use highwater_protocol::random::Random;
 
+/// As in the program.
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+
 fn main() {
     let numbers: Vec<u64> = std::env::args().skip(1).filter_map(|word| word.parse().ok()).collect();
     let [megabytes, days @ (1..)] = numbers[..] else { return eprintln!("usage: write_speed MEGABYTES DAYS") };

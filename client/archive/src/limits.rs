@@ -29,11 +29,11 @@ pub const ROW_GROUP_BYTES: usize = 48 << 20;
 /// A smaller row group is a waste: a writer waits for more records, and a merge joins it with others.
 pub const SMALL_ROW_GROUP_BYTES: usize = 4 << 20;
 /// The records of one day that wait to become a row group.
-pub const STAGED_DAY_BYTES: usize = 30 << 20;
+pub const STAGED_DAY_BYTES: usize = 24 << 20;
 /// The records of all days that wait without compression.
-pub const UNCOMPRESSED_BYTES: usize = 40 << 20;
+pub const UNCOMPRESSED_BYTES: usize = 32 << 20;
 /// The compressed records and unfinished files of all days.
-pub const COMPRESSED_BYTES: usize = 96 << 20;
+pub const COMPRESSED_BYTES: usize = 80 << 20;
 /// The days that a writer has records of.
 pub const OPEN_DAYS: usize = 50_000;
 /// The schemas of the records that wait.

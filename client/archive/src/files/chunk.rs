@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use parquet::column::reader::{ColumnReader, ColumnReaderImpl};
-use parquet::column::writer::{ColumnWriter, ColumnWriterImpl};
+use parquet::column::writer::ColumnWriter;
 use parquet::data_type::{ByteArray, DataType};
 use parquet::errors::{ParquetError, Result};
 use parquet::schema::types::SchemaDescriptor;
@@ -19,23 +19,35 @@ pub(super) fn empty_leaves(schema: &SchemaDescriptor) -> Leaves {
     Leaves::new(schema.columns().iter().map(|column| column.max_def_level()))
 }
 
-pub(super) fn write(mut leaf: Leaf, writer: &mut ColumnWriter<'_>) -> Result<()> {
-    let bytes = Bytes::from(std::mem::take(&mut leaf.bytes));
-    let number = |index: usize| leaf.values[index];
-    let double = |index: usize| f64::from_bits(number(index).cast_unsigned());
-    let array = |index: usize| ByteArray::from(bytes.slice(start(&leaf, index) as usize..number(index) as usize));
-
-    let batches = batches(&leaf, !bytes.is_empty());
-    match writer {
-        ColumnWriter::BoolColumnWriter(writer) => write_as(writer, &leaf, batches, |index| number(index) != 0),
-        ColumnWriter::Int32ColumnWriter(writer) => write_as(writer, &leaf, batches, |index| number(index) as i32),
-        ColumnWriter::Int64ColumnWriter(writer) => write_as(writer, &leaf, batches, number),
-        ColumnWriter::FloatColumnWriter(writer) => write_as(writer, &leaf, batches, |index| double(index) as f32),
-        ColumnWriter::DoubleColumnWriter(writer) => write_as(writer, &leaf, batches, double),
-        ColumnWriter::ByteArrayColumnWriter(writer) => write_as(writer, &leaf, batches, array),
-        ColumnWriter::FixedLenByteArrayColumnWriter(writer) => write_as(writer, &leaf, batches, |at| array(at).into()),
-        ColumnWriter::Int96ColumnWriter(_) => Err(no_int96()),
+pub(super) fn write(leaf: &Leaf, writer: &mut ColumnWriter<'_>) -> Result<()> {
+    for Batch { cells, values } in batches(leaf) {
+        let (definitions, repetitions) = (Some(&leaf.definitions[cells.clone()]), Some(&leaf.repetitions[cells]));
+        let numbers = &leaf.values[values.clone()];
+        let doubles = numbers.iter().map(|bits| f64::from_bits(bits.cast_unsigned()));
+        match writer {
+            ColumnWriter::BoolColumnWriter(writer) => {
+                writer.write_batch(&Vec::from_iter(numbers.iter().map(|bit| *bit != 0)), definitions, repetitions)
+            }
+            ColumnWriter::Int32ColumnWriter(writer) => {
+                writer.write_batch(&Vec::from_iter(numbers.iter().map(|int| *int as i32)), definitions, repetitions)
+            }
+            ColumnWriter::Int64ColumnWriter(writer) => writer.write_batch(numbers, definitions, repetitions),
+            ColumnWriter::FloatColumnWriter(writer) => {
+                writer.write_batch(&Vec::from_iter(doubles.map(|double| double as f32)), definitions, repetitions)
+            }
+            ColumnWriter::DoubleColumnWriter(writer) => {
+                writer.write_batch(&Vec::from_iter(doubles), definitions, repetitions)
+            }
+            ColumnWriter::ByteArrayColumnWriter(writer) => {
+                writer.write_batch(&Vec::from_iter(arrays(leaf, values)), definitions, repetitions)
+            }
+            ColumnWriter::FixedLenByteArrayColumnWriter(writer) => {
+                writer.write_batch(&Vec::from_iter(arrays(leaf, values).map(Into::into)), definitions, repetitions)
+            }
+            ColumnWriter::Int96ColumnWriter(_) => Err(no_int96()),
+        }?;
     }
+    Ok(())
 }
 
 /// Appends the chunk to a leaf, and returns its rows.
@@ -66,11 +78,11 @@ struct Batch {
     values: Range<usize>,
 }
 
-fn batches(leaf: &Leaf, has_bytes: bool) -> Vec<Batch> {
+fn batches(leaf: &Leaf) -> Vec<Batch> {
     let (mut batches, mut batch) = (Vec::new(), Batch { cells: 0..0, values: 0..0 });
     for (definition, repetition) in leaf.definitions.iter().zip(&leaf.repetitions) {
         let Batch { cells, values } = &batch;
-        let is_large = has_bytes && start(leaf, values.end) - start(leaf, values.start) >= BATCH_BYTES;
+        let is_large = !leaf.bytes.is_empty() && start(leaf, values.end) - start(leaf, values.start) >= BATCH_BYTES;
         if *repetition == 0 && (cells.len() >= BATCH_CELLS || is_large) {
             let next = Batch { cells: cells.end..cells.end, values: values.end..values.end };
             batches.push(std::mem::replace(&mut batch, next));
@@ -87,17 +99,10 @@ fn start(leaf: &Leaf, index: usize) -> i64 {
     index.checked_sub(1).map_or(0, |before| leaf.values[before])
 }
 
-fn write_as<T: DataType>(
-    writer: &mut ColumnWriterImpl<'_, T>,
-    leaf: &Leaf,
-    batches: Vec<Batch>,
-    value: impl Fn(usize) -> T::T,
-) -> Result<()> {
-    for Batch { cells, values } in batches {
-        let values: Vec<_> = values.map(&value).collect();
-        writer.write_batch(&values, Some(&leaf.definitions[cells.clone()]), Some(&leaf.repetitions[cells]))?;
-    }
-    Ok(())
+fn arrays(leaf: &Leaf, values: Range<usize>) -> impl Iterator<Item = ByteArray> {
+    let mut bytes =
+        Bytes::copy_from_slice(&leaf.bytes[start(leaf, values.start) as usize..start(leaf, values.end) as usize]);
+    values.map(move |index| bytes.split_to((leaf.values[index] - start(leaf, index)) as usize).into())
 }
 
 fn read_as<T: DataType>(

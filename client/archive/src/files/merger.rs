@@ -70,7 +70,7 @@ impl Merger {
         let known = self.outputs.iter().position(|output| output.file.schema().root_schema() == schema.root_schema());
         let index = known.unwrap_or(self.outputs.len());
         if known.is_none() {
-            self.outputs.push(Output { file: OpenFile::new(schema), leaves: chunk::empty_leaves(schema) });
+            self.outputs.push(Output { file: OpenFile::new(schema, true), leaves: chunk::empty_leaves(schema) });
         }
         for group in 0..reader.num_row_groups() {
             self.outputs[index].add(file, &*reader.get_row_group(group)?)?;

@@ -1,7 +1,5 @@
 //! A Parquet file while it gets its row groups, and when it is finished.
 
-use std::sync::{Arc, LazyLock};
-
 use bytes::Bytes;
 use highwater_iceberg::{ColumnMetrics, DataFile};
 use parquet::basic::{Compression, ZstdLevel};
@@ -14,27 +12,15 @@ use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::types::SchemaDescriptor;
 
 use super::chunk;
-use crate::rows::kafka;
 use crate::rows::leaves::Leaves;
+use crate::rows::{VALUE_COLUMN, kafka};
 
 pub(super) const CREATED_BY: &str = "highwater version ";
 /// About what the writer keeps of each column of each row group.
 const CHUNK_METADATA_BYTES: usize = 1_000;
+/// A column of values that rarely repeat gives up its dictionary here.
+const DICTIONARY_BYTES: usize = 256 << 10;
 const IN_MEMORY: &str = "writing to memory does not fail";
-
-static PROPERTIES: LazyLock<Arc<WriterProperties>> = LazyLock::new(|| {
-    let mut properties = WriterProperties::builder()
-        .set_created_by(format!("{CREATED_BY}{}", env!("CARGO_PKG_VERSION")))
-        .set_compression(Compression::ZSTD(ZstdLevel::default()))
-        .set_statistics_enabled(EnabledStatistics::Chunk)
-        .set_offset_index_disabled(true)
-        // A column of values that rarely repeat gives up its dictionary sooner.
-        .set_dictionary_page_size_limit(256 << 10);
-    for column in [kafka::OFFSET, kafka::TIMESTAMP, kafka::VALUE] {
-        properties = properties.set_column_dictionary_enabled(column.into(), false);
-    }
-    properties.build().into()
-});
 
 #[derive(Clone, Debug)]
 pub struct ParquetFile {
@@ -58,8 +44,11 @@ impl ParquetFile {
 }
 
 impl OpenFile {
-    pub(super) fn new(schema: &SchemaDescriptor) -> Self {
-        Self(SerializedFileWriter::new(Vec::new(), schema.root_schema_ptr(), PROPERTIES.clone()).expect(IN_MEMORY))
+    pub(super) fn new(schema: &SchemaDescriptor, has_dictionaries: bool) -> Self {
+        Self(
+            SerializedFileWriter::new(Vec::new(), schema.root_schema_ptr(), properties(has_dictionaries).into())
+                .expect(IN_MEMORY),
+        )
     }
 
     pub(super) fn schema(&self) -> &SchemaDescriptor {
@@ -76,11 +65,12 @@ impl OpenFile {
             return Ok(());
         }
         let mut group = self.0.next_row_group()?;
-        for leaf in leaves.take() {
+        for leaf in &leaves.leaves {
             let mut column = group.next_column()?.expect("the leaves have the file's schema");
             chunk::write(leaf, column.untyped())?;
             column.close()?;
         }
+        leaves.clear();
         group.close().map(drop)
     }
 
@@ -137,4 +127,21 @@ impl OpenFile {
         metrics.bounds = numbers.iter().min().map(bytes).zip(numbers.iter().max().map(bytes));
         Some(metrics)
     }
+}
+
+fn properties(has_dictionaries: bool) -> WriterProperties {
+    let mut properties = WriterProperties::builder()
+        .set_created_by(format!("{CREATED_BY}{}", env!("CARGO_PKG_VERSION")))
+        .set_compression(Compression::ZSTD(ZstdLevel::default()))
+        .set_statistics_enabled(EnabledStatistics::Chunk)
+        .set_offset_index_disabled(true)
+        .set_dictionary_enabled(has_dictionaries)
+        .set_dictionary_page_size_limit(DICTIONARY_BYTES);
+    for column in [kafka::OFFSET, kafka::TIMESTAMP, kafka::VALUE, VALUE_COLUMN] {
+        properties = properties.set_column_dictionary_enabled(column.into(), false);
+    }
+    for column in [kafka::VALUE, VALUE_COLUMN] {
+        properties = properties.set_column_statistics_enabled(column.into(), EnabledStatistics::None);
+    }
+    properties.build()
 }

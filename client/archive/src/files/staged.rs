@@ -6,8 +6,9 @@
 //! ```
 
 use bytes::{Buf, BufMut};
-use zstd::bulk::Compressor;
+use zstd::bulk::{Compressor, Decompressor};
 
+use crate::rows::leaves::recycle;
 use crate::rows::{Record, SourceIndex};
 
 const NONE: u32 = u32::MAX;
@@ -54,19 +55,29 @@ impl Staged {
 
     pub(super) fn compress(&mut self, compressor: &mut Compressor<'_>) {
         if !self.newest.is_empty() {
-            let block = compressor.compress(&std::mem::take(&mut self.newest)).expect("zstd compresses any bytes");
+            let block = compressor.compress(&self.newest).expect("zstd compresses any bytes");
             self.compressed_bytes += block.len();
             self.blocks.push(block.as_slice().into());
         }
+        recycle(&mut self.newest);
     }
 
-    /// Visits the records in their order.
-    pub(super) fn drain(self, visit: &mut dyn FnMut(&Record<'_>, Admission<'_>)) {
-        for block in self.blocks {
+    /// Gives back the memory that earlier records needed.
+    pub(super) fn shrink(&mut self) {
+        self.newest.shrink_to(2 * self.newest.len());
+    }
+
+    /// Removes the records, and visits them in their order.
+    pub(super) fn drain(&mut self, visit: &mut dyn FnMut(&Record<'_>, Admission<'_>)) {
+        let mut decompressor = Decompressor::new().expect("zstd needs only memory");
+        for block in self.blocks.drain(..) {
             let length = zstd::zstd_safe::get_frame_content_size(&block).ok().flatten().expect(OWN_BYTES);
-            read(&zstd::bulk::decompress(&block, length as usize).expect(OWN_BYTES), visit);
+            read(&decompressor.decompress(&block, length as usize).expect(OWN_BYTES), visit);
         }
         read(&self.newest, visit);
+
+        recycle(&mut self.newest);
+        (self.bytes, self.compressed_bytes) = (0, 0);
     }
 }
 

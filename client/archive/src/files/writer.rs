@@ -21,6 +21,8 @@ use crate::rows::leaves::Leaves;
 use crate::rows::{Converter, Format, Record};
 
 const STAGING_LEVEL: i32 = 1;
+/// In a file with fewer rows, dictionaries cost much time and save little.
+const DICTIONARY_ROWS: usize = 2_000;
 
 /// After each [`Writer::push`] and [`Writer::flush`], call [`Writer::take_file`] until it returns `None`. Each of these may compute
 /// for about a second.
@@ -28,6 +30,8 @@ pub struct Writer {
     converter: Converter,
     /// Of the converter's present schema, which all open files have.
     layout: SchemaDescPtr,
+    /// Empty between two calls.
+    leaves: Leaves,
     days: BTreeMap<Option<i32>, Day>,
     /// Of all `days`.
     uncompressed_bytes: usize,
@@ -68,8 +72,9 @@ impl Writer {
             compressed_bytes: limits::COMPRESSED_BYTES,
             schemas_bytes: limits::SCHEMAS_BYTES,
         };
+        let leaves = chunk::empty_leaves(&layout);
         let (days, due, finished) = Default::default();
-        Ok(Self { converter, layout, days, uncompressed_bytes: 0, compressed_bytes: 0, due, finished, budget })
+        Ok(Self { converter, layout, leaves, days, uncompressed_bytes: 0, compressed_bytes: 0, due, finished, budget })
     }
 
     /// Returns the table's schema with all that the format and the records have added, under the same id. If it differs from the
@@ -124,12 +129,13 @@ impl Writer {
 
     /// Returns a file with the present columns and no rows.
     pub fn empty_file(&self) -> Bytes {
-        OpenFile::new(&self.layout).finish(None).bytes
+        OpenFile::new(&self.layout, false).finish(None).bytes
     }
 
     /// A file has one schema. Records that wait get the new one.
     fn change_layout(&mut self) {
         self.layout = layout::parquet_schema(self.converter.schema()).expect("Parquet holds each type that is added");
+        self.leaves = chunk::empty_leaves(&self.layout);
         for (key, day) in &mut self.days {
             self.finished.extend(day.file.take().map(|file| file.finish(*key)));
         }
@@ -146,13 +152,16 @@ impl Writer {
                 self.write_staged(*key, day);
             } else if is_full {
                 day.staged.compress(&mut compressor);
+            } else {
+                day.staged.shrink();
             }
         }
 
         self.compressed_bytes = days.iter().map(|(_, day)| day.compressed_bytes()).sum();
         days.sort_by_key(|(_, day)| Reverse(day.compressed_bytes()));
-        for (key, day) in days {
+        for (key, mut day) in days {
             if self.compressed_bytes > self.budget.compressed_bytes {
+                day.staged.shrink();
                 self.compressed_bytes -= day.compressed_bytes();
                 self.due.push_back((key, day));
             } else {
@@ -162,24 +171,23 @@ impl Writer {
         self.uncompressed_bytes = self.days.values().map(|day| day.staged.uncompressed_bytes()).sum();
     }
 
-    fn write_staged(&mut self, key: Option<i32>, day: &mut Day) {
-        let mut leaves = chunk::empty_leaves(&self.layout);
-        std::mem::take(&mut day.staged).drain(&mut |record, admission| {
-            self.converter.append(record, admission, &mut leaves);
-            if leaves.memory_bytes() >= self.budget.row_group_bytes {
-                self.write_row_group(key, day, &mut leaves);
+    fn write_staged(&mut self, key: Option<i32>, Day { staged, file }: &mut Day) {
+        let mut write_row_group = |leaves: &mut Leaves| {
+            let open = file.get_or_insert_with(|| OpenFile::new(&self.layout, leaves.rows >= DICTIONARY_ROWS).into());
+            open.write(leaves).expect("the converter writes rows of the file's schema");
+            let full = file.take_if(|file| file.memory_bytes() >= self.budget.file_bytes);
+            self.finished.extend(full.map(|file| file.finish(key)));
+        };
+
+        staged.drain(&mut |record, admission| {
+            self.converter.append(record, admission, &mut self.leaves);
+            if self.leaves.memory_bytes() >= self.budget.row_group_bytes {
+                write_row_group(&mut self.leaves);
             }
         });
-        if leaves.rows > 0 {
-            self.write_row_group(key, day, &mut leaves);
+        if self.leaves.rows > 0 {
+            write_row_group(&mut self.leaves);
         }
-    }
-
-    fn write_row_group(&mut self, key: Option<i32>, day: &mut Day, leaves: &mut Leaves) {
-        let file = day.file.get_or_insert_with(|| OpenFile::new(&self.layout).into());
-        file.write(leaves).expect("the converter writes rows of the file's schema");
-        let full = day.file.take_if(|file| file.memory_bytes() >= self.budget.file_bytes);
-        self.finished.extend(full.map(|file| file.finish(key)));
     }
 }
 

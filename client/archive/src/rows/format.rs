@@ -10,7 +10,7 @@ use super::names::Names;
 use super::{DeclaredColumn, kafka};
 
 /// The whole value: as JSON text, or as what a schema without fields describes.
-pub(super) const VALUE_COLUMN: &str = "value";
+pub(crate) const VALUE_COLUMN: &str = "value";
 const FORMAT_PROPERTY: &str = "highwater.format";
 const COLUMNS_PROPERTY: &str = "highwater.columns";
 

@@ -65,6 +65,7 @@ impl<'a> Json<'a> {
     }
 
     /// Returns the content of a string, and any other value as it is written.
+    #[inline]
     pub(super) fn content(self) -> Cow<'a, str> {
         let raw = self.raw();
         match self.tokens[0] {
@@ -90,6 +91,22 @@ impl<'a> Json<'a> {
 pub(super) fn is_number(text: &str) -> bool {
     let mut parser = Parser { bytes: text.as_bytes(), position: 0, tokens: &mut Vec::new() };
     parser.number().is_ok() && parser.position == text.len()
+}
+
+/// Counts the bytes before the first quote, backslash or control character. It tests eight at a time.
+fn plain_bytes(bytes: &[u8]) -> usize {
+    let each = |byte: u8| u64::from_le_bytes([byte; 8]);
+    // Sets the top bit of the first byte below the limit, and of none before it.
+    let below = |word: u64, limit: u8| word.wrapping_sub(each(limit)) & !word & each(0x80);
+
+    let (words, rest) = bytes.as_chunks();
+    for (index, word) in words.iter().map(|word| u64::from_le_bytes(*word)).enumerate() {
+        let special = below(word ^ each(b'"'), 1) | below(word ^ each(b'\\'), 1) | below(word, b' ');
+        if special != 0 {
+            return 8 * index + special.trailing_zeros() as usize / 8;
+        }
+    }
+    8 * words.len() + rest.iter().take_while(|byte| !matches!(byte, b'"' | b'\\' | ..b' ')).count()
 }
 
 enum Mistake {
@@ -155,8 +172,7 @@ impl Parser<'_> {
         let mut has_escapes = false;
         self.position += 1;
         loop {
-            let rest = &self.bytes[self.position..];
-            self.position += rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' ')).unwrap_or(rest.len());
+            self.position += plain_bytes(&self.bytes[self.position..]);
             match self.bytes[self.position..] {
                 [b'"', ..] => break,
                 [b'\\', b'"' | b'\\' | b'/' | b'b' | b'f' | b'n' | b'r' | b't', ..] => self.position += 2,

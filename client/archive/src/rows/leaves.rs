@@ -39,6 +39,7 @@ impl Leaves {
         4 * self.cells + self.bytes
     }
 
+    #[inline]
     pub(crate) fn push_number(&mut self, leaf: usize, repetition: i16, number: i64) {
         self.push_cell(leaf, repetition, self.leaves[leaf].defined);
         self.leaves[leaf].values.push(number);
@@ -81,13 +82,20 @@ impl Leaves {
         self.rows += 1;
     }
 
-    /// Returns the leaves, and begins again.
-    pub(crate) fn take(&mut self) -> Vec<Leaf> {
-        assert!(self.leaves.iter().all(|leaf| leaf.rows == self.rows), "the columns differ in their rows");
-        let empty = Self::new(self.leaves.iter().map(|leaf| leaf.defined));
-        std::mem::replace(self, empty).leaves
+    /// Drops all rows.
+    pub(crate) fn clear(&mut self) {
+        for leaf in &mut self.leaves {
+            assert_eq!(leaf.rows, self.rows, "the columns differ in their rows");
+            leaf.rows = 0;
+            recycle(&mut leaf.definitions);
+            recycle(&mut leaf.repetitions);
+            recycle(&mut leaf.values);
+            recycle(&mut leaf.bytes);
+        }
+        (self.rows, self.cells, self.bytes) = (0, 0, 0);
     }
 
+    #[inline]
     fn push_cell(&mut self, leaf: usize, repetition: i16, definition: i16) {
         let leaf = &mut self.leaves[leaf];
         leaf.definitions.push(definition);
@@ -95,6 +103,14 @@ impl Leaves {
         leaf.rows += usize::from(repetition == 0);
         self.cells += 1;
     }
+}
+
+/// Empties a buffer, and keeps the memory that it has used. New memory costs page faults.
+pub(crate) fn recycle<T>(buffer: &mut Vec<T>) {
+    if buffer.capacity() > 4 * buffer.len() {
+        buffer.shrink_to_fit();
+    }
+    buffer.clear();
 }
 
 /// Returns each field with its leaves, if those of the first begin at `first`.

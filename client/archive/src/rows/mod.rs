@@ -21,6 +21,7 @@ mod scalar;
 pub(crate) use converter::{Converter, SourceIndex};
 pub use declared::DeclaredColumn;
 pub use format::Format;
+pub(crate) use format::VALUE_COLUMN;
 pub use proposal::propose;
 pub use record::Record;
 pub(crate) use scalar::decimal_bytes;

@@ -55,9 +55,9 @@ enum Step {
     Conflict(String),
 }
 
-/// The position of each key that is looked for.
+/// The position of each key that is looked for. They are sorted by length first, which settles most comparisons.
 #[derive(Default)]
-struct Keys(HashMap<String, usize>);
+struct Keys(Vec<(String, usize)>);
 
 #[derive(Clone, Copy)]
 enum Member<'a> {
@@ -118,7 +118,7 @@ impl Plan {
     }
 
     fn inner_plan(&mut self, key: &str) -> &mut Self {
-        let index = *self.keys.0.entry(key.to_owned()).or_insert(self.inner.len());
+        let index = self.keys.add(key, self.inner.len());
         if index == self.inner.len() {
             self.inner.push(Self::default());
         }
@@ -147,14 +147,28 @@ impl<'a> Row<'a> {
 }
 
 impl Keys {
+    /// Returns the key's position, which is the given one if the key is new.
+    fn add(&mut self, key: &str, position: usize) -> usize {
+        let index = self.search(key).unwrap_or_else(|index| {
+            self.0.insert(index, (key.to_owned(), position));
+            index
+        });
+        self.0[index].1
+    }
+
+    fn search(&self, key: &str) -> Result<usize, usize> {
+        self.0.binary_search_by(|(known, _)| known.len().cmp(&key.len()).then_with(|| known.as_str().cmp(key)))
+    }
+
     /// Returns what an object has for each position. In an array, the keys are the indexes.
     fn find<'a>(&self, json: Json<'a>, positions: usize, row: &mut Row<'_>) -> Vec<Member<'a>> {
         let mut members = vec![Member::Missing; positions];
-        let mut place = |key: &str, value: Json<'a>| match self.0.get(key).map(|position| &mut members[*position]) {
-            Some(member @ Member::Missing) => *member = Member::Once(value),
-            Some(member) => *member = Member::Repeated,
-            None => row.is_complete &= value.kind() == Kind::Null,
-        };
+        let mut place =
+            |key: &str, value: Json<'a>| match self.search(key).ok().map(|index| &mut members[self.0[index].1]) {
+                Some(member @ Member::Missing) => *member = Member::Once(value),
+                Some(member) => *member = Member::Repeated,
+                None => row.is_complete &= value.kind() == Kind::Null,
+            };
         match json.kind() {
             Kind::Object => json.members().for_each(|(key, value)| place(&key.content(), value)),
             _ => json.items().enumerate().for_each(|(index, item)| place(&index.to_string(), item)),
@@ -186,7 +200,9 @@ impl Node {
                 for (field, leaves) in with_leaves(fields, first_leaf) {
                     let source = names::source(field, false).filter(|source| wanted.contains_key(source));
                     let outline = source.as_ref().map(|source| wanted[source]);
-                    keys.0.extend(source.map(|source| (source, nodes.len())));
+                    if let Some(source) = source {
+                        keys.add(&source, nodes.len());
+                    }
                     nodes.push(Self::named(field, outline, leaves.start, (definition, repetition)));
                 }
                 Step::Struct(keys, nodes)

@@ -48,8 +48,8 @@ pub(super) fn convert<'a>(json: Json<'a>, outline: &Outline) -> Option<(Scalar<'
         Outline::Uuid => Scalar::Bytes(Uuid::try_parse(text).ok()?.into_bytes().into()),
         Outline::Bytes => Scalar::Bytes(STANDARD.decode(text).ok()?),
         Outline::Date => Scalar::Integer(days(text)?),
-        Outline::Time => return microseconds(time_of_day(text)?),
-        Outline::Timestamp | Outline::LocalTimestamp => return microseconds(since_epoch(text, outline)?),
+        Outline::Time => return microseconds(time_of_day(text)?, text),
+        Outline::Timestamp | Outline::LocalTimestamp => return microseconds(since_epoch(text, outline)?, text),
         Outline::Json | Outline::String | Outline::List(_) | Outline::Map(..) | Outline::Struct(_) => return None,
     };
     Some((scalar, true))
@@ -104,8 +104,10 @@ fn pieces(text: &str) -> Option<Pieces<'_>> {
     text.as_bytes().get(4).filter(|byte| **byte == b'-').and_then(|_| Pieces::parse(text).ok())
 }
 
-fn microseconds(time: SignedDuration) -> Option<(Scalar<'static>, bool)> {
+fn microseconds(time: SignedDuration, text: &str) -> Option<(Scalar<'static>, bool)> {
     let nanos = i64::from(time.subsec_nanos());
     let micros = time.as_secs() * 1_000_000 + nanos.div_euclid(1_000);
-    TIMESTAMPS_MS.contains(&micros.div_euclid(1_000)).then_some((Scalar::Integer(micros), nanos % 1_000 == 0))
+    // The parser reads a leap second as the second before it.
+    let is_exact = nanos % 1_000 == 0 && !text.as_bytes().windows(3).any(|bytes| bytes == b":60");
+    TIMESTAMPS_MS.contains(&micros.div_euclid(1_000)).then_some((Scalar::Integer(micros), is_exact))
 }

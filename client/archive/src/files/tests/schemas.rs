@@ -220,6 +220,8 @@ fn json_schema_gives_columns_as_far_as_it_fixes_types() {
     assert_eq!(table.columns(), "at:timestamptz e:string map:<string [boolean]> mixed:string n:double self:string");
 
     assert_eq!(table.add(&schema, "{'n':1,'other':2}"), "kept n=1.0");
+    let leap_second = table.add(&schema, "{'at':'2016-12-31T23:59:60Z'}");
+    assert_eq!(leap_second, "kept at=2016-12-31 23:59:59.000000 +00:00");
     assert_eq!(table.add_payload(&schema, b"[1]"), "kept error: schema id 1: the value is no object");
     let row = table.add_payload(&schema, br#"{"map":{"k":[],"k":[]}}"#);
     assert_eq!(row, "kept error: column map['k']: its key is there twice");
