@@ -14,6 +14,8 @@ mod offsets;
 mod place;
 mod schema;
 mod table;
+#[cfg(test)]
+mod tests;
 
 pub use data_file::{ColumnMetrics, DataFile};
 pub use error::{Error, Result};

@@ -1,0 +1,77 @@
+//! Names and logins of REST catalogs.
+
+use super::*;
+use crate::Error;
+
+fn oauth(secret: &str) -> Login {
+    Login::OAuth { client_id: "me".to_owned(), secret: secret.to_owned(), scope: None, token_url: None }
+}
+
+async fn world_with(login: Login) -> World {
+    let world = World::new(Home::Catalog).await;
+    world.server.state().token = Some("first".to_owned());
+    World { place: catalog(&world.server, login), ..world }
+}
+
+fn count(world: &World, part: &str) -> usize {
+    world.server.state().requests.iter().filter(|(line, login)| line.contains(part) || login.contains(part)).count()
+}
+
+#[tokio::test]
+async fn names_are_encoded_and_namespaces_created() {
+    let (world, _) = World::with_table(Home::Catalog, 0).await;
+    assert_eq!(world.server.state().data.namespaces, [json!(["lake"]), json!(["lake", "raw"])]);
+    assert_eq!(count(&world, "GET /v1/config?warehouse=s3%3A%2F%2Flake"), 1);
+    assert_eq!(count(&world, "/namespaces/lake%1Fraw/tables/shop.events"), 1);
+
+    let Place::Catalog(place) = world.place else { panic!("it is a catalog") };
+    for name in ["orders", "lake.", ".orders", "lake.\"orders", "lake.\"..\""] {
+        let place = Place::Catalog(CatalogPlace { table: name.to_owned(), ..place.clone() });
+        assert!(Table::load(&place).await.err().unwrap().to_string().contains("NAMESPACE.NAME"), "{name}");
+    }
+}
+
+#[tokio::test]
+async fn a_token_and_keys_are_renewed_when_they_are_rejected() {
+    let world = world_with(oauth("a&b")).await;
+    world.server.state().key = "handed-out".to_owned();
+    let mut table = world.create().await.unwrap();
+    archive(&mut table, 0..1).await;
+    assert_eq!(count(&world, "/oauth/tokens"), 1);
+
+    world.server.state().token = Some("second".to_owned());
+    world.server.state().key = "renewed".to_owned();
+    archive(&mut table, 1..2).await;
+    assert_eq!(count(&world, "/oauth/tokens"), 2);
+    assert_eq!(table.files().s3().await.unwrap().unwrap().keys().await.unwrap().id, "renewed");
+}
+
+#[tokio::test]
+async fn a_token_and_keys_are_renewed_before_they_end() {
+    let world = world_with(oauth("a&b")).await;
+    world.server.state().lifetime_s = Some(0);
+    let mut table = world.create().await.unwrap();
+    world.server.state().token = Some("second".to_owned());
+    world.server.state().key = "renewed".to_owned();
+    world.server.state().requests.clear();
+    archive(&mut table, 0..1).await;
+    assert_eq!((count(&world, "Bearer first"), count(&world, "Credential=own")), (0, 0));
+}
+
+#[tokio::test]
+async fn a_wrong_login_is_denied_and_not_repeated_in_the_error() {
+    assert!(world_with(Login::Token("first\r\n".to_owned())).await.create().await.is_ok());
+    for login in [Login::Token("wrong".to_owned()), oauth("wrong"), Login::None] {
+        let world = world_with(login).await;
+        let Err(Error::Denied(text)) = world.create().await else { panic!("it should be denied") };
+        assert!(text.contains("check the login") && !format!("{text} {:?}", world.place).contains("wrong"), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn requests_are_signed_for_the_service() {
+    let world = world_with(Login::SigV4 { service: "s3tables".to_owned(), region: Some("eu-west-1".to_owned()) }).await;
+    world.server.state().token = None;
+    archive(&mut world.create().await.unwrap(), 0..1).await;
+    assert_eq!(count(&world, "/eu-west-1/s3tables/aws4_request"), count(&world, " /v1/"));
+}
