@@ -96,7 +96,7 @@ pub(super) async fn run(mut command: Command) -> Result<(), Failure> {
         Some(number) if number == Signal::PIPE.as_raw() => Err(Failure::OutputClosed),
         Some(number) if number == Signal::INT.as_raw() => Err(Failure::Interrupted(number as u8)),
         Some(number) => Err(Failure::error(format!("DuckDB was ended by signal {number}"))),
-        None => Err(Failure::error("the SQL has failed")),
+        None => Err(Failure::error("a statement has failed")),
     }
 }
 
