@@ -35,6 +35,9 @@ impl Objects {
         let key = request.call.key.clone();
         match request.call.operation {
             Operation::Get | Operation::Head => self.read(&request.call, fault),
+            Operation::Put if request.headers.contains_key("if-none-match") && self.complete.contains_key(&key) => {
+                Answer::error(412, "PreconditionFailed")
+            }
             Operation::Put => {
                 self.complete.insert(key, request.body.clone());
                 Answer::new(200, "")
@@ -115,7 +118,9 @@ impl Objects {
 
     fn list(&self, request: &Request) -> Answer {
         let prefix = &request.call.key;
-        let after = request.query.get("continuation-token").map_or(Bound::Included(prefix), Bound::Excluded);
+        let start_after = request.query.get("start-after").map(|key| key.trim_start_matches(PREFIX).to_owned());
+        let after = request.query.get("continuation-token").or(start_after.as_ref());
+        let after = after.map_or(Bound::Included(prefix), Bound::Excluded);
         let objects = self.complete.range::<String, _>((after, Bound::Unbounded));
         let mut objects = objects.take_while(|(key, _)| key.starts_with(prefix)).peekable();
 

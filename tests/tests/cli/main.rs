@@ -1,6 +1,7 @@
 //! The client commands of `highwater`, run as processes against a broker: their output, effects and exit statuses.
 
 mod apply;
+mod archive;
 mod bucket_health;
 mod control_characters;
 mod doctor;

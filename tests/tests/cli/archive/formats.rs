@@ -1,0 +1,75 @@
+//! Formats, their flags, and records that do not fit.
+
+use highwater_protocol::records::builder::BatchBuilder;
+use highwater_protocol::records::compression::Compression;
+use highwater_protocol::records::record::Record;
+use highwater_tests::calls;
+use highwater_tests::wire::Wire;
+use serde_json::{Value, json};
+
+use super::Stand;
+use crate::test_broker::{NOT_FOUND, OK, USAGE};
+
+/// Returns whether each row has `kafka_error`.
+fn misfits(stand: &Stand) -> Vec<bool> {
+    stand.rows(&["kafka_error"]).as_array().expect("rows").iter().map(|row| row[0] != Value::Null).collect()
+}
+
+#[test]
+fn each_record_is_a_row_whatever_its_timestamp_and_value() {
+    let stand = Stand::new();
+    stand.ok(&format!("topic alter t --set message.timestamp.after.max.ms={}", i64::MAX), "");
+    let mut wire = Wire::connect(stand.broker.process.kafka()).expect("connects");
+    for (value, timestamp) in [(Some(r#"{"id":1}"#), -1), (Some(r#"{"id":2}"#), i64::MAX), (Some("{"), 5), (None, 5)] {
+        let mut builder = BatchBuilder::new(Compression::None);
+        builder.push(&Record::new(Some("k"), value, timestamp));
+        let answer = calls::produce(&mut wire, "t", 0, -1, builder.build().expect("builds")).expect("is answered");
+        assert_eq!(answer.error_code, 0, "{timestamp}");
+    }
+
+    stand.archive("--column id:long", OK, "2 did not fit");
+    let rows = stand.rows(&["id", "kafka_timestamp", "kafka_tombstone"]);
+    assert_eq!(rows, json!([[1, null, false], [2, null, false], [null, 5000, false], [null, 5000, true]]));
+    assert_eq!(misfits(&stand), [false, true, true, false]);
+    assert_eq!(stand.values()[2], json!([2, "{"]));
+}
+
+#[test]
+fn an_unknown_schema_is_a_row_and_a_new_field_a_column() {
+    let stand = Stand::new();
+    let id = r#"{"name":"id","type":"long"}"#;
+    let note = r#"{"name":"note","type":"string","default":""}"#;
+    for (fields, value) in [(id.to_owned(), r#"{"id":1}"#), (format!("{id},{note}"), r#"{"id":2,"note":"n"}"#)] {
+        let schema = format!(r#"{{"type":"record","name":"Order","fields":[{fields}]}}"#);
+        stand.ok("schema register - --type avro -s t-value", &schema);
+        stand.ok("produce t --schema t-value", value);
+        stand.ok("produce t", "\0\0\0\0\x63\x02");
+        stand.archive("--format schema", OK, "committed 2 records");
+    }
+    assert_eq!(stand.rows(&["id", "note"]), json!([[1, null], [null, null], [2, "n"], [null, null]]));
+    assert_eq!(misfits(&stand), [false, true, false, true]);
+}
+
+#[test]
+fn columns_are_proposed_and_later_flags_may_only_add_and_widen() {
+    let stand = Stand::new();
+    stand.ok("produce t", r#"{"id": 1, "n": 5}"#);
+    let stderr = stand.ok("archive t --to ~/other -e --format json", "").stderr;
+    assert!(stderr.contains("id:long=/id") && stderr.contains("in `value` alone"), "{stderr}");
+    stand.archive("--format JSON --yes", OK, "id:long=/id");
+
+    stand.archive("--format raw", USAGE, "the table has the format json, and cannot change to raw");
+    stand.archive("--column id:string", USAGE, "has the column id:long=/id, which cannot change");
+    stand.archive("--column id:long=/n", USAGE, "has the column id:long=/id, which cannot change");
+    stand.archive("--format schema --column id:long", USAGE, "--column needs --format json");
+    stand.archive("--s3-region eu-north-1", USAGE, "need an s3:// URL");
+    assert!(stand.run(NOT_FOUND, "archive tt --to ~ -e", "").stderr.contains("tt"));
+
+    for (flags, value) in
+        [("--column m:int=/n", r#"{"id": 2, "n": 6}"#), ("--column m:long=/n", r#"{"n": 5000000000}"#)]
+    {
+        stand.ok("produce t", value);
+        stand.archive(flags, OK, "committed 1 record");
+    }
+    assert_eq!(stand.rows(&["id", "m"]), json!([[1, null], [2, 6], [null, 5_000_000_000_i64]]));
+}
