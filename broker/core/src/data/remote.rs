@@ -41,7 +41,7 @@ impl DataMachine {
         token: Token,
         out: &mut Outcome<Reply>,
     ) {
-        if planted!(OldJobCounts) || planted!(EveryUploadCounts) {
+        if [planted!(OldJobCounts), planted!(EveryUploadCounts)].contains(&true) {
             term = at.epoch;
         }
         // Another leader may have deleted the job's objects in the meantime (tiering rule 2).
