@@ -1,13 +1,9 @@
 //! The consumer group of an archive, by which the console and the metrics find its lag.
 
-const GROUP_PREFIX: &str = "highwater-archive.";
+/// The alerts and the console know the groups that begin with this.
+pub const GROUP_PREFIX: &str = "highwater-archive";
 
-/// Returns the group of the archivers that write a topic to the table with this UUID.
-pub fn group_of(topic: &str, table_uuid: &str) -> String {
-    format!("{GROUP_PREFIX}{topic}.{table_uuid:.8}")
-}
-
-/// Whether a group is that of an archive.
-pub fn is_archive_group(group: &str) -> bool {
-    group.starts_with(GROUP_PREFIX)
+/// Returns the group of the archivers that write a topic to the table with this UUID. No application and no other table has it.
+pub fn group_of(prefix: &str, topic: &str, table_uuid: &str) -> String {
+    format!("{prefix}.{topic}.{table_uuid:.8}")
 }

@@ -40,8 +40,7 @@ pub struct Options {
     pub decisions: Decisions,
     /// Merges files and expires snapshots.
     pub maintains: bool,
-    /// In place of the table's own group.
-    pub group: Option<String>,
+    pub group_prefix: String,
 }
 
 /// What an archiver has done.
@@ -86,7 +85,7 @@ pub async fn run(
     let backlog = source.ends().await?;
     // A table that begins now has no older value that a tombstone could delete.
     let tombstones = if table.offsets().is_some() { TombstoneRetention::of(source).await } else { None };
-    let name = options.group.clone().unwrap_or_else(|| group_of(&source.topic, table.uuid()));
+    let name = group_of(&options.group_prefix, &source.topic, table.uuid());
     let group = Group::start(source, name, !options.exits).await?;
 
     let mut archiver = Archiver { source, table, options, stop, report, group, backlog: Some(backlog), tombstones };

@@ -12,6 +12,7 @@ use highwater_archive::reader::{Decisions, IfReplaced, Source};
 use highwater_archive::rows::Format;
 use highwater_client::Client;
 use highwater_client::registry::Codec;
+use highwater_common::archive::GROUP_PREFIX;
 use highwater_common::units;
 use highwater_iceberg::{Place, Table};
 use tokio::sync::watch;
@@ -81,9 +82,9 @@ pub struct ArchiveArguments {
     /// Leave merging small files and expiring snapshots to another program.
     #[arg(long)]
     no_maintenance: bool,
-    /// Use this consumer group, which shows the lag [default: highwater-archive.TOPIC.ID].
-    #[arg(short, long, value_name = "GROUP")]
-    group: Option<String>,
+    /// Show the lag in the consumer group PREFIX.TOPIC.ID.
+    #[arg(long, value_name = "PREFIX", default_value = GROUP_PREFIX)]
+    group_prefix: String,
     #[command(flatten)]
     registry: RegistryFlags,
     /// Print JSON, one object per commit.
@@ -111,7 +112,7 @@ impl ArchiveArguments {
             exits: self.exit,
             decisions: Decisions { accepts_loss: self.accept_loss, if_replaced },
             maintains: !self.no_maintenance,
-            group: self.group.clone(),
+            group_prefix: self.group_prefix.clone(),
         }
     }
 
