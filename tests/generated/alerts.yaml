@@ -82,3 +82,15 @@ tests:
       - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
         eval_time: 45m
         exp_samples: [{ labels: '{alertname="HighwaterArchiveBehind",topic="b"}', value: 1 }]
+  # Retention has passed the archive of b, and has only reached that of a.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x20 }
+      - { series: 'kafka_consumergroup_current_offset{job="highwater",instance="a",consumergroup="highwater-archive.a.1",topic="a",partition="0"}', values: 9x20 }
+      - { series: 'kafka_consumergroup_current_offset{job="highwater",instance="a",consumergroup="highwater-archive.b.2",topic="b",partition="0"}', values: 8x20 }
+      - { series: 'kafka_topic_partition_oldest_offset{job="highwater",instance="b",topic="a",partition="0"}', values: 9x20 }
+      - { series: 'kafka_topic_partition_oldest_offset{job="highwater",instance="b",topic="b",partition="0"}', values: 9x20 }
+    promql_expr_test:
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{ labels: '{alertname="HighwaterArchiveLostRecords",topic="b"}', value: 1 }]

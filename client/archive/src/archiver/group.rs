@@ -76,11 +76,7 @@ impl Task {
         loop {
             let is_last = matches!(timeout(CHECK_INTERVAL, offsets.changed()).await, Ok(Err(_)));
             is_standby.store(self.is_standby().await, Ordering::Relaxed);
-
-            let newest = offsets.borrow_and_update().clone().filter(|newest| Some(newest) != self.shown.as_ref());
-            if let Some(newest) = &newest {
-                self.commit(newest).await;
-            }
+            self.commit_newest(&mut offsets).await;
             if is_last {
                 break;
             }
@@ -89,6 +85,8 @@ impl Task {
         if let Some(member) = self.member.take() {
             // Only a commit can make this fail, and it makes none.
             let _left = member.leave().await;
+            // It may have ended before the group let it commit.
+            self.commit_newest(&mut offsets).await;
         }
     }
 
@@ -107,7 +105,9 @@ impl Task {
         self.passed_over_since.is_some_and(|since| since.elapsed() >= STANDBY_DELAY)
     }
 
-    async fn commit(&mut self, offsets: &Offsets) {
+    async fn commit_newest(&mut self, offsets: &mut watch::Receiver<Option<Offsets>>) {
+        let newest = offsets.borrow_and_update().clone();
+        let Some(offsets) = newest.filter(|newest| Some(newest) != self.shown.as_ref()) else { return };
         let topic = &self.source.topic;
         let next = offsets.next.iter().map(|(partition, position)| (*partition, position.offset));
         let result = match &self.member {
@@ -126,9 +126,13 @@ impl Task {
             // A member is rejected until it has joined, so it tries again.
             Err(_) if self.member.is_some() => return,
             Err(error) if error.kind() == Kind::Denied => self.warn(&error),
-            _ => {}
+            Err(error) => {
+                let name = &self.name;
+                self.source.patience.say(&format!("the group {name} shows an old lag until the next commit or start: {error}"));
+            }
+            Ok(()) => {}
         }
-        self.shown = Some(offsets.clone());
+        self.shown = Some(offsets);
     }
 
     fn warn(&mut self, error: &highwater_client::Error) {

@@ -21,8 +21,8 @@ use pending::Pending;
 pub use setup::{create_table, prepare_table, stored_format};
 use tombstones::TombstoneRetention;
 
-use crate::error::Result;
-use crate::reader::{Decisions, Ends, Reader, Source, Step};
+use crate::error::{Error, Result};
+use crate::reader::{Decisions, Ends, Gap, Reader, Source, Step};
 
 const TABLE: &str = "the table";
 /// How often to do what takes time for each partition.
@@ -88,8 +88,13 @@ pub async fn run(
     let name = group_of(&options.group_prefix, &source.topic, table.uuid());
     let group = Group::start(source, name, !options.exits).await?;
 
+    let nothing = backlog.0.keys().map(|partition| (*partition, (0, -1).into())).collect();
     let mut archiver = Archiver { source, table, options, stop, report, group, backlog: Some(backlog), tombstones };
     let result = archiver.run().await;
+    // The group's offsets were deleted with the old topic, and without any there is no lag and no alert.
+    if matches!(result, Err(Error::Gap(Gap::Replaced { .. }))) {
+        archiver.group.show(Some(Offsets { next: nothing, ..Offsets::default() }));
+    }
     archiver.group.leave().await;
     result
 }
@@ -113,7 +118,7 @@ enum Pause {
     /// The end is reached, or the archiver is asked to stop.
     Finished,
     /// The reader has failed. What it has returned until then is right.
-    Failed(crate::Error),
+    Failed(Error),
     Overtaken,
     Standby,
 }

@@ -131,7 +131,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The archive of {{ $labels.topic }} is {{ $value | humanizeDuration }} behind"
-          description: "Read the log of `highwater archive`, before retention deletes records that the table lacks."
+          description: "Read the log of `highwater archive`, and look for an open transaction with `highwater txn list`."
+      # The lag counts only records that still exist, so it falls when retention passes an archive.
+      - alert: HighwaterArchiveLostRecords
+        expr: >-
+          count by (job, consumergroup, topic) (
+          max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset{job="<job>",consumergroup=~"highwater-archive[.].+"})
+          < on (job, topic, partition) group_left
+          max by (job, topic, partition) (kafka_topic_partition_oldest_offset{job="<job>"}))
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "Records of {{ $labels.topic }} were deleted before they were archived"
+          description: "Run `highwater archive` with --exit. It says what is missing, and how to continue."
       - alert: HighwaterSubscriptionStopped
         expr: max by (job, subscription) (highwater_subscription_stopped{job="<job>"}) > 0
         for: 5m

@@ -2,22 +2,10 @@
 
 use highwater_tests::process::{Process, Start};
 use highwater_tests::s3::{Fault, Operation, S3};
-use highwater_tests::wait;
 use serde_json::json;
 
 use super::{SETTINGS, Stand};
-use crate::test_broker::{DEADLINE, OK, TIMED_OUT};
-
-/// Waits until the only group has this lag in its partitions.
-fn wait_for_lag(stand: &Stand, expected: &[i64]) {
-    wait::until("the lag", DEADLINE, || {
-        let groups = stand.ok("group list --json", "").objects();
-        let Some(group) = groups.first().and_then(|group| group["group"].as_str()) else { return false };
-        assert!(group.starts_with("highwater-archive.t."), "{group}");
-        let lags = stand.ok(&format!("group lag {group} --json"), "").objects();
-        lags.iter().map(|one| one["lag"].as_i64()).eq(expected.iter().copied().map(Some))
-    });
-}
+use crate::test_broker::{OK, TIMED_OUT};
 
 #[test]
 fn a_second_archiver_waits_and_then_takes_over_with_a_new_partition() {
@@ -25,7 +13,7 @@ fn a_second_archiver_waits_and_then_takes_over_with_a_new_partition() {
     stand.ok("produce t", "a\n");
     let mut first = stand.follow("--to ~ --every 50ms");
     assert_eq!(first.committed(), 1);
-    wait_for_lag(&stand, &[0]);
+    stand.wait_for_lag(&[0]);
     let mut second = stand.follow("--to ~ --every 50ms");
     second.says("waiting to take over");
 
@@ -39,7 +27,7 @@ fn a_second_archiver_waits_and_then_takes_over_with_a_new_partition() {
     stand.ok("topic add-partitions t --to 2", "");
     stand.ok("produce t -p 1", "d\n");
     assert_eq!(second.committed(), 1);
-    wait_for_lag(&stand, &[0, 0]);
+    stand.wait_for_lag(&[0, 0]);
     assert_eq!(second.stop(), OK);
     assert_eq!(stand.values(), json!([[0, "a"], [1, "b"], [2, "c"], [0, "d"]]));
 }
@@ -57,7 +45,7 @@ fn a_signal_commits_what_was_read_also_while_the_cluster_is_down() {
     stand.broker.process = Process::start(&Start { dir: stand.broker.dir.path(), settings: SETTINGS, kafka });
     stand.ok("produce t", "b\n");
     archiver.says("the cluster is available again");
-    wait_for_lag(&stand, &[1]);
+    stand.wait_for_lag(&[1]);
 
     stand.broker.process.kill();
     archiver.says("waiting for the cluster");
@@ -81,5 +69,5 @@ fn a_bucket_that_fails_is_waited_for_until_the_limit() {
     archiver.says("waiting for the table");
     s3.heal();
     assert_eq!(archiver.committed(), 2);
-    wait_for_lag(&stand, &[0]);
+    stand.wait_for_lag(&[0]);
 }

@@ -79,6 +79,7 @@ fn another_topic_enters_the_table_only_at_the_chosen_offsets() {
     archiver.says("t is not the topic that was archived");
     assert_eq!(exit_code(&mut archiver.child.0), UNHEALTHY);
     stand.archive("--accept-loss", UNHEALTHY, "--if-replaced log-start");
+    stand.wait_for_lag(&[2]);
     stand.archive("--if-replaced log-start", OK, "committed 2 records");
 
     stand.ok("produce copy --create -p 0", "b\nc\nd\n");
