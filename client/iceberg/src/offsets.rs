@@ -14,6 +14,9 @@ pub struct Offsets {
     /// The oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost: Vec<LostRange>,
+    /// Whether the table also has rows of a truncated or replaced log, so that an offset may be there twice.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub repeats: bool,
 }
 
 /// A consumer's position. In JSON it is `[offset, epoch]`.

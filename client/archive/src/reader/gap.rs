@@ -72,7 +72,9 @@ impl Log {
             let gap = Gap::Replaced { topic: topic(), evidence };
             match decisions.if_replaced {
                 None => return Err(Error::Gap(gap)),
-                Some(IfReplaced::LogStart) => return Ok((self.log_start(), vec![gap])),
+                Some(IfReplaced::LogStart) => {
+                    return Ok((Offsets { lost: offsets.lost, repeats: true, ..self.log_start() }, vec![gap]));
+                }
                 Some(IfReplaced::SameOffsets) => {
                     offsets.next.retain(|partition, _| self.starts.contains_key(partition));
                     offsets.next.values_mut().for_each(|position| position.epoch = NO_EPOCH);
@@ -83,6 +85,7 @@ impl Log {
         offsets.topic_id = id_of(&self.topic);
 
         let (truncated, deleted) = self.move_into_log(&mut offsets);
+        offsets.repeats |= !truncated.is_empty();
         let truncated = (!truncated.is_empty()).then(|| Gap::Truncated { topic: topic(), ranges: truncated });
         offsets.lost.extend(&deleted);
         offsets.lost.drain(..offsets.lost.len().saturating_sub(LOST_RANGES));
@@ -99,7 +102,7 @@ impl Log {
 
     fn log_start(&self) -> Offsets {
         let position = |(partition, start): (&i32, &i64)| (*partition, Position { offset: *start, epoch: NO_EPOCH });
-        Offsets { topic_id: id_of(&self.topic), next: self.starts.iter().map(position).collect(), lost: Vec::new() }
+        Offsets { topic_id: id_of(&self.topic), next: self.starts.iter().map(position).collect(), ..Offsets::default() }
     }
 
     fn evidence_of_replacement(&self, offsets: &Offsets) -> Option<String> {
@@ -178,7 +181,7 @@ mod tests {
     }
 
     fn archived(id: u128, offset: i64, epoch: i32) -> Offsets {
-        Offsets { topic_id: id_of(&log(id, 0).topic), next: [(0, Position { offset, epoch })].into(), lost: Vec::new() }
+        Offsets { topic_id: id_of(&log(id, 0).topic), next: [(0, Position { offset, epoch })].into(), ..Offsets::default() }
     }
 
     /// `expected` is a part of the error, or of the next offsets and the number of lost ranges.

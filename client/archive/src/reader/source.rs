@@ -61,7 +61,7 @@ impl Source {
             let offset = ends.0.get(partition).map_or(*start, |end| (end - each).max(*start));
             (*partition, Position { offset, epoch: NO_EPOCH })
         };
-        let from = Offsets { topic_id: id_of(&topic), next: starts.iter().map(first).collect(), lost: Vec::new() };
+        let from = Offsets { topic_id: id_of(&topic), next: starts.iter().map(first).collect(), ..Offsets::default() };
 
         let mut reader = Reader::open(self, Some(from), Some(ends), Decisions::default()).await?;
         let (mut values, mut bytes) = (Vec::new(), 0);

@@ -27,7 +27,7 @@ pub enum FolderError {
 impl Folder {
     /// `path` is absolute.
     pub fn new(path: &str, topic: &str) -> Self {
-        let script = Script { topic: topic.to_owned(), folder: path.to_owned(), metadata: None, bucket: None };
+        let script = Script { topic: topic.to_owned(), folder: path.to_owned(), ..Script::default() };
         Self { script, files: 0 }
     }
 
@@ -35,6 +35,7 @@ impl Folder {
     pub fn add_table(&mut self, table: &Table, bucket: Option<Bucket>) -> Result<(), FolderError> {
         self.script.metadata = Some(self.write("table.metadata.json", &table.metadata_json())?);
         self.script.bucket = bucket;
+        self.script.repeats = table.offsets().is_some_and(|offsets| offsets.repeats);
         Ok(())
     }
 

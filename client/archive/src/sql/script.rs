@@ -7,12 +7,13 @@ use highwater_common::bucket::NAME_IN_ENDPOINT;
 const LATEST: &str = "\
 SELECT * FROM (
     SELECT * FROM <topic> WHERE kafka_key IS NOT NULL
-    QUALIFY row_number() OVER (PARTITION BY kafka_key, kafka_partition ORDER BY kafka_offset DESC) = 1
+    QUALIFY row_number() OVER (PARTITION BY kafka_key, kafka_partition ORDER BY <order>kafka_offset DESC) = 1
   )
   QUALIFY row_number() OVER (PARTITION BY kafka_key ORDER BY kafka_timestamp DESC NULLS LAST, kafka_partition DESC) = 1
     AND NOT kafka_tombstone";
 
 /// What the views read.
+#[derive(Default)]
 pub struct Script {
     pub(super) topic: String,
     /// The absolute path of the temporary files.
@@ -20,6 +21,8 @@ pub struct Script {
     /// The path of a copy of the table's metadata, if it has a snapshot.
     pub(super) metadata: Option<String>,
     pub(super) bucket: Option<Bucket>,
+    /// Whether the table has rows of two logs, whose offsets cannot be compared.
+    pub(super) repeats: bool,
 }
 
 /// Where DuckDB finds a table in S3. It takes the keys from AWS's variables.
@@ -55,8 +58,9 @@ impl Script {
         }
 
         let [all, latest] = self.views();
+        let order = if self.repeats { "kafka_timestamp DESC NULLS LAST, " } else { "" };
         statements.push(format!("CREATE VIEW {all} AS\n  {rows}"));
-        statements.push(format!("CREATE VIEW {latest} AS\n  {}", LATEST.replace("<topic>", &all)));
+        statements.push(format!("CREATE VIEW {latest} AS\n  {}", LATEST.replace("<order>", order).replace("<topic>", &all)));
         statements.iter().flat_map(|statement| [statement, ";\n"]).collect()
     }
 }
@@ -135,7 +139,7 @@ mod tests {
 
     #[test]
     fn names_and_paths_are_quoted() {
-        let script = Script { topic: "a.\"b".into(), folder: "/it's [*]".into(), metadata: None, bucket: None };
+        let script = Script { topic: "a.\"b".into(), folder: "/it's [*]".into(), ..Script::default() };
         let text = script.text();
         assert!(text.contains("VIEW \"a.\"\"b_latest\" AS") && text.contains("('/it''s [[][*]]/*.parquet'"), "{text}");
         assert!(!text.contains("iceberg"), "without a table, DuckDB needs no extension");

@@ -121,7 +121,7 @@ fn schema(more: &[Field]) -> Schema {
 }
 
 fn offsets(next: i64) -> Option<Offsets> {
-    (next > 0).then(|| Offsets { topic_id: "t".to_owned(), next: [(0, (next, 3).into())].into(), lost: Vec::new() })
+    (next > 0).then(|| Offsets { topic_id: "t".to_owned(), next: [(0, (next, 3).into())].into(), ..Offsets::default() })
 }
 
 fn in_a_week() -> SystemTime {
