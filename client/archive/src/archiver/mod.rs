@@ -27,6 +27,8 @@ use crate::reader::{Decisions, Ends, Gap, Reader, Source, Step};
 const TABLE: &str = "the table";
 /// How often to do what takes time for each partition.
 const TICK: Duration = Duration::from_millis(50);
+/// Without new records, it still looks at the table, which somebody may have rolled back.
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 const STANDBY_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Debug)]
@@ -169,6 +171,8 @@ impl Archiver<'_> {
                 committed = Some(offsets.clone());
                 self.group.show(committed.clone());
                 (self.report)(Event::Committed(commit));
+            } else if matches!(pause, Pause::Due) {
+                self.source.patience.retry(TABLE, async || self.table.refresh().await).await?;
             }
             drop(pending);
 
@@ -231,7 +235,10 @@ impl Archiver<'_> {
 
     fn is_due(&mut self, started: Instant, from: Option<&Offsets>, to: &Offsets) -> bool {
         let has_caught_up = !self.options.exits && self.backlog.take_if(|ends| ends.left_after(to) == 0).is_some();
-        (has_caught_up || started.elapsed() >= self.options.every) && from != Some(to)
+        if from == Some(to) {
+            return started.elapsed() >= self.options.every.max(IDLE_CHECK_INTERVAL);
+        }
+        has_caught_up || started.elapsed() >= self.options.every
     }
 
     async fn stand_by(&mut self) {

@@ -136,7 +136,9 @@ pub(crate) async fn run(arguments: ArchiveArguments) -> Result<(), Failure> {
     let (stop, stopped) = watch::channel(false);
     let (options, report) = (arguments.options(), |event| report::print(&event, arguments.json, &progress));
     let result = tokio::select! {
-        result = archiver::run(&source, table, &options, stopped, &report) => result.map_err(report::with_advice),
+        result = archiver::run(&source, table, &options, stopped, &report) => {
+            result.map_err(|error| report::with_advice(error, options.decisions))
+        }
         failure = stop_at_signal(signals, &stop) => Err(failure),
     };
     line.end();

@@ -2,7 +2,7 @@
 
 use highwater_archive::Error;
 use highwater_archive::archiver::{Commit, Event};
-use highwater_archive::reader::Gap;
+use highwater_archive::reader::{Decisions, Gap, IfReplaced};
 use highwater_common::units::human_size;
 use highwater_common::wording::count;
 use serde_json::{Map, Value, json};
@@ -62,20 +62,32 @@ fn commit_sentence(commit: &Commit) -> String {
 }
 
 /// Adds the flags of `archive` that continue after a gap.
-pub(super) fn with_advice(error: Error) -> Failure {
-    let Error::Gap(gap) = &error else { return error.into() };
+pub(super) fn with_advice(error: Error, decisions: Decisions) -> Failure {
+    let gap = match &error {
+        Error::Gap(gap) => gap,
+        // A service that started again would create a new table.
+        Error::Table(highwater_iceberg::Error::Missing(what)) => {
+            return Failure::Unhealthy(format!("{what}. Bring the table's files back before you start again, or name a new table"));
+        }
+        _ => return error.into(),
+    };
     let advice = match gap {
         Gap::Deleted { .. } => {
             "To continue without them, add --accept-loss; the table notes their offsets. Keep records in the topic for longer \
              than the archiver may be stopped"
+        }
+        Gap::Truncated { .. } if decisions.if_replaced == Some(IfReplaced::SameOffsets) => {
+            "So this may be no copy of the archived topic. If it is a new topic, use --if-replaced log-start. Add --accept-loss \
+             only for a copy that is behind: the records that it has now are then left out"
         }
         Gap::Truncated { .. } => {
             "The topic may have other records at these offsets. Check that this is the right cluster. Then name a new table, or \
              add --accept-loss: the table keeps its rows and gets the topic's, so that these offsets may be in it twice"
         }
         Gap::Replaced { .. } => {
-            "Check that this is the right cluster. Then name a new table, or add --if-replaced same-offsets for a copy with the \
-             same offsets, or --if-replaced log-start to add all records of this topic to the rows of the old one"
+            "Check that this is the right cluster. Then name a new table, or add --if-replaced log-start to add all records \
+             of this topic to the rows of the old one. For a copy with the same offsets, --if-replaced same-offsets leaves out \
+             the records below the table's offsets"
         }
     };
     Failure::Unhealthy(format!("{gap}. {advice}"))

@@ -63,7 +63,7 @@ impl Directory {
         if !self.files.is_at(&metadata.location) {
             return Err(Error::Invalid(format!(
                 "the table in {} was created at {}, and names its files by that location: use it there, or choose a \
-                 new table",
+                 new table. For a folder, a symbolic link at the old path will do",
                 self.files.location(),
                 metadata.location
             )));
@@ -72,6 +72,8 @@ impl Directory {
     }
 
     pub(super) async fn create(&self, schema: &Schema, spec: &DaySpec, properties: &Properties) -> Result<()> {
+        // In this order, because another archiver may just be creating the table.
+        let other = self.files.other_file().await?;
         let names = self.files.list_metadata("").await?;
         if names.iter().any(|name| number_of(name).is_some()) {
             return Ok(());
@@ -80,6 +82,13 @@ impl Directory {
             return Err(Error::Invalid(format!(
                 "{} belongs to a table of a catalog: name that catalog, or choose another location",
                 self.files.in_metadata(name)
+            )));
+        }
+        if let Some(other) = other {
+            return Err(Error::Invalid(format!(
+                "{} has no table, but it has {other}: choose an empty location. If a table was there, bring its folder \
+                 `metadata` back",
+                self.files.location()
             )));
         }
         self.check_store().await?;

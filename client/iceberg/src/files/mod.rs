@@ -123,7 +123,21 @@ impl Files {
 
     /// Returns the names in the folder `metadata` that sort after this one.
     pub(crate) async fn list_metadata(&self, after: &str) -> Result<Vec<String>> {
-        let reply = self.run(&self.in_metadata(""), Request::List { after: after.to_owned() }).await?;
+        self.list(&self.in_metadata(""), after).await
+    }
+
+    /// Returns a name that the location of a new table should not have. S3 lists at all depths, so only `data` counts there.
+    pub(crate) async fn other_file(&self) -> Result<Option<String>> {
+        if self.bucket.is_some() {
+            let names = self.list(&format!("{}/data", self.location), "").await?;
+            return Ok(names.into_iter().find(|name| !name.is_empty()).map(|name| format!("data/{name}")));
+        }
+        let is_other = |name: &String| !name.starts_with('.') && !["metadata", "lost+found"].contains(&name.as_str());
+        Ok(self.list(&self.location, "").await?.into_iter().filter(is_other).min())
+    }
+
+    async fn list(&self, folder: &str, after: &str) -> Result<Vec<String>> {
+        let reply = self.run(folder, Request::List { after: after.to_owned() }).await?;
         let Reply::Names(names) = reply else { unreachable!("a listing has names") };
         Ok(names)
     }

@@ -102,8 +102,7 @@ impl Table {
     /// Loads the table again.
     pub async fn refresh(&mut self) -> Result<()> {
         let place = &self.place;
-        let gone =
-            || Error::Invalid(format!("the table {place} is gone: bring it back, or start again to create a new one"));
+        let gone = || Error::Missing(format!("the table {place} is gone"));
         let version = self.catalog.load().await?.ok_or_else(gone)?;
         self.adopt(version)
     }

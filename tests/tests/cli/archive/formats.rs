@@ -54,7 +54,7 @@ fn an_unknown_schema_is_a_row_and_a_new_field_a_column() {
 fn columns_are_proposed_and_later_flags_may_only_add_and_widen() {
     let stand = Stand::new();
     stand.ok("produce t", r#"{"id": 1, "n": 5}"#);
-    let stderr = stand.ok("archive t --to ~/other -e --format json", "").stderr;
+    let stderr = stand.ok("archive t --to ~/.other -e --format json", "").stderr;
     assert!(stderr.contains("id:long=/id") && stderr.contains("in `value` alone"), "{stderr}");
     stand.archive("--format JSON --yes", OK, "id:long=/id");
 

@@ -8,7 +8,7 @@ use highwater_tests::wait;
 use serde_json::json;
 
 use super::{SETTINGS, Stand};
-use crate::test_broker::{DEADLINE, OK, UNHEALTHY, USAGE, exit_code};
+use crate::test_broker::{DEADLINE, ERROR, OK, UNHEALTHY, USAGE, exit_code};
 
 #[test]
 fn deleted_records_stop_the_archiver_until_their_loss_is_accepted() {
@@ -85,9 +85,26 @@ fn another_topic_enters_the_table_only_at_the_chosen_offsets() {
     stand.ok("produce copy --create -p 0", "b\nc\nd\n");
     let stderr = stand.run(USAGE, "archive copy --to ~ -e", "").stderr;
     assert!(stderr.contains("was created for the topic t"), "{stderr}");
+    stand.ok("produce short --create -p 0", "x\n");
+    let stderr = stand.run(UNHEALTHY, "archive short --to ~ -e --if-replaced same-offsets", "").stderr;
+    assert!(stderr.contains("If it is a new topic, use --if-replaced log-start"), "{stderr}");
     stand.ok("archive copy --to ~ -e --if-replaced same-offsets", "");
     stand.ok("archive copy --to ~ -e", "");
     assert_eq!(stand.values(), json!([[0, "a"], [0, "b"], [1, "c"], [2, "d"]]));
+}
+
+#[test]
+fn a_table_that_vanishes_is_not_begun_again_over_its_files() {
+    let stand = Stand::new();
+    stand.ok("produce t", "a\n");
+    let mut archiver = stand.follow("--to ~ --every 50ms --no-maintenance");
+    assert_eq!(archiver.committed(), 1);
+
+    std::fs::remove_dir_all(stand.folder.path().join("metadata")).expect("is there");
+    stand.ok("produce t", "b\n");
+    archiver.says("Bring the table's files back");
+    assert_eq!(exit_code(&mut archiver.child.0), UNHEALTHY);
+    stand.archive("", ERROR, "has no table, but it has data");
 }
 
 #[test]
