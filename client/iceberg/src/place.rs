@@ -57,11 +57,16 @@ impl Place {
     /// Parses the path of a folder, `file:///PATH` or `s3://BUCKET/PREFIX`.
     pub fn parse(text: &str, options: S3Options) -> Result<Self> {
         let invalid = |why: &str| Error::Invalid(why.to_owned());
-        let Some((scheme, rest)) = text.trim().split_once("://") else {
-            if text.trim().is_empty() || text.starts_with("s3:") {
+        let text = text.trim();
+        let Some((scheme, rest)) = text.split_once("://") else {
+            if text == "~" || text.starts_with("~/") {
+                return Err(invalid("no shell has replaced the ~ in the table's location: write the whole path"));
+            }
+            if text.is_empty() || text.starts_with("s3:") || text.contains(char::is_control) {
                 return Err(invalid("write the table's location as the path of a folder, or as s3://BUCKET/PREFIX"));
             }
-            return Ok(Self::Folder(text.into()));
+            // Hadoop and Spark write `file:/path`.
+            return Ok(Self::Folder(text.strip_prefix("file:").unwrap_or(text).into()));
         };
         let url = match scheme.to_ascii_lowercase().as_str() {
             "s3" | "s3a" | "s3n" => BucketUrl::parse(&format!("s3://{rest}")),
@@ -105,5 +110,19 @@ impl fmt::Debug for Login {
             Self::OAuth { .. } => "OAuth",
             Self::SigV4 { .. } => "SigV4",
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_folder_is_taken_as_other_programs_write_it() {
+        let parse = |text| Place::parse(text, S3Options::default()).map(|place| place.to_string());
+        for text in ["/lake/t", "/lake/t\r", "file:/lake/t", "file:///lake/t"] {
+            assert_eq!(parse(text).as_deref(), Ok("/lake/t"), "{text}");
+        }
+        assert!(["~/t", "s3:/lake", " ", "a\nb"].into_iter().all(|text| parse(text).is_err()));
     }
 }
