@@ -48,8 +48,12 @@ impl Patience {
     ) -> Result<T> {
         let mut outage = Outage::of(what);
         loop {
+            let started = Instant::now();
             match call().await.map_err(Into::into) {
-                Err(error) if error.is_transient() => tokio::time::sleep(outage.note(self, &error)?).await,
+                Err(error) if error.is_transient() => {
+                    outage.since.get_or_insert(started);
+                    tokio::time::sleep(outage.note(self, &error)?).await;
+                }
                 Err(error) => return Err(error),
                 Ok(result) => {
                     outage.end(self);

@@ -1,6 +1,6 @@
 //! A topic, and the registry of its schemas.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -77,6 +77,22 @@ impl Source {
             }
         }
         Ok(values)
+    }
+
+    /// Returns why the registry seems to be another one than the producers': it has none of the newest records' schemas.
+    pub async fn doubt_about_registry(&self) -> Result<Option<String>> {
+        let Some(codec) = &self.codec else { return Ok(None) };
+        let sample = self.sample().await?;
+        let ids = sample.iter().filter_map(|value| Record { value: Some(value), ..Record::default() }.schema_id());
+        let mut doubt = None;
+        for id in HashSet::<SchemaId>::from_iter(ids) {
+            match codec.schema(id).await {
+                Ok(_) => return Ok(None),
+                Err(error) if error.is_about_record() => doubt = Some(error.to_string()),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(doubt)
     }
 
     /// Adds the records of a batch to a writer, and returns the files that it has finished. After an error, the writer has only

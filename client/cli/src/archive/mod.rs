@@ -73,7 +73,7 @@ pub struct ArchiveArguments {
     /// Fail if the cluster, the registry or the table is unavailable for this long [default: never; with --exit, 5m].
     #[arg(long, value_name = "DURATION", value_parser = units::duration)]
     max_wait: Option<Duration>,
-    /// Continue if records were deleted before they were archived, or if the log was truncated below the table's offsets.
+    /// Continue if records were deleted before they were archived, if the log was truncated, or if the registry lacks their schemas.
     #[arg(long)]
     accept_loss: bool,
     /// Continue there if the topic is another one than the archived one, as after it was deleted and created again.
@@ -180,6 +180,12 @@ async fn open_table(
     arguments.registry.check_is_used(format == Format::Schema, "a table of the format schema")?;
     if format == Format::Schema {
         source.codec = Some(codec(&arguments.connect, &arguments.registry, &source.client, &source.topic).await?);
+    }
+    if let Some(doubt) = source.doubt_about_registry().await?.filter(|_| !arguments.accept_loss) {
+        return Err(Failure::Unhealthy(format!(
+            "the registry has none of the schemas that the newest records name: {doubt}. Name the producers' registry with \
+             --registry, or add --accept-loss to archive such records as bytes, without columns"
+        )));
     }
 
     let (mut table, wanted) = match table {

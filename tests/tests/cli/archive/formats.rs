@@ -8,7 +8,7 @@ use highwater_tests::wire::Wire;
 use serde_json::{Value, json};
 
 use super::Stand;
-use crate::test_broker::{NOT_FOUND, OK, USAGE};
+use crate::test_broker::{NOT_FOUND, OK, UNHEALTHY, USAGE};
 
 /// Returns whether each row has `kafka_error`.
 fn misfits(stand: &Stand) -> Vec<bool> {
@@ -48,6 +48,14 @@ fn an_unknown_schema_is_a_row_and_a_new_field_a_column() {
     }
     assert_eq!(stand.rows(&["id", "note"]), json!([[1, null], [null, null], [2, "n"], [null, null]]));
     assert_eq!(misfits(&stand), [false, true, false, true]);
+}
+
+#[test]
+fn a_registry_without_any_of_the_schemas_needs_a_decision() {
+    let stand = Stand::new();
+    stand.ok("produce t", "\0\0\0\0\x63\x02");
+    stand.archive("--format schema", UNHEALTHY, "Name the producers' registry with --registry");
+    stand.archive("--format schema --accept-loss", OK, "1 did not fit");
 }
 
 #[test]
