@@ -1,6 +1,6 @@
 //! The progress of a long command: one line on standard error that is rewritten, only at a terminal.
 
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -74,7 +74,8 @@ impl Progress {
     /// Prints a message in place of the line, which follows again below it.
     pub(crate) fn say(&self, message: &str) {
         self.clear();
-        eprintln!("{message}");
+        // A full disk under the log ends no command.
+        let _unwritten = writeln!(std::io::stderr(), "{message}");
     }
 }
 
