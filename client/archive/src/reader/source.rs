@@ -43,9 +43,18 @@ impl Ends {
 }
 
 impl Source {
-    /// Returns the present ends. It does not wait for the cluster.
+    /// Returns the present ends, and says if a transaction holds one back. It does not wait for the cluster.
     pub async fn ends(&self) -> Result<Ends> {
-        Ok(self.describe().await?.1)
+        let topic = self.client.admin().describe_topic(&self.topic).await?;
+        let written = self.list_offsets(&topic, StartFrom::Latest, Isolation::ReadUncommitted).await?;
+        let ends = self.list_offsets(&topic, StartFrom::Latest, Isolation::ReadCommitted).await?;
+        if let Some((partition, end)) = ends.iter().find(|(partition, end)| written.get(partition) > Some(end)) {
+            let name = &self.topic;
+            self.patience.say(&format!(
+                "records from offset {end} of {name}-{partition} on wait for an open transaction: see `highwater txn list`"
+            ));
+        }
+        Ok(Ends(ends))
     }
 
     /// Returns the values of some of the newest records.

@@ -38,7 +38,7 @@ async fn markers_and_aborted_records_are_passed_so_that_their_deletion_is_no_los
     // It waits for the marker of the last one.
     let open = producer.begin().await.expect("begins");
     open.send(Record::new("t").value("open")).await.expect("is written");
-    stand.archive("", OK, "committed 1 record");
+    stand.archive("", OK, "from offset 4 of t-0 on wait for an open transaction");
 
     stand.ok("topic trim t -o 4 -y", "");
     open.commit().await.expect("commits");
