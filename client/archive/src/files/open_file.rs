@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use highwater_iceberg::{ColumnMetrics, DataFile};
-use parquet::basic::{Compression, ZstdLevel};
+use parquet::basic::{Compression, Type, ZstdLevel};
 use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::Result;
 use parquet::file::metadata::RowGroupMetaData;
@@ -46,7 +46,7 @@ impl ParquetFile {
 impl OpenFile {
     pub(super) fn new(schema: &SchemaDescriptor, has_dictionaries: bool) -> Self {
         Self(
-            SerializedFileWriter::new(Vec::new(), schema.root_schema_ptr(), properties(has_dictionaries).into())
+            SerializedFileWriter::new(Vec::new(), schema.root_schema_ptr(), properties(schema, has_dictionaries).into())
                 .expect(IN_MEMORY),
         )
     }
@@ -129,7 +129,7 @@ impl OpenFile {
     }
 }
 
-fn properties(has_dictionaries: bool) -> WriterProperties {
+fn properties(schema: &SchemaDescriptor, has_dictionaries: bool) -> WriterProperties {
     let mut properties = WriterProperties::builder()
         .set_created_by(format!("{CREATED_BY}{}", env!("CARGO_PKG_VERSION")))
         .set_compression(Compression::ZSTD(ZstdLevel::default()))
@@ -142,6 +142,10 @@ fn properties(has_dictionaries: bool) -> WriterProperties {
     }
     for column in [kafka::VALUE, VALUE_COLUMN] {
         properties = properties.set_column_statistics_enabled(column.into(), EnabledStatistics::None);
+    }
+    // Their bounds leave out NaN, and DuckDB skips row groups by them.
+    for column in schema.columns().iter().filter(|column| matches!(column.physical_type(), Type::FLOAT | Type::DOUBLE)) {
+        properties = properties.set_column_statistics_enabled(column.path().clone(), EnabledStatistics::None);
     }
     properties.build()
 }

@@ -9,8 +9,8 @@ use highwater_iceberg::{Field, Type};
 
 use super::kafka;
 
-/// The table's partition field, and the columns that Iceberg's readers add.
-const RESERVED: [&str; 8] = [
+/// The table's partition field, and the columns that Iceberg's and Arrow's readers add.
+const RESERVED: [&str; 12] = [
     "kafka_timestamp_day",
     "_file",
     "_pos",
@@ -19,6 +19,10 @@ const RESERVED: [&str; 8] = [
     "_partition",
     "_row_id",
     "_last_updated_sequence_number",
+    "__filename",
+    "__fragment_index",
+    "__batch_index",
+    "__last_in_fragment",
 ];
 const FIELD_NOTE: &str = "The field ";
 const JSON_NOTE: &str = "JSON text";

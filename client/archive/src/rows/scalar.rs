@@ -78,7 +78,7 @@ fn special_float(text: &str) -> Option<f64> {
 }
 
 fn days(text: &str) -> Option<i64> {
-    let pieces = pieces(text).filter(|pieces| pieces.time().is_none())?;
+    let pieces = pieces(text).filter(|pieces| pieces.time().is_none() && pieces.date().year() >= 1)?;
     Some(pieces.date().duration_since(EPOCH).as_hours() / 24)
 }
 
