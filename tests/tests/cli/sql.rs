@@ -32,8 +32,16 @@ fn the_script_reads_the_table_and_only_the_records_after_it() {
 
     let (done, files) = sql(&broker, &["a.b", "--archive", lake, "--print", "--max-size", "3"]);
     assert_eq!(done.code, OK, "{}", done.stderr);
-    assert!(done.text().contains("CREATE VIEW \"a.b\" AS\n  SELECT * FROM iceberg_scan("), "{}", done.text());
+    assert!(done.text().contains("CREATE TEMP VIEW \"a.b\" AS\n  SELECT * FROM iceberg_scan("), "{}", done.text());
     assert_eq!(files, ["columns.parquet", "folder", "records-000001.parquet", "table.metadata.json"]);
+}
+
+#[test]
+fn records_that_do_not_fit_are_counted() {
+    let broker = TestBroker::new();
+    broker.ok(&["produce", "orders", "--create"], "{\"price\":9.99}\n{\"price\":10}\n");
+    let (done, _) = sql(&broker, &["orders", "--print", "--column", "price:long"]);
+    assert!(done.code == OK && done.stderr.contains("1 record did not fit"), "{}", done.stderr);
 }
 
 #[test]

@@ -25,6 +25,11 @@ pub fn stored_format(table: &Table) -> Result<Format> {
     Ok(format.ok_or_else(|| invalid("`highwater archive` has not created it: name an archive, or a new table"))?)
 }
 
+/// Returns the name of the topic that a table was created for.
+pub fn first_topic(table: &Table) -> Option<&str> {
+    table.properties().get(TOPIC_PROPERTY).map(String::as_str)
+}
+
 /// Checks that a topic may be written to a table, and adds the new columns of `wanted`. Returns the table's format.
 pub async fn prepare_table(
     table: &mut Table,
@@ -54,10 +59,10 @@ pub async fn prepare_table(
 /// A table that has continued with a topic of another name knows that one by its id.
 fn check_topic(table: &Table, topic: &Topic) -> Result<()> {
     let has_id = table.offsets().is_some_and(|offsets| !topic.id.is_nil() && offsets.topic_id == id_of(topic));
-    match table.properties().get(TOPIC_PROPERTY) {
-        Some(first) if *first != topic.name && !has_id => Err(Error::Contradiction(format!(
-            "the table at {} was created for the topic {first}: give {} a table of its own. If it is a copy of that topic \
-             with the same offsets, add --if-replaced same-offsets",
+    match first_topic(table) {
+        Some(first) if first != topic.name && !has_id => Err(Error::Contradiction(format!(
+            "the table at {} was created for the topic {first}: give {} a table of its own. Only if it is a copy of that \
+             topic with the same offsets, add --if-replaced same-offsets",
             table.location(),
             topic.name
         ))),

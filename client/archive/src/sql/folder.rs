@@ -4,13 +4,15 @@ use highwater_iceberg::Table;
 
 use super::script::{Bucket, Script};
 use crate::Error;
-use crate::files::Writer;
+use crate::files::{ParquetFile, Writer};
 use crate::reader::{Reader, Source, Step};
 
 /// An empty folder that is filled. The caller deletes it.
 pub struct Folder {
     script: Script,
     files: usize,
+    /// The rows of those files that have a `kafka_error`.
+    misfits: u64,
 }
 
 /// Why the files are incomplete.
@@ -28,7 +30,7 @@ impl Folder {
     /// `path` is absolute.
     pub fn new(path: &str, topic: &str) -> Self {
         let script = Script { topic: topic.to_owned(), folder: path.to_owned(), ..Script::default() };
-        Self { script, files: 0 }
+        Self { script, files: 0, misfits: 0 }
     }
 
     /// Adds the table as it was loaded. The copy stays readable when an archiver deletes old versions of the metadata.
@@ -61,26 +63,27 @@ impl Folder {
                 bytes_left = bytes_left.checked_sub(bytes).ok_or(FolderError::TooLarge)?;
             }
             for file in source.feed(&batch, writer).await? {
-                self.add_file(&file.bytes)?;
+                self.add_file(&file)?;
             }
             count(batch.len() as u64);
         }
     }
 
-    /// Adds what the writer still holds, and returns the script for all that was added.
-    pub fn finish(mut self, mut writer: Writer) -> Result<Script, FolderError> {
+    /// Adds what the writer still holds, and returns the script for all that was added, and how many records did not fit.
+    pub fn finish(mut self, mut writer: Writer) -> Result<(Script, u64), FolderError> {
         writer.flush();
         while let Some(file) = writer.take_file() {
-            self.add_file(&file.bytes)?;
+            self.add_file(&file)?;
         }
         // This gives the views all columns, also if there is no record.
         self.write("columns.parquet", &writer.empty_file())?;
-        Ok(self.script)
+        Ok((self.script, self.misfits))
     }
 
-    fn add_file(&mut self, bytes: &[u8]) -> Result<(), FolderError> {
+    fn add_file(&mut self, file: &ParquetFile) -> Result<(), FolderError> {
         self.files += 1;
-        self.write(&format!("records-{:06}.parquet", self.files), bytes).map(drop)
+        self.misfits += file.errors;
+        self.write(&format!("records-{:06}.parquet", self.files), &file.bytes).map(drop)
     }
 
     fn write(&self, name: &str, bytes: &[u8]) -> Result<String, FolderError> {

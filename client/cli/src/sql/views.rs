@@ -1,6 +1,6 @@
 //! Loads the table, and reads the records after its offsets.
 
-use highwater_archive::archiver::stored_format;
+use highwater_archive::archiver::{first_topic, stored_format};
 use highwater_archive::files::Writer;
 use highwater_archive::reader::{Decisions, Reader, Source};
 use highwater_archive::rows::Format;
@@ -8,6 +8,7 @@ use highwater_archive::sql::{Bucket, Folder, FolderError, Script, guess_format};
 use highwater_archive::{Error, Patience};
 use highwater_common::position::{Position, resolve};
 use highwater_common::units::human_size;
+use highwater_common::wording::count;
 use highwater_iceberg::{Offsets, Table};
 use highwater_outgoing::s3::Keys;
 
@@ -15,6 +16,7 @@ use super::SqlArguments;
 use super::duckdb::DuckDb;
 use crate::archive::codec;
 use crate::failure::Failure;
+use crate::output::escaped;
 use crate::progress::Progress;
 
 /// What DuckDB gets.
@@ -42,7 +44,13 @@ pub(super) async fn prepare(arguments: &SqlArguments, path: &str, duckdb: Option
         Some(table) if arguments.archive_only => writer(&stored_format(table)?, Some(table))?,
         table => read_topic(arguments, table.as_ref(), &mut folder).await?,
     };
-    Ok(Views { script: folder.finish(writer).map_err(|error| explained(error, arguments))?, keys })
+    let (script, misfits) = folder.finish(writer).map_err(|error| explained(error, arguments))?;
+    if misfits > 0 {
+        let advice = if table.is_none() { "; --format and --column choose other types" } else { "" };
+        let records = count(misfits, "record");
+        eprintln!("highwater: {records} did not fit, so some columns are null there: see the column kafka_error{advice}");
+    }
+    Ok(Views { script, keys })
 }
 
 async fn load_table(arguments: &SqlArguments) -> Result<Option<Table>, Failure> {
@@ -60,6 +68,9 @@ async fn load_table(arguments: &SqlArguments) -> Result<Option<Table>, Failure> 
     let table = Table::load(&place).await?.ok_or_else(missing)?;
     if table.offsets().is_some_and(|offsets| !offsets.lost.is_empty()) {
         eprintln!("highwater: the table lacks records that were deleted before they were archived");
+    }
+    if let Some(topic) = first_topic(&table).filter(|topic| *topic != arguments.topic.get()) {
+        eprintln!("highwater: the table was created for the topic {}", escaped(topic));
     }
     Ok(Some(table))
 }
@@ -164,7 +175,7 @@ fn explained(error: FolderError, arguments: &SqlArguments) -> Failure {
         )),
         FolderError::Read(error) => error.into(),
         FolderError::TooLarge => Failure::error(format!(
-            "the records to read from {} have more than {}: raise --max-size, read fewer with --from, or archive them first",
+            "the records to read from {} have more than {}: raise --max-size, archive them first, or without a table read fewer with --from",
             arguments.topic.get(),
             human_size(arguments.max_size as i64),
         )),
