@@ -28,6 +28,11 @@ pub fn read_at_most(path: &Path, max_bytes: u64) -> Result<String> {
     decode(&bytes_of(File::open(path)?, max_bytes)?)
 }
 
+/// Reads text from standard input or another stream.
+pub fn text_of(source: impl Read) -> Result<String> {
+    decode(&bytes_of(source, MAX_BYTES)?)
+}
+
 /// Reads a file that contains nothing but a password or a token. Line ends after it do not count.
 pub fn read_secret(path: &Path) -> Result<String> {
     secret_of(File::open(path)?)

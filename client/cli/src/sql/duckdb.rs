@@ -1,15 +1,17 @@
 //! Finds DuckDB, checks it, and runs it.
 
-use std::io::ErrorKind;
+use std::io::{ErrorKind, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 
 use rustix::process::Signal;
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcsetattr};
 use tokio::signal::unix::{SignalKind, signal};
 
+use super::in_thread;
 use crate::failure::Failure;
+use crate::output;
 
 /// The oldest release that the script is tested with.
 const OLDEST: (u32, u32) = (1, 5);
@@ -81,7 +83,7 @@ impl DuckDb {
     /// Returns the command that runs a script without printing its results, and ends if that fails.
     pub(super) fn with_script(&self, script: &str) -> Command {
         let mut command = command(&self.program);
-        for step in [".bail on", ".output /dev/null", script, ".output"] {
+        for step in [".bail on", ".timer off", ".echo off", ".output /dev/null", script, ".output"] {
             command.args(["-cmd", step]);
         }
         command
@@ -90,7 +92,16 @@ impl DuckDb {
 
 /// Runs DuckDB on the terminal and the files of this process.
 pub(super) async fn run(mut command: Command) -> Result<(), Failure> {
-    let status = Running::start(&mut command)?.wait().await?;
+    // DuckDB ignores errors of writes, so a full disk would cut a report silently.
+    if !output::is_terminal() {
+        command.stdout(Stdio::piped());
+    }
+    let mut running = Running::start(&mut command)?;
+    let copied = running.child.stdout.take().map(|printed| in_thread(|| pass_on(printed)));
+    let status = running.wait().await?;
+    if let Some(copied) = copied {
+        copied.await?;
+    }
     match status.signal() {
         _ if status.success() => Ok(()),
         Some(number) if number == Signal::PIPE.as_raw() => Err(Failure::OutputClosed),
@@ -98,6 +109,12 @@ pub(super) async fn run(mut command: Command) -> Result<(), Failure> {
         Some(number) => Err(Failure::error(format!("DuckDB was ended by signal {number}"))),
         None => Err(Failure::error("a statement has failed")),
     }
+}
+
+fn pass_on(mut printed: ChildStdout) -> std::io::Result<()> {
+    let mut out = std::io::stdout().lock();
+    std::io::copy(&mut printed, &mut out)?;
+    out.flush()
 }
 
 fn command(program: &Path) -> Command {

@@ -3,6 +3,7 @@
 mod duckdb;
 mod views;
 
+use std::fs::File;
 use std::io::IsTerminal;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -147,7 +148,27 @@ async fn work(arguments: &SqlArguments, folder: &Path, is_at_prompt: &AtomicBool
         eprintln!("The views are {all} and {latest}. To see their columns: describe {all};");
         is_at_prompt.store(true, Ordering::Relaxed);
     }
-    duckdb::run(command(arguments, &duckdb, &views)).await
+    let mut command = command(arguments, &duckdb, &views);
+    if arguments.command.is_empty() && !arguments.has_prompt() {
+        command.stdin(decoded_input(folder).await?);
+    }
+    duckdb::run(command).await
+}
+
+/// Returns a copy of standard input in UTF-8. DuckDB misreads other encodings, some of them silently.
+async fn decoded_input(folder: &str) -> Result<File, Failure> {
+    let text = in_thread(|| highwater_text::file::text_of(std::io::stdin())).await;
+    let text = text.map_err(|error| Failure::error(format!("cannot read the statements on standard input: {error}")))?;
+    let path = Path::new(folder).join("input.sql");
+    std::fs::write(&path, text)?;
+    Ok(File::open(path)?)
+}
+
+/// Starts what may block for ever. Unlike a task, the thread does not delay the end of the process.
+fn in_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> impl Future<Output = T> {
+    let (sender, receiver) = tokio::sync::oneshot::channel();
+    std::thread::spawn(move || sender.send(work()).is_ok());
+    async { receiver.await.expect("the work does not panic") }
 }
 
 fn command(arguments: &SqlArguments, duckdb: &DuckDb, views: &Views) -> Command {
@@ -162,7 +183,7 @@ fn command(arguments: &SqlArguments, duckdb: &DuckDb, views: &Views) -> Command 
         // Otherwise it leaves out all but 40 rows.
         Output::Table => command.args(["-cmd", ".maxrows -1"]),
         Output::Csv => command.args(["-csv", "-header", "-nullvalue", ""]),
-        Output::Json => command.arg("-jsonlines"),
+        Output::Json => command.args(["-cmd", ".mode jsonlines"]),
     };
     if arguments.has_prompt() {
         command.args(["-cmd", ".bail off"]);
