@@ -128,7 +128,9 @@ impl Task {
             Err(error) if error.kind() == Kind::Denied => self.warn(&error),
             Err(error) => {
                 let name = &self.name;
-                self.source.patience.say(&format!("the group {name} shows an old lag until the next commit or start: {error}"));
+                self.source
+                    .patience
+                    .say(&format!("the group {name} shows an old lag until the next commit or start: {error}"));
             }
             Ok(()) => {}
         }

@@ -46,8 +46,12 @@ impl ParquetFile {
 impl OpenFile {
     pub(super) fn new(schema: &SchemaDescriptor, has_dictionaries: bool) -> Self {
         Self(
-            SerializedFileWriter::new(Vec::new(), schema.root_schema_ptr(), properties(schema, has_dictionaries).into())
-                .expect(IN_MEMORY),
+            SerializedFileWriter::new(
+                Vec::new(),
+                schema.root_schema_ptr(),
+                properties(schema, has_dictionaries).into(),
+            )
+            .expect(IN_MEMORY),
         )
     }
 
@@ -144,7 +148,8 @@ fn properties(schema: &SchemaDescriptor, has_dictionaries: bool) -> WriterProper
         properties = properties.set_column_statistics_enabled(column.into(), EnabledStatistics::None);
     }
     // Their bounds leave out NaN, and DuckDB skips row groups by them.
-    for column in schema.columns().iter().filter(|column| matches!(column.physical_type(), Type::FLOAT | Type::DOUBLE)) {
+    for column in schema.columns().iter().filter(|column| matches!(column.physical_type(), Type::FLOAT | Type::DOUBLE))
+    {
         properties = properties.set_column_statistics_enabled(column.path().clone(), EnabledStatistics::None);
     }
     properties.build()

@@ -181,7 +181,11 @@ mod tests {
     }
 
     fn archived(id: u128, offset: i64, epoch: i32) -> Offsets {
-        Offsets { topic_id: id_of(&log(id, 0).topic), next: [(0, Position { offset, epoch })].into(), ..Offsets::default() }
+        Offsets {
+            topic_id: id_of(&log(id, 0).topic),
+            next: [(0, Position { offset, epoch })].into(),
+            ..Offsets::default()
+        }
     }
 
     /// `expected` is a part of the error, or of the next offsets and the number of lost ranges.

@@ -60,7 +60,10 @@ impl Script {
         let [all, latest] = self.views();
         let order = if self.repeats { "kafka_timestamp DESC NULLS LAST, " } else { "" };
         statements.push(format!("CREATE TEMP VIEW {all} AS\n  {rows}"));
-        statements.push(format!("CREATE TEMP VIEW {latest} AS\n  {}", LATEST.replace("<order>", order).replace("<topic>", &all)));
+        statements.push(format!(
+            "CREATE TEMP VIEW {latest} AS\n  {}",
+            LATEST.replace("<order>", order).replace("<topic>", &all)
+        ));
         statements.iter().flat_map(|statement| [statement, ";\n"]).collect()
     }
 }

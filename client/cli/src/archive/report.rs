@@ -67,7 +67,9 @@ pub(super) fn with_advice(error: Error, decisions: Decisions) -> Failure {
         Error::Gap(gap) => gap,
         // A service that started again would create a new table.
         Error::Table(highwater_iceberg::Error::Missing(what)) => {
-            return Failure::Unhealthy(format!("{what}. Bring the table's files back before you start again, or name a new table"));
+            return Failure::Unhealthy(format!(
+                "{what}. Bring the table's files back before you start again, or name a new table"
+            ));
         }
         _ => return error.into(),
     };

@@ -48,7 +48,9 @@ pub(super) async fn prepare(arguments: &SqlArguments, path: &str, duckdb: Option
     if misfits > 0 {
         let advice = if table.is_none() { "; --format and --column choose other types" } else { "" };
         let records = count(misfits, "record");
-        eprintln!("highwater: {records} did not fit, so some columns are null there: see the column kafka_error{advice}");
+        eprintln!(
+            "highwater: {records} did not fit, so some columns are null there: see the column kafka_error{advice}"
+        );
     }
     Ok(Views { script, keys })
 }

@@ -80,16 +80,16 @@ impl Stand {
         Running { child: KillOnDrop(child), events, messages }
     }
 
-/// Waits until the only group has this lag in its partitions.
-fn wait_for_lag(&self, expected: &[i64]) {
-    wait::until("the lag", DEADLINE, || {
-        let groups = self.ok("group list --json", "").objects();
-        let Some(group) = groups.first().and_then(|group| group["group"].as_str()) else { return false };
-        assert!(group.starts_with("highwater-archive.t."), "{group}");
-        let lags = self.ok(&format!("group lag {group} --json"), "").objects();
-        lags.iter().map(|one| one["lag"].as_i64()).eq(expected.iter().copied().map(Some))
-    });
-}
+    /// Waits until the only group has this lag in its partitions.
+    fn wait_for_lag(&self, expected: &[i64]) {
+        wait::until("the lag", DEADLINE, || {
+            let groups = self.ok("group list --json", "").objects();
+            let Some(group) = groups.first().and_then(|group| group["group"].as_str()) else { return false };
+            assert!(group.starts_with("highwater-archive.t."), "{group}");
+            let lags = self.ok(&format!("group lag {group} --json"), "").objects();
+            lags.iter().map(|one| one["lag"].as_i64()).eq(expected.iter().copied().map(Some))
+        });
+    }
 
     /// Returns some columns of the rows in all data files, by partition and offset. Bytes are shown as text.
     fn rows(&self, columns: &[&str]) -> Value {
