@@ -41,6 +41,13 @@ pub(super) fn double(text: &str) -> Option<f64> {
     (is_short || stands_for(text, number, &number, DOUBLE_DIGITS)).then_some(number)
 }
 
+/// Whether a double still has all digits of its text.
+pub(super) fn keeps_digits(text: &str, number: f64) -> bool {
+    let digits =
+        |text: &str| text.split(['e', 'E']).next().unwrap_or(text).trim_matches(['-', '0', '.']).replace('.', "");
+    text.len() <= 15 || digits(text) == digits(&format!("{number:e}"))
+}
+
 pub(super) fn float(text: &str) -> Option<f64> {
     let number: f32 = text.parse().ok()?;
     stands_for(text, number.into(), &number, FLOAT_DIGITS).then_some(number.into())
@@ -81,6 +88,8 @@ mod tests {
         for text in ["9007199254740993", "0.123456789012345678", "1e400", "1e-400"] {
             assert_eq!(double(text), None, "{text}");
         }
+        let texts = ["99999999999999.99", "9007199254740993.0", "0.30000000000000004", "-1.234567890123e-300"];
+        assert_eq!(texts.map(|text| keeps_digits(text, double(text).unwrap())), [false, false, true, true]);
         let floats = ["1.1", "16777216", "16777217", "1e39", "1e-50", "0.1234567891"];
         assert_eq!(floats.map(float), [Some(1.1_f32.into()), Some(16_777_216.0), None, None, None, None]);
     }

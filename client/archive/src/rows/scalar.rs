@@ -25,8 +25,8 @@ pub(super) enum Scalar<'a> {
     Bytes(Vec<u8>),
 }
 
-/// Returns the value, if it has this type, and whether that is all of it: a time loses its nanoseconds, and a string column does
-/// not tell that it got a number.
+/// Returns the value, if it has this type, and whether that is all of it: a time loses its nanoseconds, a double its last digit,
+/// and a string column does not tell that it got a number.
 pub(super) fn convert<'a>(json: Json<'a>, outline: &Outline) -> Option<(Scalar<'a>, bool)> {
     match (outline, json.kind()) {
         (Outline::Json, _) => return Some((Scalar::Text(json.raw().into()), true)),
@@ -42,7 +42,10 @@ pub(super) fn convert<'a>(json: Json<'a>, outline: &Outline) -> Option<(Scalar<'
         Outline::Int => Scalar::Integer(i32::try_from(number::long(digits()?)?).ok()?.into()),
         Outline::Long => Scalar::Integer(number::long(digits()?)?),
         Outline::Float => Scalar::Float(digits().map_or_else(|| special_float(text), number::float)?),
-        Outline::Double => Scalar::Float(digits().map_or_else(|| special_float(text), number::double)?),
+        Outline::Double => {
+            let double = digits().map_or_else(|| special_float(text), number::double)?;
+            return Some((Scalar::Float(double), number::keeps_digits(text, double)));
+        }
         Outline::Decimal { precision, scale } => Scalar::Decimal(number::decimal(digits()?, *precision, *scale)?),
         _ if json.kind() != Kind::String => return None,
         Outline::Uuid => Scalar::Bytes(Uuid::try_parse(text).ok()?.into_bytes().into()),
