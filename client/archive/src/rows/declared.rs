@@ -58,6 +58,7 @@ impl FromStr for DeclaredColumn {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
+        let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
         let (name, rest) = split_name(text.trim_start()).ok_or_else(|| {
             format!("{text:?} is no column; write name:type or name:type=/pointer, such as user:long=/user/id")
         })?;

@@ -22,6 +22,6 @@ pub(crate) use converter::{Converter, SourceIndex};
 pub use declared::DeclaredColumn;
 pub use format::Format;
 pub(crate) use format::VALUE_COLUMN;
-pub use proposal::propose;
+pub use proposal::{propose, unmatched};
 pub use record::Record;
 pub(crate) use scalar::decimal_bytes;

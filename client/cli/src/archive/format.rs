@@ -3,7 +3,7 @@
 use std::io::{BufRead, IsTerminal};
 
 use highwater_archive::reader::Source;
-use highwater_archive::rows::{DeclaredColumn, Format, propose};
+use highwater_archive::rows::{DeclaredColumn, Format, propose, unmatched};
 use highwater_common::wording::count;
 
 use crate::failure::Failure;
@@ -65,6 +65,31 @@ pub(super) async fn proposed_columns(source: &Source, yes: bool) -> Result<Vec<D
         "highwater: the table keeps the JSON in `value` alone; these flags add columns later, for the rows from then on"
     );
     Ok(Vec::new())
+}
+
+/// Warns about new columns that the newest records have no value for, as after a typing mistake.
+pub(super) async fn check_pointers(
+    source: &Source,
+    wanted: Option<&Format>,
+    stored: Option<&Format>,
+) -> Result<(), Failure> {
+    let Some(Format::Json(wanted)) = wanted else { return Ok(()) };
+    let is_known =
+        |name: &str| matches!(stored, Some(Format::Json(known)) if known.iter().any(|one| one.name() == name));
+    let new: Vec<_> = wanted.iter().filter(|column| !is_known(column.name())).collect();
+    if new.is_empty() {
+        return Ok(());
+    }
+
+    let sample = source.sample().await?;
+    for column in unmatched(new, &sample.iter().map(|value| &value[..]).collect::<Vec<_>>()) {
+        eprintln!(
+            "highwater: found nothing in the newest {} for --column {}. A pointer is written as in /user/id, and its case counts",
+            count(sample.len(), "record"),
+            escaped(&column.to_string())
+        );
+    }
+    Ok(())
 }
 
 fn is_confirmed() -> Result<bool, Failure> {

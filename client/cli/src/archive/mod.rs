@@ -188,6 +188,8 @@ async fn open_table(
         )));
     }
 
+    format::check_pointers(source, wanted.as_ref(), table.is_some().then_some(&format)).await?;
+
     let (mut table, wanted) = match table {
         Some(table) => (table, wanted),
         None => (create_table(place, source, &format, arguments.yes).await?, Some(format)),

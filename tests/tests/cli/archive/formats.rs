@@ -70,6 +70,7 @@ fn columns_are_proposed_and_later_flags_may_only_add_and_widen() {
     stand.archive("--column id:string", USAGE, "has the column id:long=/id, which cannot change");
     stand.archive("--column id:long=/n", USAGE, "has the column id:long=/id, which cannot change");
     stand.archive("--format schema --column id:long", USAGE, "--column needs --format json");
+    stand.archive("--column typo:long=/N", OK, "found nothing in the newest 1 record for --column typo:long=/N");
     stand.archive("--s3-region eu-north-1", USAGE, "need an s3:// URL");
     assert!(stand.run(NOT_FOUND, "archive tt --to ~ -e", "").stderr.contains("tt"));
 
