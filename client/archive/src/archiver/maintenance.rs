@@ -2,10 +2,11 @@
 
 use std::time::SystemTime;
 
-use highwater_iceberg::{DataFile, Error, Files, Merge, Outcome, Result, Table};
+use highwater_iceberg::{DataFile, Error, Files, Merge, Outcome, Result};
 
 use super::{Archiver, Event};
 use crate::files::{MergeError, Merger};
+use crate::limits::MERGE_COMMIT_BYTES;
 
 impl Archiver<'_> {
     pub(super) async fn maintain(&mut self) {
@@ -31,42 +32,53 @@ impl Archiver<'_> {
         }
     }
 
+    /// A commit rewrites every manifest that has one of its files, so many merges share one.
     async fn merge_small_files(&mut self) -> Result<()> {
-        let mut result = Ok(());
-        for mut merge in self.table.small_files().await? {
-            if *self.stop.borrow() {
-                break;
+        let (mut result, mut old, mut new, mut bytes) = (Ok(()), Vec::new(), Vec::new(), 0);
+        let mut merges = self.table.small_files().await?.into_iter();
+        loop {
+            let merge = merges.next().filter(|_| !*self.stop.borrow());
+            if (merge.is_none() || bytes >= MERGE_COMMIT_BYTES) && !old.is_empty() {
+                if self.table.replace(&old, &new).await? == Outcome::Committed {
+                    let read = old.iter().map(|merge| merge.files.len()).sum();
+                    (self.report)(Event::Merged { read, written: new.len() });
+                }
+                (old, new, bytes) = Default::default();
             }
-            match rewrite(&mut merge, &mut self.table).await {
-                Ok(Some(written)) => (self.report)(Event::Merged { read: merge.files.len(), written }),
-                Ok(None) => {}
+
+            let Some(mut merge) = merge else { return result };
+            match rewrite(&mut merge, &self.table.files()).await {
+                Ok(written) if written.is_empty() => {}
+                Ok(written) => {
+                    bytes += written.iter().map(|file| file.bytes).sum::<u64>();
+                    new.extend(written);
+                    old.push(merge);
+                }
                 Err(error) if error.is_transient() => return Err(error),
                 // One bad file does not keep the other days from being merged.
                 Err(error) => result = Err(error),
             }
         }
-        result
     }
 }
 
-/// Replaces the files of a merge, and leaves out those that it cannot merge. Returns the number of new files, if it has committed.
-async fn rewrite(merge: &mut Merge, table: &mut Table) -> Result<Option<usize>> {
-    let (store, mut merger, mut written) = (table.files(), Merger::new(merge.day), Vec::new());
+/// Returns new files with the rows of a merge, and takes the files out of it that it cannot merge.
+async fn rewrite(merge: &mut Merge, store: &Files) -> Result<Vec<DataFile>> {
+    let (mut merger, mut written) = (Merger::new(merge.day), Vec::new());
     for file in std::mem::take(&mut merge.files) {
         match merger.add(store.read(&file.location).await?) {
             Ok(()) => merge.files.push(file),
             Err(MergeError::Foreign) => {}
             Err(MergeError::Damaged(why)) => return Err(Error::Invalid(format!("{}: {why}", file.location))),
         }
-        write(&mut merger, merge, &store, &mut written).await?;
+        write(&mut merger, merge, store, &mut written).await?;
     }
     if merge.files.len() < 2 {
-        return Ok(None);
+        return Ok(Vec::new());
     }
     merger.flush();
-    write(&mut merger, merge, &store, &mut written).await?;
-
-    Ok((table.replace(merge, &written).await? == Outcome::Committed).then_some(written.len()))
+    write(&mut merger, merge, store, &mut written).await?;
+    Ok(written)
 }
 
 async fn write(merger: &mut Merger, merge: &Merge, store: &Files, written: &mut Vec<DataFile>) -> Result<()> {

@@ -51,24 +51,23 @@ impl Table {
         Ok(merges)
     }
 
-    /// Replaces files by others with the same rows. After [`Outcome::Overtaken`], leave this merge out.
-    pub async fn replace(&mut self, old: &Merge, new: &[DataFile]) -> Result<Outcome> {
-        let rows = |files: &[DataFile]| files.iter().map(|file| file.records).sum::<u64>();
-        let (before, after) = (rows(&old.files), rows(new));
-        if before != after || new.is_empty() || new.iter().any(|file| file.day != old.day) {
-            return Err(Error::Invalid(format!("cannot replace {before} rows of one day by {after} other rows")));
+    /// Replaces files by others with the same rows. After [`Outcome::Overtaken`], leave these merges out.
+    pub async fn replace(&mut self, old: &[Merge], new: &[DataFile]) -> Result<Outcome> {
+        if new.is_empty() || rows_by_day(old.iter().flat_map(|merge| &merge.files)) != rows_by_day(new.iter()) {
+            return Err(Error::Invalid("cannot replace files by others with other numbers of rows".to_owned()));
         }
         self.commit(&Change::Replace { old, new }).await
     }
 
-    pub(super) async fn plan_replace(&mut self, old: &Merge, new: &[DataFile]) -> Result<Plan> {
+    pub(super) async fn plan_replace(&mut self, old: &[Merge], new: &[DataFile]) -> Result<Plan> {
         let manifests = self.read_contents().await?;
         let small = self.contents.values().flat_map(|contents| &contents.small);
         let live: HashSet<_> = small.map(|small| &small.file.location).collect();
-        let has_old = old.files.iter().all(|file| live.contains(&file.location));
+        let files: Vec<_> = old.iter().flat_map(|merge| merge.files.clone()).collect();
+        let has_old = files.iter().all(|file| live.contains(&file.location));
         match self.offsets() {
-            Some(offsets) if has_old && !self.has_deletes(old.day) => {
-                self.plan_snapshot(manifests, new, Some(old), offsets).await
+            Some(offsets) if has_old && !old.iter().any(|merge| self.has_deletes(merge.day)) => {
+                self.plan_snapshot(manifests, new, Some(&files), offsets).await
             }
             _ if self.has_file(&manifests, &new[0].location).await? => Ok(Plan::Done(Outcome::Committed)),
             _ => Ok(Plan::Done(Outcome::Overtaken)),
@@ -126,6 +125,12 @@ impl Table {
         }
         Ok(contents)
     }
+}
+
+fn rows_by_day<'a>(files: impl Iterator<Item = &'a DataFile>) -> BTreeMap<Option<i32>, u64> {
+    let mut rows = BTreeMap::new();
+    files.for_each(|file| *rows.entry(file.day).or_default() += file.records);
+    rows
 }
 
 /// Groups files of one day and one schema, of which the largest comes first.

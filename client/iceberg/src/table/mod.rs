@@ -54,7 +54,7 @@ struct State {
 
 enum Change<'a> {
     Append { files: &'a [DataFile], from: Option<&'a Offsets>, to: &'a Offsets },
-    Replace { old: &'a Merge, new: &'a [DataFile] },
+    Replace { old: &'a [Merge], new: &'a [DataFile] },
     Schema(&'a Schema, &'a Properties),
     Expire { ids: &'a [i64], now_ms: i64 },
 }

@@ -5,7 +5,7 @@ use std::time::SystemTime;
 
 use uuid::Uuid;
 
-use super::{Merge, Plan, Table, progress};
+use super::{Plan, Table, progress};
 use crate::format::manifest::{self, Entry, Manifest};
 use crate::format::metadata::{DaySpec, Properties, Snapshot};
 use crate::format::update::Update;
@@ -13,16 +13,15 @@ use crate::limits::{MANIFEST_ENTRIES, SMALL_MANIFESTS};
 use crate::{DataFile, Error, Offsets, Result, epoch_ms};
 
 impl Table {
-    /// Plans a snapshot that has the `current` manifests' files, with those `added` and without those `replaced`.
+    /// Plans a snapshot that has the `current` manifests' files, with those `added` and without those `removed`.
     pub(super) async fn plan_snapshot(
         &self,
         current: Vec<Manifest>,
         added: &[DataFile],
-        replaced: Option<&Merge>,
+        removed: Option<&[DataFile]>,
         offsets: &Offsets,
     ) -> Result<Plan> {
         let spec = self.day_spec()?;
-        let removed = replaced.map(|merge| merge.files.as_slice());
         let mut snapshot = self.next_snapshot(added, removed);
         let removed: HashSet<_> = removed.into_iter().flatten().map(|file| file.location.as_str()).collect();
 

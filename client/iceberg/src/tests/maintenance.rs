@@ -77,7 +77,7 @@ async fn a_day_with_delete_files_is_not_merged() {
     let list = manifest::write_list(&serde_json::from_str::<Vec<_>>(&manifests.to_string()).unwrap(), &snapshot);
     std::fs::write(&snapshot.manifest_list, list.unwrap()).unwrap();
 
-    assert_eq!(table.replace(&planned, &[new]).await, Ok(Outcome::Overtaken));
+    assert_eq!(table.replace(&[planned], &[new]).await, Ok(Outcome::Overtaken));
     assert_eq!(Vec::from_iter(table.small_files().await.unwrap().iter().map(|merge| merge.day)), [None]);
 }
 

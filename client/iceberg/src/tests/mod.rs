@@ -177,7 +177,7 @@ async fn merge(table: &mut Table) -> Result<usize> {
     let mut count = 0;
     for merge in table.small_files().await? {
         let new = merged_file(table, &merge).await?;
-        count += usize::from(table.replace(&merge, &[new]).await? == Outcome::Committed);
+        count += usize::from(table.replace(&[merge], &[new]).await? == Outcome::Committed);
     }
     Ok(count)
 }
