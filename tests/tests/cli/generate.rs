@@ -33,7 +33,7 @@ fn options_reach_the_files() {
             &["REMOTE_BUCKET, value: \"s3://logs/a\"", "BACKUP_MS, value: \"300000\"", "name: \"highwater-bucket\""],
         ),
         (&["compose", "--bucket", "file:///mnt/b"], &["\"/mnt/b:/mnt/b\"", "REMOTE_BUCKET: \"file:///mnt/b\""]),
-        (&["systemd", "--bucket", "s3://b", "--region", "EU-west-1"], &["REGION=eu-west-1\n", "\nEnvironmentFile="]),
+        (&["systemd", "--bucket", "s3://b", "--region", "EU-west-1"], &["REGION=EU-west-1\n", "\nEnvironmentFile="]),
         (&["systemd"], &["serve --config /etc/highwater/highwater.toml\n"]),
         (&["prometheus-alerts", "--job", "shop/kafka"], &["up{job=\"shop/kafka\"} == 0"]),
     ] {

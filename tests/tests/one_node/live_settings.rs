@@ -236,10 +236,13 @@ fn the_documentation_says_which_settings_are_live() {
     let tables = page.split("| setting | default | live | meaning |\n").skip(1);
     let rows: Vec<&str> = tables.flat_map(|table| table.lines().skip(1).take_while(|row| !row.is_empty())).collect();
     assert!(rows.len() > 50, "the tables were found");
+    let folder = tempfile::tempdir().expect("a folder");
+    let bucket = format!("file://{}", folder.path().display());
     for row in rows {
         let cells: Vec<&str> = row.split('|').map(str::trim).collect();
         for name in cells[1].split('`').skip(1).step_by(2) {
-            let value = find(table::BROKER, name).expect("a setting").default.unwrap_or("1");
+            let default = find(table::BROKER, name).expect("a setting").default;
+            let value = if name == "remote.bucket" { &bucket } else { default.unwrap_or("1") };
             let (code, message) = node.alter(4, name, value, true);
             assert_eq!(cells[3], if code == ErrorCode::None { "yes" } else { "no" }, "{name}: {message}");
         }
