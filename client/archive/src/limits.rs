@@ -53,5 +53,7 @@ pub const MERGE_COMMIT_BYTES: u64 = 512 << 20;
 /// The files that are stored at a time. After so many bytes, no further one is finished until they are stored.
 pub const UPLOADS: usize = 8;
 pub const UPLOAD_BYTES: usize = 16 << 20;
+/// The partitions of which a table notes one record, to compare it with the topic.
+pub const WITNESSES: usize = 16;
 /// The ranges of lost records that a table notes. The oldest are dropped.
 pub const LOST_RANGES: usize = 1_000;

@@ -20,7 +20,7 @@ mod tests;
 pub use data_file::{ColumnMetrics, DataFile};
 pub use error::{Error, Result};
 pub use files::Files;
-pub use offsets::{LostRange, Offsets, Position};
+pub use offsets::{LostRange, Offsets, Position, Witness};
 pub use place::{CatalogPlace, Login, Place, S3Options};
 pub use schema::{Field, Schema, Type};
 pub use table::{Expired, Merge, Outcome, Table};

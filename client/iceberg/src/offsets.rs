@@ -17,6 +17,19 @@ pub struct Offsets {
     /// Whether the table also has rows of a truncated or replaced log, so that an offset may be there twice.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub repeats: bool,
+    /// Of the partitions that were read last, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub witnesses: Vec<Witness>,
+}
+
+/// One of the last archived records of a partition. In JSON it is `[partition, offset, checksum]`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(i32, i64, u32)", into = "(i32, i64, u32)")]
+pub struct Witness {
+    pub partition: i32,
+    pub offset: i64,
+    /// The CRC-32 of its timestamp, key and value.
+    pub checksum: u32,
 }
 
 /// A consumer's position. In JSON it is `[offset, epoch]`.
@@ -45,5 +58,17 @@ impl From<(i64, i32)> for Position {
 impl From<Position> for (i64, i32) {
     fn from(position: Position) -> Self {
         (position.offset, position.epoch)
+    }
+}
+
+impl From<(i32, i64, u32)> for Witness {
+    fn from((partition, offset, checksum): (i32, i64, u32)) -> Self {
+        Self { partition, offset, checksum }
+    }
+}
+
+impl From<Witness> for (i32, i64, u32) {
+    fn from(witness: Witness) -> Self {
+        (witness.partition, witness.offset, witness.checksum)
     }
 }

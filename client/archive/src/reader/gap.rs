@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use highwater_client::{Isolation, StartFrom, Topic};
-use highwater_iceberg::{LostRange, Offsets, Position};
+use highwater_iceberg::{LostRange, Offsets, Position, Witness};
 
-use super::{NO_EPOCH, Source, id_of};
+use super::{NO_EPOCH, Source, id_of, witness};
 use crate::error::{Error, Result};
 use crate::limits::LOST_RANGES;
 
@@ -46,6 +46,8 @@ pub(super) struct Log {
     pub(super) high_watermarks: BTreeMap<i32, i64>,
     /// Where the epoch of each position has ended, or -1 if the log has not reached it.
     epoch_ends: BTreeMap<i32, i64>,
+    /// The archived records at whose offsets the log has others.
+    differing: Vec<Witness>,
 }
 
 impl Log {
@@ -59,7 +61,15 @@ impl Log {
         let known = positions.filter(|(partition, position)| position.epoch >= 0 && starts.contains_key(partition));
         let epochs: Vec<_> = known.map(|(partition, position)| (*partition, position.epoch)).collect();
         let epoch_ends = admin.epoch_ends(&topic, &epochs).await?;
-        Ok(Self { topic, starts, high_watermarks, epoch_ends })
+
+        let is_in_log = |one: &&Witness| {
+            starts
+                .get(&one.partition)
+                .is_some_and(|start| (*start..high_watermarks[&one.partition]).contains(&one.offset))
+        };
+        let witnesses = offsets.iter().flat_map(|offsets| &offsets.witnesses).filter(is_in_log).copied().collect();
+        let differing = witness::differing(source, &topic, witnesses).await?;
+        Ok(Self { topic, starts, high_watermarks, epoch_ends, differing })
     }
 
     /// Returns where to read on, and the gaps that were accepted on the way. Without offsets, that is the log start.
@@ -76,6 +86,10 @@ impl Log {
                     return Ok((Offsets { lost: offsets.lost, repeats: true, ..self.log_start() }, vec![gap]));
                 }
                 Some(IfReplaced::SameOffsets) => {
+                    if let Some(evidence) = self.other_record(&offsets).filter(|_| !decisions.accepts_loss) {
+                        return Err(Error::Gap(Gap::Replaced { topic: topic(), evidence }));
+                    }
+                    offsets.witnesses.clear();
                     offsets.next.retain(|partition, _| self.starts.contains_key(partition));
                     offsets.next.values_mut().for_each(|position| position.epoch = NO_EPOCH);
                     gaps.push(gap);
@@ -85,6 +99,7 @@ impl Log {
         offsets.topic_id = id_of(&self.topic);
 
         let (truncated, deleted) = self.move_into_log(&mut offsets);
+        offsets.witnesses.retain(|one| truncated.iter().all(|range| range.partition != one.partition));
         offsets.repeats |= !truncated.is_empty();
         let truncated = (!truncated.is_empty()).then(|| Gap::Truncated { topic: topic(), ranges: truncated });
         offsets.lost.extend(&deleted);
@@ -115,9 +130,27 @@ impl Log {
         if let Some(partition) = offsets.next.keys().find(|partition| !self.starts.contains_key(partition)) {
             return Some(format!("it has no partition {partition}"));
         }
-        let (partition, _) = self.epoch_ends.iter().find(|(_, end)| **end < 0)?;
+        let Some((partition, _)) = self.epoch_ends.iter().find(|(_, end)| **end < 0) else {
+            return self.other_record(offsets);
+        };
         let epoch = offsets.next.get(partition)?.epoch;
         Some(format!("its partition {partition} has not reached the leader epoch {epoch} of the archived records"))
+    }
+
+    /// A truncation that the epochs show explains another record, and says exactly where the logs differ.
+    fn other_record(&self, offsets: &Offsets) -> Option<String> {
+        let is_same_topic = offsets.topic_id == id_of(&self.topic);
+        let is_truncated = |partition| {
+            let position = offsets.next.get(&partition);
+            is_same_topic && position.is_some_and(|position| self.end_of_epoch(partition, *position) < position.offset)
+        };
+        let Witness { partition, offset, .. } = self.differing.iter().find(|one| !is_truncated(one.partition))?;
+        Some(format!("it has another record than the table at offset {offset} of partition {partition}"))
+    }
+
+    /// Returns where the epoch of a position has ended, or else the end of the log.
+    fn end_of_epoch(&self, partition: i32, position: Position) -> i64 {
+        *self.epoch_ends.get(&partition).filter(|_| position.epoch >= 0).unwrap_or(&self.high_watermarks[&partition])
     }
 
     /// Moves each position to an offset that the log has. Returns the ranges that were truncated, and those that were deleted.
@@ -127,8 +160,7 @@ impl Log {
             // All records of a partition that was added belong into the table.
             let position = offsets.next.entry(partition).or_insert(Position { offset: 0, epoch: NO_EPOCH });
 
-            let epoch_end = self.epoch_ends.get(&partition).filter(|_| position.epoch >= 0);
-            let end = *epoch_end.unwrap_or(&self.high_watermarks[&partition]);
+            let end = self.end_of_epoch(partition, *position);
             if end < position.offset {
                 truncated.push(LostRange { partition, from: end, to: position.offset });
                 *position = Position { offset: end, epoch: NO_EPOCH };
@@ -177,7 +209,7 @@ mod tests {
     fn log(id: u128, epoch_end: i64) -> Log {
         let topic = Topic { name: "t".into(), id: Uuid::from_u128(id), is_internal: false, partitions: Vec::new() };
         let (starts, high_watermarks) = ([(0, 10), (1, 0)].into(), [(0, 100), (1, 5)].into());
-        Log { topic, starts, high_watermarks, epoch_ends: [(0, epoch_end)].into() }
+        Log { topic, starts, high_watermarks, epoch_ends: [(0, epoch_end)].into(), differing: Vec::new() }
     }
 
     fn archived(id: u128, offset: i64, epoch: i32) -> Offsets {
@@ -217,6 +249,17 @@ mod tests {
         check(log(1, 40), &archived(1, 50, 3), Decisions::default(), "records: offsets 40 to 49 of t-0");
         check(log(1, 40), &archived(1, 50, 3), ACCEPTING, "[(40, -1), (0, -1)], 0 lost");
         check(log(1, 0), &archived(1, 120, -1), Decisions::default(), "records: offsets 100 to 119 of t-0");
+    }
+
+    #[test]
+    fn another_record_at_an_archived_offset_needs_a_decision_unless_a_truncation_explains_it() {
+        let differing = vec![Witness { partition: 0, offset: 49, checksum: 1 }];
+        let log = |epoch_end| Log { differing: differing.clone(), ..log(1, epoch_end) };
+        let same_offsets = |accepts_loss| Decisions { accepts_loss, if_replaced: Some(IfReplaced::SameOffsets) };
+        check(log(100), &archived(1, 50, 3), ACCEPTING, "another record than the table at offset 49");
+        check(log(100), &archived(1, 50, 3), same_offsets(false), "another record than the table at offset 49");
+        check(log(100), &archived(1, 50, 3), same_offsets(true), "[(50, -1), (0, -1)]");
+        check(log(40), &archived(1, 50, 3), ACCEPTING, "[(40, -1), (0, -1)]");
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 mod gap;
 mod source;
+mod witness;
 
 use std::time::Duration;
 
@@ -142,6 +143,7 @@ impl Reader {
 
         let position = Position { offset: batch.last_offset().saturating_add(1), epoch: batch.leader_epoch() };
         self.offsets.next.insert(batch.partition(), position);
+        witness::note(&mut self.offsets.witnesses, &batch);
         self.waited = Duration::ZERO;
         self.finish_at_end(batch.partition())?;
         Ok(Step::Batch(batch))
@@ -166,9 +168,8 @@ impl Reader {
         let wanted = self.offsets.next.iter().filter(|(partition, _)| is_wanted(partition));
         let positions: Vec<_> = wanted.map(|(partition, next)| (*partition, next.offset, next.epoch)).collect();
 
-        let fetch = Fetch { max_bytes: FETCH_BYTES, max_buffered_bytes: FETCH_BUFFER_BYTES, ..Fetch::default() };
         let topic = (log.topic.name.as_str(), log.topic.id);
-        self.consumer = Some(Consumer::exactly_from(&self.source.client, topic, &positions, fetch));
+        self.consumer = Some(Consumer::exactly_from(&self.source.client, topic, &positions, fetch()));
         Ok(())
     }
 
@@ -232,6 +233,10 @@ impl Reader {
         }
         Ok(())
     }
+}
+
+fn fetch() -> Fetch {
+    Fetch { max_bytes: FETCH_BYTES, max_buffered_bytes: FETCH_BUFFER_BYTES, ..Fetch::default() }
 }
 
 /// Describes the topic again and again, until the reader is dropped.

@@ -78,9 +78,9 @@ pub(super) fn with_advice(error: Error, decisions: Decisions) -> Failure {
             "To continue without them, add --accept-loss; the table notes their offsets. Keep records in the topic for longer \
              than the archiver may be stopped"
         }
-        Gap::Truncated { .. } if decisions.if_replaced == Some(IfReplaced::SameOffsets) => {
-            "So this may be no copy of the archived topic. If it is a new topic, use --if-replaced log-start. Add --accept-loss \
-             only for a copy that is behind: the records that it has now are then left out"
+        Gap::Truncated { .. } | Gap::Replaced { .. } if decisions.if_replaced == Some(IfReplaced::SameOffsets) => {
+            "So this is no whole copy of the archived topic. If it is a new topic, use --if-replaced log-start. Add \
+             --accept-loss only to leave out all its records below the table's offsets"
         }
         Gap::Truncated { .. } => {
             "The topic may have other records at these offsets. Check that this is the right cluster. Then name a new table, or \

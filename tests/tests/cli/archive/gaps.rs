@@ -68,6 +68,26 @@ fn a_restored_log_stops_the_archiver_although_it_has_grown_past_the_table() {
 }
 
 #[test]
+fn an_old_copy_stops_the_archiver_although_it_has_reached_the_same_epoch_and_offset() {
+    let mut stand = Stand::new();
+    stand.ok("produce t", "a\n");
+    stand.broker.process.kill();
+    let copy = tempfile::tempdir().expect("a directory");
+    assert!(
+        Command::new("cp").arg("-aT").args([stand.broker.dir.path(), copy.path()]).status().expect("runs").success()
+    );
+
+    stand.broker.process =
+        Process::start(&Start { dir: stand.broker.dir.path(), settings: SETTINGS, kafka: any_port() });
+    stand.ok("produce t", "lost\n");
+    stand.archive("", OK, "committed 2 records");
+    stand.broker.process.kill();
+    stand.broker.process = Process::start(&Start { dir: copy.path(), settings: SETTINGS, kafka: any_port() });
+    stand.ok("produce t", "b\nc\n");
+    stand.archive("", UNHEALTHY, "another record than the table at offset 1 of partition 0");
+}
+
+#[test]
 fn another_topic_enters_the_table_only_at_the_chosen_offsets() {
     let stand = Stand::new();
     stand.ok("produce t", "a\n");
@@ -75,19 +95,25 @@ fn another_topic_enters_the_table_only_at_the_chosen_offsets() {
     assert_eq!(archiver.committed(), 1);
 
     stand.ok("topic delete t -y", "");
-    stand.ok("produce t --create -p 0", "b\nc\n");
+    let now = std::time::UNIX_EPOCH.elapsed().expect("is later").as_millis();
+    let at_one_time = |values: &str| {
+        String::from_iter(values.chars().map(|one| format!("{{\"value\": \"{one}\", \"timestamp\": {now}}}\n")))
+    };
+    stand.ok("produce t --create -p 0 --input json", &at_one_time("bc"));
     archiver.says("t is not the topic that was archived");
     assert_eq!(exit_code(&mut archiver.child.0), UNHEALTHY);
     stand.archive("--accept-loss", UNHEALTHY, "--if-replaced log-start");
     stand.wait_for_lag(&[2]);
     stand.archive("--if-replaced log-start", OK, "committed 2 records");
 
-    stand.ok("produce copy --create -p 0", "b\nc\nd\n");
+    stand.ok("produce copy --create -p 0 --input json", &at_one_time("bcd"));
     let stderr = stand.run(USAGE, "archive copy --to ~ -e", "").stderr;
     assert!(stderr.contains("was created for the topic t"), "{stderr}");
-    stand.ok("produce short --create -p 0", "x\n");
-    let stderr = stand.run(UNHEALTHY, "archive short --to ~ -e --if-replaced same-offsets", "").stderr;
-    assert!(stderr.contains("If it is a new topic, use --if-replaced log-start"), "{stderr}");
+    for (topic, values) in [("short", "b"), ("other", "xyz")] {
+        stand.ok(&format!("produce {topic} --create -p 0 --input json"), &at_one_time(values));
+        let stderr = stand.run(UNHEALTHY, &format!("archive {topic} --to ~ -e --if-replaced same-offsets"), "").stderr;
+        assert!(stderr.contains("use --if-replaced log-start"), "{stderr}");
+    }
     stand.ok("archive copy --to ~ -e --if-replaced same-offsets", "");
     stand.ok("archive copy --to ~ -e", "");
     assert_eq!(stand.values(), json!([[0, "a"], [0, "b"], [1, "c"], [2, "d"]]));

@@ -1,0 +1,64 @@
+//! Notices a log that has other records at the table's offsets. A node that starts from an old copy of its directory reaches
+//! the same epochs and offsets again, so only the records themselves can tell.
+
+use std::collections::BTreeMap;
+
+use highwater_client::{Consumer, ConsumerBatch, ErrorCode, Topic};
+use highwater_iceberg::Witness;
+use tokio::time::{Instant, timeout};
+
+use super::{IDLE, NO_EPOCH, STALL, Source, fetch};
+use crate::error::Result;
+use crate::limits::WITNESSES;
+
+/// Makes the first record of a batch the witness of its partition.
+pub(super) fn note(witnesses: &mut Vec<Witness>, batch: &ConsumerBatch) {
+    let Some(new) = witness_of(batch) else { return };
+    witnesses.retain(|old| old.partition != new.partition);
+    witnesses.push(new);
+    witnesses.drain(..witnesses.len().saturating_sub(WITNESSES));
+}
+
+/// Reads the records at the witnesses' offsets, and returns those witnesses that differ. One that the log lacks tells nothing.
+pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Witness>) -> Result<Vec<Witness>> {
+    let positions: Vec<_> = witnesses.iter().map(|one| (one.partition, one.offset, NO_EPOCH)).collect();
+    let mut consumer = Consumer::exactly_from(&source.client, (&topic.name, topic.id), &positions, fetch());
+    let mut unseen: BTreeMap<_, _> = witnesses.into_iter().map(|one| (one.partition, one)).collect();
+
+    let (mut differing, mut heard) = (Vec::new(), Instant::now());
+    while !unseen.is_empty() {
+        match timeout(IDLE, consumer.next_batch()).await.ok().flatten() {
+            Some(Ok(batch)) => {
+                let (expected, found) = (unseen.remove(&batch.partition()), witness_of(&batch));
+                let differs = |one: &Witness| found.is_some_and(|found| found.offset == one.offset && found != *one);
+                differing.extend(expected.filter(differs));
+                consumer.pause(&topic.name, batch.partition())?;
+                heard = Instant::now();
+            }
+            // Retention has just deleted one.
+            Some(Err(error)) if error.code() == Some(ErrorCode::OffsetOutOfRange) => break,
+            Some(Err(error)) => return Err(error.into()),
+            None if heard.elapsed() >= STALL => {
+                source
+                    .patience
+                    .say("the leader sends no records, so the last archived ones were not compared with the topic");
+                break;
+            }
+            None => {
+                let next: BTreeMap<_, _> =
+                    consumer.exact_positions().map(|(index, offset, _)| (index, offset)).collect();
+                unseen.retain(|partition, one| next.get(partition).is_none_or(|next| *next <= one.offset));
+            }
+        }
+    }
+    Ok(differing)
+}
+
+fn witness_of(batch: &ConsumerBatch) -> Option<Witness> {
+    let record = batch.iter().next()?;
+    let mut checksum = crc32fast::Hasher::new();
+    for part in [Some(&record.timestamp.to_be_bytes()[..]), record.key, record.value].into_iter().flatten() {
+        checksum.update(part);
+    }
+    Some(Witness { partition: batch.partition(), offset: record.offset, checksum: checksum.finalize() })
+}
