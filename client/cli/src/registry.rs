@@ -43,6 +43,13 @@ impl RegistryFlags {
         self.registry.as_deref().filter(|url| !url.is_empty())
     }
 
+    /// Returns the hosts of the registry that a flag, the variable or a property names.
+    #[cfg(feature = "archive")]
+    pub(crate) fn named_hosts(&self, connect: &Connect) -> Result<Option<String>, Failure> {
+        let Some(url) = self.url_and_properties(&connect.properties()?.of_registry)?.0 else { return Ok(None) };
+        Ok(Some(Vec::from_iter(Registry::builder(&url)?.hosts().map(|(host, _)| host)).join(",")))
+    }
+
     /// Rejects flags that would be ignored without the flag `needed`.
     pub(crate) fn check_is_used(&self, is_used: bool, needed: &str) -> Result<(), Failure> {
         let has_flag = self.url().is_some_and(|url| std::env::var(VARIABLE).ok().as_deref() != Some(url));

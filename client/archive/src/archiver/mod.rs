@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use group::Group;
 use pending::Pending;
-pub use setup::{create_table, first_topic, prepare_table, stored_format};
+pub use setup::{check_registry, create_table, first_topic, prepare_table, stored_format};
 use tombstones::TombstoneRetention;
 
 use crate::error::{Error, Result};

@@ -10,11 +10,14 @@ use crate::rows::{DeclaredColumn, Format};
 
 /// The property with the name of the topic that a table was created for.
 const TOPIC_PROPERTY: &str = "highwater.topic";
+/// The property with the hosts of the registry, if the user has named one. Another one has other schemas under the same ids.
+const REGISTRY_PROPERTY: &str = "highwater.registry";
 
 /// Creates a table. If another archiver was faster, returns that one's.
-pub async fn create_table(place: &Place, topic: &str, format: &Format) -> Result<Table> {
+pub async fn create_table(place: &Place, topic: &str, format: &Format, registry: Option<String>) -> Result<Table> {
     let mut properties = format.to_properties();
     properties.insert(TOPIC_PROPERTY.to_owned(), topic.to_owned());
+    properties.extend(registry.map(|hosts| (REGISTRY_PROPERTY.to_owned(), hosts)));
     Ok(Table::create(place, &format.first_schema().map_err(Error::Contradiction)?, properties).await?)
 }
 
@@ -23,6 +26,14 @@ pub fn stored_format(table: &Table) -> Result<Format> {
     let invalid = |why: &str| highwater_iceberg::Error::Invalid(format!("the table at {}: {why}", table.location()));
     let format = Format::from_properties(table.properties()).map_err(|why| invalid(&why))?;
     Ok(format.ok_or_else(|| invalid("`highwater archive` has not created it: name an archive, or a new table"))?)
+}
+
+/// Fails if a table was created with a named registry, and none is named now.
+pub fn check_registry(table: &Table, is_named: bool) -> Result<()> {
+    let Some(hosts) = table.properties().get(REGISTRY_PROPERTY).filter(|_| !is_named) else { return Ok(()) };
+    Err(Error::Contradiction(format!(
+        "the table was created with the registry at {hosts}: add --registry with its URL, or with that of its successor"
+    )))
 }
 
 /// Returns the name of the topic that a table was created for.

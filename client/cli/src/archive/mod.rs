@@ -178,7 +178,10 @@ async fn open_table(
 
     // Before a table is created, so that a mistake in these flags leaves none behind.
     arguments.registry.check_is_used(format == Format::Schema, "a table of the format schema")?;
+    let mut registry = None;
     if format == Format::Schema {
+        registry = arguments.registry.named_hosts(&arguments.connect)?;
+        table.iter().try_for_each(|table| archiver::check_registry(table, registry.is_some()))?;
         source.codec = Some(codec(&arguments.connect, &arguments.registry, &source.client, &source.topic).await?);
     }
     if let Some(doubt) = source.doubt_about_registry().await?.filter(|_| !arguments.accept_loss) {
@@ -192,18 +195,23 @@ async fn open_table(
 
     let (mut table, wanted) = match table {
         Some(table) => (table, wanted),
-        None => (create_table(place, source, &format, arguments.yes).await?, Some(format)),
+        None => (create_table(place, source, (&format, registry), arguments.yes).await?, Some(format)),
     };
     archiver::prepare_table(&mut table, &topic, wanted.as_ref(), arguments.options().decisions).await?;
     Ok(table)
 }
 
-async fn create_table(place: &Place, source: &Source, format: &Format, yes: bool) -> Result<Table, Failure> {
+async fn create_table(
+    place: &Place,
+    source: &Source,
+    (format, registry): (&Format, Option<String>),
+    yes: bool,
+) -> Result<Table, Failure> {
     let format = match format {
         Format::Json(columns) if columns.is_empty() => Format::Json(format::proposed_columns(source, yes).await?),
         format => format.clone(),
     };
-    let table = archiver::create_table(place, &source.topic, &format).await?;
+    let table = archiver::create_table(place, &source.topic, &format, registry).await?;
     let hint = if format == Format::Raw {
         ": values stay bytes. A table with --format json or schema has columns"
     } else {

@@ -1,6 +1,6 @@
 //! Loads the table, and reads the records after its offsets.
 
-use highwater_archive::archiver::{first_topic, stored_format};
+use highwater_archive::archiver::{check_registry, first_topic, stored_format};
 use highwater_archive::files::Writer;
 use highwater_archive::reader::{Decisions, Reader, Source};
 use highwater_archive::rows::Format;
@@ -133,6 +133,9 @@ async fn choose_format(
     };
     if format != Format::Schema {
         return Ok(format);
+    }
+    if let Some(table) = table {
+        check_registry(table, arguments.registry.named_hosts(&arguments.connect)?.is_some())?;
     }
     match codec(&arguments.connect, &arguments.registry, &source.client, &source.topic).await {
         Ok(codec) => source.codec = Some(codec),

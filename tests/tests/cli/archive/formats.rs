@@ -55,7 +55,9 @@ fn a_registry_without_any_of_the_schemas_needs_a_decision() {
     let stand = Stand::new();
     stand.ok("produce t", "\0\0\0\0\x63\x02");
     stand.archive("--format schema", UNHEALTHY, "Name the producers' registry with --registry");
-    stand.archive("--format schema --accept-loss", OK, "1 did not fit");
+    let registry = format!("--registry http://{}", stand.broker.process.http());
+    stand.archive(&format!("--format schema --accept-loss {registry}"), OK, "1 did not fit");
+    stand.archive("--accept-loss", USAGE, "was created with the registry at 127.0.0.1");
 }
 
 #[test]
