@@ -119,6 +119,10 @@ fn an_archiver_gets_its_arguments_as_they_were_typed() {
 fn an_archiver_that_cannot_work_or_has_a_secret_is_rejected() {
     for (arguments, why) in [
         ("systemd -- a --to lake", "an absolute path"),
+        ("systemd -- a --to /lake --accept-loss", "every later loss"),
+        ("systemd -- a --to /lake --format JSON", "add --column or --yes"),
+        ("systemd -- a --to /lake --format raw --column a:int", "--column needs --format json"),
+        ("systemd -- a --to /lake --s3-region x", "need an s3:// URL"),
         ("systemd -- a --to /home/lake", "cannot see /home"),
         ("systemd -- a --to /lake -e", "remove --exit"),
         ("systemd -- a --to /lake --evry 1m", "--every"),

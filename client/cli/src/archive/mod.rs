@@ -57,7 +57,7 @@ pub struct ArchiveArguments {
     #[arg(long, value_name = "PLACE", required_unless_present = "catalog", conflicts_with = "catalog")]
     to: Option<String>,
     #[command(flatten)]
-    format: FormatFlags,
+    pub(crate) format: FormatFlags,
     /// Take the columns that --format json proposes for a new table, without a prompt.
     #[arg(short, long)]
     yes: bool,
@@ -91,7 +91,7 @@ pub struct ArchiveArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    place: PlaceFlags,
+    pub(crate) place: PlaceFlags,
 }
 
 #[derive(clap::ValueEnum, Clone, Copy, Debug)]

@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use clap::parser::ValueSource;
-use clap::{ArgMatches, Args, Command};
+use clap::{ArgMatches, Args, Command, FromArgMatches};
 use serde_json::Value;
 
 use super::{HIDDEN_FROM_SERVICE, fill, image, label, word};
@@ -74,6 +74,9 @@ pub(super) fn archiver(arguments: &ArchiverArguments) -> Result<String, Failure>
     }
     let typed = Typed::parse(archive).map_err(Failure::Usage)?;
     typed.check(*system).map_err(Failure::Usage)?;
+    let parsed = ArchiveArguments::from_arg_matches(&typed.matches).expect("its own parser has accepted them");
+    parsed.format.chosen()?;
+    typed.value("to").map(|to| parsed.place.place(Some(to))).transpose()?;
 
     let topic = typed.topic().map_err(Failure::Usage)?;
     let folder = typed.value("to").filter(|to| !is_s3(to)).map(|to| to.trim().trim_start_matches("file://"));
@@ -155,6 +158,21 @@ impl Typed {
         if self.has("exit") {
             return Err("a service follows the topic: remove --exit, or run `highwater archive` from a timer".into());
         }
+        if self.has("accept-loss") || self.has("if-replaced") {
+            return Err(
+                "a service would accept every later loss, too: use --accept-loss and --if-replaced for one run".into(),
+            );
+        }
+        if self.value("format").is_some_and(|format| format.eq_ignore_ascii_case("json"))
+            && !self.has("column")
+            && !self.has("yes")
+        {
+            return Err(
+                "a service cannot confirm proposed columns: add --column or --yes, or leave out --format for a table \
+                        that exists"
+                    .into(),
+            );
+        }
         for (flag, instead) in FILE_FLAGS {
             match self.value(flag) {
                 Some(file) if system == System::Systemd => drop(path(flag, file, system)?),
@@ -195,7 +213,7 @@ impl Typed {
 }
 
 fn is_s3(place: &str) -> bool {
-    place.trim().to_ascii_lowercase().starts_with("s3://")
+    ["s3://", "s3a://", "s3n://"].iter().any(|scheme| place.trim().to_ascii_lowercase().starts_with(scheme))
 }
 
 /// Checks the path that a flag names.
