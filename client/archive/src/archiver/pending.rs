@@ -47,6 +47,11 @@ impl Pending {
             if outcome == Outcome::Overtaken || table.schema().fields != wider.fields {
                 return Ok(Outcome::Overtaken);
             }
+            let is_new = |name: &&str| self.schema.fields.iter().all(|old| old.name != *name);
+            let added = Vec::from_iter(wider.fields.iter().map(|field| field.name.as_str()).filter(is_new));
+            if !added.is_empty() {
+                patience.say(&format!("added the columns {added:?} to the table"));
+            }
             self.schema = table.schema().clone();
         }
 

@@ -98,8 +98,9 @@ fn is_confirmed() -> Result<bool, Failure> {
     }
     eprint!("Create the table with these columns? [Y/n] ");
     let mut answer = String::new();
-    if std::io::stdin().lock().read_line(&mut answer)? == 0 {
-        return Err(Failure::error("not confirmed: nothing was changed"));
+    let has_answered = std::io::stdin().lock().read_line(&mut answer)? > 0;
+    if has_answered && matches!(answer.trim().to_ascii_lowercase().as_str(), "" | "y" | "yes") {
+        return Ok(true);
     }
-    Ok(matches!(answer.trim().to_ascii_lowercase().as_str(), "" | "y" | "yes"))
+    Err(Failure::error("not confirmed: nothing was changed. Choose the columns with --column"))
 }

@@ -139,7 +139,7 @@ pub(crate) async fn run(arguments: ArchiveArguments) -> Result<(), Failure> {
         result = archiver::run(&source, table, &options, stopped, &report) => {
             result.map_err(|error| report::with_advice(error, options.decisions))
         }
-        failure = stop_at_signal(signals, &stop) => Err(failure),
+        failure = stop_at_signal(signals, &stop, &progress) => Err(failure),
     };
     line.end();
 
@@ -222,8 +222,9 @@ async fn create_table(
 }
 
 /// Asks the archiver to stop at the first signal. Returns at the second, or if the last commit takes too long.
-async fn stop_at_signal(mut signals: StopSignals, stop: &watch::Sender<bool>) -> Failure {
+async fn stop_at_signal(mut signals: StopSignals, stop: &watch::Sender<bool>, progress: &Progress) -> Failure {
     signals.arrival().await;
+    progress.say("highwater: committing what was read; a second signal ends at once");
     stop.send_replace(true);
     let _late = tokio::time::timeout(LAST_COMMIT_TIMEOUT, signals.arrival()).await;
     Failure::error("stopped before the last commit had finished: the next archiver continues at the table's offsets")

@@ -5,6 +5,7 @@ use std::ops::Range;
 use futures_util::future::join_all;
 use highwater_client::admin::{CommittedOffset, GroupDescription};
 use highwater_client::{ClientBuilder, ErrorCode, Prober};
+use highwater_common::archive::GROUP_PREFIX;
 use highwater_common::wording;
 use highwater_protocol::message::HeartbeatRequest;
 
@@ -119,6 +120,9 @@ fn offsets(
     let warning = |text: String| Finding::warning("offsets", text);
     if known.is_empty() {
         warning(format!("{group} has committed no offset in {topic}")).advice(FIRST_START)
+    } else if !deleted.is_empty() && group.starts_with(GROUP_PREFIX) {
+        warning(format!("records were deleted before they were archived, in partitions {}", wording::ranges(&deleted)))
+            .advice("Run `highwater archive` with --exit. It says what is missing, and how to continue")
     } else if !deleted.is_empty() {
         warning(format!("records were deleted before {group} read them, in partitions {}", wording::ranges(&deleted)))
             .advice(format!("Consumers jump to where auto.offset.reset says, or fail. To read what is left: {reset}"))
