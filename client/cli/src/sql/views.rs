@@ -68,6 +68,10 @@ async fn load_table(arguments: &SqlArguments) -> Result<Option<Table>, Failure> 
     }
     let missing = || Failure::NotFound(format!("there is no table at {place}: `highwater archive` creates one"));
     let table = Table::load(&place).await?.ok_or_else(missing)?;
+    if table.is_restricted() {
+        let why = "the catalog restricts what readers see of it, and this command cannot keep to that";
+        return Err(Failure::error(format!("cannot read {place}: {why}; use an engine that can")));
+    }
     if table.offsets().is_some_and(|offsets| !offsets.lost.is_empty()) {
         eprintln!("highwater: the table lacks records that were deleted before they were archived");
     }

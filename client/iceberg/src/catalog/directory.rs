@@ -54,6 +54,21 @@ impl Directory {
         Ok(())
     }
 
+    /// Two writers with different ideas of the current version would each delete files that the other needs.
+    pub(crate) async fn check_no_catalog(&self) -> Result<()> {
+        let names = self.files.list_metadata("").await?;
+        match names
+            .iter()
+            .find(|name| name.contains(".metadata.json") && name.starts_with(|first: char| first.is_ascii_digit()))
+        {
+            None => Ok(()),
+            Some(name) => Err(Error::Invalid(format!(
+                "{} belongs to a table of a catalog: name that catalog, or choose another location",
+                self.files.in_metadata(name)
+            ))),
+        }
+    }
+
     /// Finds the newest version by listing, because the hint may be behind.
     pub(super) async fn load(&self) -> Result<Option<Version>> {
         let Some((location, bytes)) = self.read_newest().await? else { return Ok(None) };
@@ -68,22 +83,16 @@ impl Directory {
                 metadata.location
             )));
         }
-        Ok(Some(Version { metadata, location, bytes, config: Properties::new() }))
+        Ok(Some(Version { metadata, location, bytes, config: Properties::new(), is_restricted: false }))
     }
 
     pub(super) async fn create(&self, schema: &Schema, spec: &DaySpec, properties: &Properties) -> Result<()> {
         // In this order, because another archiver may just be creating the table.
         let other = self.files.other_file().await?;
-        let names = self.files.list_metadata("").await?;
-        if names.iter().any(|name| number_of(name).is_some()) {
+        if !self.versions().await?.is_empty() {
             return Ok(());
         }
-        if let Some(name) = names.iter().find(|name| name.contains(".metadata.json")) {
-            return Err(Error::Invalid(format!(
-                "{} belongs to a table of a catalog: name that catalog, or choose another location",
-                self.files.in_metadata(name)
-            )));
-        }
+        self.check_no_catalog().await?;
         if let Some(other) = other {
             return Err(Error::Invalid(format!(
                 "{} has no table, but it has {other}: choose an empty location. If a table was there, bring its folder \
@@ -117,7 +126,7 @@ impl Directory {
             let old = &versions[..versions.len().saturating_sub(kept_versions(&metadata) + 1)];
             self.files.delete(&Vec::from_iter(old.iter().map(|(_, location)| location.clone()))).await?;
         }
-        Ok(Some(Version { metadata, location, bytes, config: Properties::new() }))
+        Ok(Some(Version { metadata, location, bytes, config: Properties::new(), is_restricted: false }))
     }
 
     /// Tells readers that do not list which version to read.

@@ -121,6 +121,11 @@ impl Session {
 }
 
 impl Answer {
+    /// A catalog answers in JSON. A proxy that cannot reach it does not.
+    pub(super) fn is_json(&self) -> bool {
+        serde_json::from_slice::<serde::de::IgnoredAny>(&self.body).is_ok()
+    }
+
     /// Returns the body of a success. `action` follows "cannot".
     pub(super) fn success(self, action: &str) -> Result<Bytes> {
         let (kind, advice): (fn(String) -> Error, _) = match self.status.as_u16() {
@@ -128,6 +133,7 @@ impl Answer {
             300..=399 => (Error::Invalid, "; use the URL that it redirects to"),
             401 | 419 => (Error::Denied, "; check the login for the catalog"),
             403 => (Error::Denied, "; check the rights of the catalog's user"),
+            404 if !self.is_json() => (Error::Unavailable, "; check the catalog's URL, and the proxy before it"),
             408 | 429 | 500.. => (Error::Unavailable, ""),
             _ => (Error::Invalid, ""),
         };
@@ -138,8 +144,15 @@ impl Answer {
     fn issued_token(self, url: &str) -> Result<(String, Instant)> {
         let action = format!("get a token from {url}");
         // OAuth2 rejects a wrong secret with 400.
-        let status = if self.status == StatusCode::BAD_REQUEST { StatusCode::UNAUTHORIZED } else { self.status };
-        let json: Value = serde_json::from_slice(&Self { status, ..self }.success(&action)?).unwrap_or_default();
+        if self.status == StatusCode::BAD_REQUEST {
+            let advice = "check the client's id and secret, and --catalog-scope";
+            return Err(Error::Denied(format!(
+                "cannot {action}: it answered {}{}; {advice}",
+                self.status,
+                self.message()
+            )));
+        }
+        let json: Value = serde_json::from_slice(&self.success(&action)?).unwrap_or_default();
         let token = json["access_token"].as_str();
         let token = token.ok_or_else(|| Error::Invalid(format!("cannot {action}: its answer has none")))?;
         let seconds = json["expires_in"].as_u64().map(|seconds| seconds.min(u32::MAX.into()));
@@ -152,7 +165,7 @@ impl Answer {
         let texts = [&json["error"]["message"], &json["error_description"], &json["message"], &json["error"]];
         let Some(text) = texts.into_iter().find_map(Value::as_str) else { return String::new() };
         let text = match self.secret.as_deref().filter(|secret| !secret.is_empty()) {
-            Some(secret) => text.replace(secret, "(hidden)"),
+            Some(secret) => text.replace(secret, "(hidden)").replace(&encode(secret), "(hidden)"),
             None => text.to_owned(),
         };
         ": ".chars().chain(text.chars().filter(|one| !one.is_control()).take(QUOTED_CHARS)).collect()

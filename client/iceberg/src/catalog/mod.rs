@@ -27,6 +27,8 @@ pub(crate) struct Version {
     bytes: Bytes,
     /// What a catalog says about the table's files. It may have keys.
     config: Properties,
+    /// Whether a catalog wants to choose the rows and columns that a reader sees.
+    pub is_restricted: bool,
 }
 
 impl Catalog {

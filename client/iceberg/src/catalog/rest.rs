@@ -43,6 +43,8 @@ struct LoadedTable<'a> {
     config: Value,
     #[serde(default)]
     storage_credentials: Value,
+    #[serde(default)]
+    read_restrictions: Value,
 }
 
 impl Rest {
@@ -78,7 +80,7 @@ impl Rest {
 
     pub(super) async fn load(&self) -> Result<Option<Version>> {
         let answer = self.session.send(&self.table_url(), None).await?;
-        if answer.status == StatusCode::NOT_FOUND {
+        if answer.status == StatusCode::NOT_FOUND && answer.is_json() {
             return Ok(None);
         }
         self.version(&answer.success(&format!("load the table {}", self.label))?).map(Some)
@@ -148,7 +150,9 @@ impl Rest {
         let mut config = self.config.clone();
         config.extend(texts(&loaded.config));
         config.extend(best.into_iter().flat_map(|(_, credential)| texts(&credential["config"])));
-        Ok(Version { metadata, location: loaded.metadata_location, bytes: Bytes::new(), config })
+        let is_restricted = loaded.read_restrictions.as_object().is_some_and(|rules| !rules.is_empty())
+            || config.get("scan-planning-mode").is_some_and(|mode| mode.eq_ignore_ascii_case("server"));
+        Ok(Version { metadata, location: loaded.metadata_location, bytes: Bytes::new(), config, is_restricted })
     }
 
     fn namespace_url(&self, parts: &[String]) -> String {

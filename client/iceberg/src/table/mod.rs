@@ -94,6 +94,7 @@ impl Table {
     pub async fn check_writable(&mut self) -> Result<()> {
         self.day_spec()?;
         if let Catalog::Directory(directory) = &self.catalog {
+            directory.check_no_catalog().await?;
             directory.check_store().await?;
         }
         self.write_hint().await
@@ -167,6 +168,11 @@ impl Table {
     /// Returns the offsets that the current snapshot covers, or `None` if nothing was archived.
     pub fn offsets(&self) -> Option<&Offsets> {
         self.state.progress.offsets.as_ref()
+    }
+
+    /// Whether the catalog wants to choose the rows and columns that a reader sees.
+    pub fn is_restricted(&self) -> bool {
+        self.state.version.is_restricted
     }
 
     /// Whether somebody has gone back to a snapshot before our last commit.
