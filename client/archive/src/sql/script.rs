@@ -25,8 +25,10 @@ pub struct Script {
     pub(super) repeats: bool,
 }
 
-/// Where DuckDB finds a table in S3. It takes the keys from AWS's variables.
+/// Where DuckDB finds a table in S3.
 pub struct Bucket {
+    /// What the variables with the keys begin with, such as `AWS`.
+    pub variables: &'static str,
     pub name: String,
     pub region: String,
     pub endpoint: Option<String>,
@@ -70,11 +72,13 @@ impl Script {
 
 impl Bucket {
     fn statements(&self) -> Vec<String> {
+        // For a spelling without a secret, DuckDB would ask AWS.
+        let (scope, prefix) = (|scheme| quoted_text(&format!("{scheme}://{}/", self.name)), self.variables);
         let mut options = vec![
             "TYPE s3".to_owned(),
-            format!("SCOPE {}", quoted_text(&format!("s3://{}/", self.name))),
-            "KEY_ID getenv('AWS_ACCESS_KEY_ID'), SECRET getenv('AWS_SECRET_ACCESS_KEY')".to_owned(),
-            "SESSION_TOKEN getenv('AWS_SESSION_TOKEN')".to_owned(),
+            format!("SCOPE [{}]", ["s3", "s3a", "s3n"].map(scope).join(", ")),
+            format!("KEY_ID getenv('{prefix}_ACCESS_KEY_ID'), SECRET getenv('{prefix}_SECRET_ACCESS_KEY')"),
+            format!("SESSION_TOKEN getenv('{prefix}_SESSION_TOKEN')"),
             format!("REGION {}", quoted_text(&self.region)),
         ];
         let (server, has_name_in_host) = self.server();
@@ -123,7 +127,9 @@ mod tests {
 
     fn secret(name: &str, endpoint: Option<&str>) -> String {
         let (name, region) = (name.to_owned(), "eu-west-1".to_owned());
-        Bucket { name, region, endpoint: endpoint.map(str::to_owned), authorities: None }.statements().concat()
+        Bucket { variables: "AWS", name, region, endpoint: endpoint.map(str::to_owned), authorities: None }
+            .statements()
+            .concat()
     }
 
     #[test]

@@ -15,7 +15,7 @@ use highwater_common::position::Position;
 use highwater_common::units;
 
 use self::duckdb::DuckDb;
-use self::views::Views;
+use self::views::{KEY_VARIABLES, Views};
 use crate::archive::{FormatFlags, PlaceFlags};
 use crate::connect::Connect;
 use crate::failure::Failure;
@@ -175,8 +175,9 @@ fn in_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> im
 fn command(arguments: &SqlArguments, duckdb: &DuckDb, views: &Views) -> Command {
     let mut command = duckdb.with_script(&views.script.text());
     if let Some(keys) = &views.keys {
-        command.env("AWS_ACCESS_KEY_ID", &keys.id).env("AWS_SECRET_ACCESS_KEY", &keys.secret);
-        command.env("AWS_SESSION_TOKEN", keys.token.as_deref().unwrap_or_default());
+        let token = keys.token.as_deref().unwrap_or_default();
+        let values = [("ACCESS_KEY_ID", &*keys.id), ("SECRET_ACCESS_KEY", &keys.secret), ("SESSION_TOKEN", token)];
+        command.envs(values.map(|(name, value)| (format!("{KEY_VARIABLES}_{name}"), value)));
     }
 
     match if arguments.json { Output::Json } else { arguments.output } {

@@ -19,6 +19,9 @@ use crate::failure::Failure;
 use crate::output::escaped;
 use crate::progress::Progress;
 
+/// What the variables with a table's keys begin with. DuckDB would use those of `AWS` for all other buckets, too.
+pub(super) const KEY_VARIABLES: &str = "HIGHWATER_TABLE";
+
 /// What DuckDB gets.
 pub(super) struct Views {
     pub(super) script: Script,
@@ -33,7 +36,7 @@ pub(super) async fn prepare(arguments: &SqlArguments, path: &str, duckdb: Option
     let mut keys = None;
     if let Some(table) = table.as_ref().filter(|table| table.snapshot_id().is_some()) {
         let bucket;
-        (bucket, keys) = bucket_of(table).await?.unzip();
+        (bucket, keys) = bucket_of(table, if arguments.print { "AWS" } else { KEY_VARIABLES }).await?.unzip();
         if let Some(duckdb) = duckdb {
             duckdb.require(Script::extensions(bucket.is_some())).await?;
         }
@@ -81,10 +84,11 @@ async fn load_table(arguments: &SqlArguments) -> Result<Option<Table>, Failure> 
     Ok(Some(table))
 }
 
-async fn bucket_of(table: &Table) -> Result<Option<(Bucket, Keys)>, Failure> {
+async fn bucket_of(table: &Table, variables: &'static str) -> Result<Option<(Bucket, Keys)>, Failure> {
     let Some(s3) = table.files().s3().await? else { return Ok(None) };
     let keys = s3.keys().await.map_err(|failure| Failure::error(failure.text))?;
     let bucket = Bucket {
+        variables,
         name: table.location().split('/').nth(2).unwrap_or_default().to_owned(),
         region: s3.region().to_owned(),
         endpoint: s3.endpoint().map(str::to_owned),
