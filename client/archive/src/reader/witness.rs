@@ -46,7 +46,7 @@ pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Wit
             }
             None => {
                 let next: BTreeMap<_, _> =
-                    consumer.exact_positions().map(|(index, offset, _)| (index, offset)).collect();
+                    consumer.exact_positions().into_iter().map(|(index, offset, _)| (index, offset)).collect();
                 unseen.retain(|partition, one| next.get(partition).is_none_or(|next| *next <= one.offset));
             }
         }
