@@ -244,7 +244,8 @@ fn the_documentation_says_which_settings_are_live() {
             let default = find(table::BROKER, name).expect("a setting").default;
             let value = if name == "remote.bucket" { &bucket } else { default.unwrap_or("1") };
             let (code, message) = node.alter(4, name, value, true);
-            assert_eq!(cells[3], if code == ErrorCode::None { "yes" } else { "no" }, "{name}: {message}");
+            let is_live = code == ErrorCode::None || message.contains("is a setting of the whole cluster");
+            assert_eq!(cells[3], if is_live { "yes" } else { "no" }, "{name}: {message}");
         }
     }
 }
