@@ -17,6 +17,16 @@ impl Progress {
     pub(super) fn of(metadata: &Metadata) -> Result<Self, String> {
         let ancestry = metadata.ancestry(metadata.current_snapshot_id);
         let property = metadata.properties.get(OFFSETS);
+        // A copy of one of our snapshots has its rows, but not its offsets.
+        let copies = ancestry.iter().take_while(|snapshot| !snapshot.summary.contains_key(OFFSETS));
+        let mut sources = copies.filter_map(|copy| copy.summary.get("source-snapshot-id")?.parse().ok());
+        let is_ours =
+            |id: &i64| metadata.ancestry(Some(*id)).first().is_some_and(|one| one.summary.contains_key(OFFSETS));
+        if let Some(id) = sources.find(is_ours) {
+            return Err(format!(
+                "the archiver's snapshot {id} was cherry-picked, so no offsets describe its rows: roll it back to before that"
+            ));
+        }
         // A rollback does not change properties, so a summary knows better.
         if let Some(summary) = ancestry.iter().find_map(|snapshot| snapshot.summary.get(OFFSETS)) {
             let was_rolled_back = property.is_some_and(|property| property != summary);

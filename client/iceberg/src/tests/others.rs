@@ -52,6 +52,18 @@ async fn what_was_rolled_back_is_archived_again_once() {
 }
 
 #[tokio::test]
+async fn a_cherry_pick_of_our_snapshot_stops_the_archive() {
+    let (world, mut table) = World::with_table(Home::Folder, 2).await;
+    let pick = |json: &mut Value| {
+        let source = json["snapshots"][0]["snapshot-id"].to_string();
+        json["snapshots"][1]["summary"] = json!({"operation": "append", "source-snapshot-id": source});
+    };
+    world.edit(pick).await;
+    let error = table.refresh().await.unwrap_err();
+    assert!(error.to_string().contains("was cherry-picked"), "{error}");
+}
+
+#[tokio::test]
 async fn a_rollback_to_expired_offsets_stops_the_archive() {
     let (world, mut table) = World::with_table(Home::Folder, 0).await;
     archive(&mut table, 0..24).await;
