@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use group::Group;
 use pending::Pending;
 pub use setup::{check_registry, create_table, first_topic, prepare_table, stored_format};
-use tombstones::TombstoneRetention;
+pub use tombstones::warn_about_tombstones;
 
 use crate::error::{Error, Result};
 use crate::reader::{Decisions, Ends, Gap, Reader, Source, Step};
@@ -85,13 +85,12 @@ pub async fn run(
     report: &dyn Fn(Event),
 ) -> Result<()> {
     let backlog = source.ends().await?;
-    // A table that begins now has no older value that a tombstone could delete.
-    let tombstones = if table.offsets().is_some() { TombstoneRetention::of(source).await } else { None };
+    warn_about_tombstones(source, &table, &backlog).await;
     let name = group_of(&options.group_prefix, &source.topic, table.uuid());
     let group = Group::start(source, name, !options.exits).await?;
 
     let nothing = backlog.0.keys().map(|partition| (*partition, (0, -1).into())).collect();
-    let mut archiver = Archiver { source, table, options, stop, report, group, backlog: Some(backlog), tombstones };
+    let mut archiver = Archiver { source, table, options, stop, report, group, backlog: Some(backlog) };
     let result = archiver.run().await;
     // The group's offsets were deleted with the old topic, and without any there is no lag and no alert.
     if matches!(result, Err(Error::Gap(Gap::Replaced { .. }))) {
@@ -110,8 +109,6 @@ struct Archiver<'a> {
     group: Group,
     /// The ends at the start. Once they are reached, it commits without waiting for its interval.
     backlog: Option<Ends>,
-    /// `None` after the warning.
-    tombstones: Option<TombstoneRetention>,
 }
 
 /// Why the archiver stops to collect records for a commit.
@@ -200,10 +197,6 @@ impl Archiver<'_> {
             };
             match step {
                 Ok(Step::Batch(batch)) => {
-                    if let Some(warning) = self.tombstones.and_then(|retention| retention.warning(&batch)) {
-                        self.source.patience.say(&warning);
-                        self.tombstones = None;
-                    }
                     records += batch.len() as u64;
                     let files = self.source.feed(&batch, &mut pending.writer).await?;
                     if pending.store(&files, &mut self.table, &self.source.patience).await? == Outcome::Overtaken {

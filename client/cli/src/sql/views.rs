@@ -1,6 +1,6 @@
 //! Loads the table, and reads the records after its offsets.
 
-use highwater_archive::archiver::{check_registry, first_topic, stored_format};
+use highwater_archive::archiver::{check_registry, first_topic, stored_format, warn_about_tombstones};
 use highwater_archive::files::Writer;
 use highwater_archive::reader::{Decisions, Reader, Source};
 use highwater_archive::rows::Format;
@@ -116,7 +116,11 @@ async fn read_topic(arguments: &SqlArguments, table: Option<&Table>, folder: &mu
     let (progress, line) = Progress::start("records", None);
     let read = async {
         // The ends are asked for after the table was loaded, so they are not below its offsets.
-        let reader = Reader::open(&source, from, Some(source.ends().await?), decisions).await?;
+        let ends = source.ends().await?;
+        if let Some(table) = table {
+            warn_about_tombstones(&source, table, &ends).await;
+        }
+        let reader = Reader::open(&source, from, Some(ends), decisions).await?;
         folder.add_records(&source, reader, &mut writer, arguments.max_size, &|count| progress.add(count)).await
     };
     let result = read.await;

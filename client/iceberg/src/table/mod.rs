@@ -149,6 +149,11 @@ impl Table {
         self.metadata().current_snapshot_id
     }
 
+    /// Returns the time of the current snapshot, in milliseconds since 1970.
+    pub fn snapshot_ms(&self) -> Option<i64> {
+        self.metadata().current_snapshot().map(|snapshot| snapshot.timestamp_ms)
+    }
+
     pub fn schema(&self) -> &Schema {
         &self.state.schema
     }

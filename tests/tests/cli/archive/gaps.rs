@@ -136,10 +136,9 @@ fn a_table_that_vanishes_is_not_begun_again_over_its_files() {
 #[test]
 fn an_archive_that_is_too_far_behind_a_compacted_topic_warns() {
     let stand = Stand::new();
-    stand.ok("topic alter t --set cleanup.policy=compact", "");
-    let old = r#"{"key": "k", "value": "v", "timestamp": 1700000000000}"#;
+    stand.ok("topic alter t --set cleanup.policy=compact --set delete.retention.ms=0", "");
     for warns in [false, true] {
-        stand.ok("produce t --input json", old);
+        stand.ok("produce t --input json", r#"{"key": "k", "value": "v"}"#);
         let stderr = stand.ok("archive t --to ~ -e", "").stderr;
         assert_eq!(stderr.contains("may lack tombstones"), warns, "{stderr}");
     }
