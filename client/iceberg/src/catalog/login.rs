@@ -145,7 +145,7 @@ impl Answer {
         let action = format!("get a token from {url}");
         // OAuth2 rejects a wrong secret with 400.
         if self.status == StatusCode::BAD_REQUEST {
-            let advice = "check the client's id and secret, and --catalog-scope";
+            let advice = "check the login for the catalog, and --catalog-scope";
             return Err(Error::Denied(format!(
                 "cannot {action}: it answered {}{}; {advice}",
                 self.status,
