@@ -24,11 +24,13 @@ fn sql(broker: &TestBroker, arguments: &[&str]) -> (CommandOutput, Vec<String>) 
 #[test]
 fn the_script_reads_the_table_and_only_the_records_after_it() {
     let broker = TestBroker::new();
+    let now_ms = std::time::UNIX_EPOCH.elapsed().expect("is later").as_millis();
     let lake = tempfile::tempdir().expect("a folder");
     let lake = lake.path().to_str().expect("UTF-8");
     broker.ok(&["produce", "a.b", "--create"], "archived record\n");
     broker.ok(&["archive", "a.b", "--to", lake, "--exit"], "");
-    broker.ok(&["produce", "a.b"], "new\n");
+    // Two days share one file.
+    broker.ok(&["produce", "a.b", "--format", "%d %v\\n"], &format!("{} ne\n{} w\n", now_ms - 86_400_000, now_ms));
 
     let (done, files) = sql(&broker, &["a.b", "--archive", lake, "--print", "--max-size", "3"]);
     assert_eq!(done.code, OK, "{}", done.stderr);

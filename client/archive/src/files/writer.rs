@@ -33,6 +33,7 @@ pub struct Writer {
     /// Empty between two calls.
     leaves: Leaves,
     days: BTreeMap<Option<i32>, Day>,
+    splits_days: bool,
     /// Of all `days`.
     uncompressed_bytes: usize,
     compressed_bytes: usize,
@@ -74,7 +75,24 @@ impl Writer {
         };
         let leaves = chunk::empty_leaves(&layout);
         let (days, due, finished) = Default::default();
-        Ok(Self { converter, layout, leaves, days, uncompressed_bytes: 0, compressed_bytes: 0, due, finished, budget })
+        Ok(Self {
+            converter,
+            layout,
+            leaves,
+            days,
+            splits_days: true,
+            uncompressed_bytes: 0,
+            compressed_bytes: 0,
+            due,
+            finished,
+            budget,
+        })
+    }
+
+    /// Puts the records of all days into the same files, as if they had no timestamp. That is for files that enter no table.
+    #[must_use]
+    pub fn without_days(self) -> Self {
+        Self { splits_days: false, ..self }
     }
 
     /// Returns the table's schema with all that the format and the records have added, under the same id. If it differs from the
@@ -100,7 +118,7 @@ impl Writer {
             self.change_layout();
         }
 
-        let key = record.day();
+        let key = record.day().filter(|_| self.splits_days);
         let day = self.days.entry(key).or_default();
         self.uncompressed_bytes += day.staged.push(record, admission.as_ref().copied().map_err(String::as_str));
         if day.staged.bytes >= self.budget.staged_day_bytes || self.uncompressed_bytes >= self.budget.uncompressed_bytes

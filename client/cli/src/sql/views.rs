@@ -171,7 +171,8 @@ fn writer(format: &Format, table: Option<&Table>) -> Result<Writer, Failure> {
             Writer::new(format, &schema, schema.field_ids().into_iter().max().expect("it has fields"))
         }),
     };
-    writer.map_err(Failure::Error)
+    // DuckDB keeps the footer of each file in memory.
+    writer.map(Writer::without_days).map_err(Failure::Error)
 }
 
 async fn offsets_at(source: &Source, partitions: usize, from: Position) -> Result<Offsets, Failure> {
