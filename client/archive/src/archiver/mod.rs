@@ -198,8 +198,7 @@ impl Archiver<'_> {
             match step {
                 Ok(Step::Batch(batch)) => {
                     records += batch.len() as u64;
-                    let files = self.source.feed(&batch, &mut pending.writer).await?;
-                    if pending.store(&files, &mut self.table, &self.source.patience).await? == Outcome::Overtaken {
+                    if pending.add(&batch, self.source, &mut self.table).await? == Outcome::Overtaken {
                         break Pause::Overtaken;
                     }
                     if pending.is_full(self.options.commit_bytes) {

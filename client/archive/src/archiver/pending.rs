@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
+use highwater_client::ConsumerBatch;
 use highwater_iceberg::{DataFile, Files, Offsets, Outcome, Schema, Table};
 
 use super::setup::stored_format;
@@ -11,10 +12,11 @@ use crate::error::{Error, Result};
 use crate::files::{ParquetFile, Writer};
 use crate::limits::{COMMIT_FILES, UPLOAD_BYTES, UPLOADS};
 use crate::patience::Patience;
+use crate::reader::Source;
 
 /// No snapshot names its files yet, so dropping it changes nothing in the table.
 pub(super) struct Pending {
-    pub(super) writer: Writer,
+    writer: Writer,
     /// The table's schema that the writer may have widened.
     schema: Schema,
     files: Vec<DataFile>,
@@ -30,17 +32,37 @@ impl Pending {
     }
 
     pub(super) fn is_full(&self, commit_bytes: u64) -> bool {
-        self.bytes + self.writer.held_bytes() as u64 >= commit_bytes || self.files.len() >= COMMIT_FILES
+        self.bytes + self.writer.held_bytes() as u64 >= commit_bytes
+            || self.files.len() + self.writer.open_days() >= COMMIT_FILES
+    }
+
+    /// Adds the records of a batch, and stores the files that get full.
+    pub(super) async fn add(&mut self, batch: &ConsumerBatch, source: &Source, table: &mut Table) -> Result<Outcome> {
+        let mut records = batch.iter();
+        while source.feed(batch.partition(), &mut records, &mut self.writer).await? {
+            if self.store_all(table, &source.patience).await? == Outcome::Overtaken {
+                return Ok(Outcome::Overtaken);
+            }
+        }
+        Ok(Outcome::Committed)
+    }
+
+    /// Stores all files that the writer has, a few at a time.
+    async fn store_all(&mut self, table: &mut Table, patience: &Patience) -> Result<Outcome> {
+        loop {
+            let files = self.take_files();
+            if files.is_empty() {
+                return Ok(Outcome::Committed);
+            }
+            if self.store(&files, table, patience).await? == Outcome::Overtaken {
+                return Ok(Outcome::Overtaken);
+            }
+        }
     }
 
     /// Writes files of the writer to the table's store. If the writer has new columns, the table gets them first.
-    pub(super) async fn store(
-        &mut self,
-        files: &[ParquetFile],
-        table: &mut Table,
-        patience: &Patience,
-    ) -> Result<Outcome> {
-        if !files.is_empty() && self.writer.schema().fields != self.schema.fields {
+    async fn store(&mut self, files: &[ParquetFile], table: &mut Table, patience: &Patience) -> Result<Outcome> {
+        if self.writer.schema().fields != self.schema.fields {
             let wider = self.writer.schema();
             let outcome = patience.retry(TABLE, async || table.set_schema(wider, &BTreeMap::new()).await).await?;
             // Otherwise the field ids of the files may mean other columns.
@@ -55,10 +77,8 @@ impl Pending {
             self.schema = table.schema().clone();
         }
 
-        for files in files.chunks(UPLOADS) {
-            let (store, mut left) = (table.files(), files.iter().collect());
-            patience.retry(TABLE, async || self.upload(&mut left, &store).await).await?;
-        }
+        let (store, mut left) = (table.files(), files.iter().collect());
+        patience.retry(TABLE, async || self.upload(&mut left, &store).await).await?;
         Ok(Outcome::Committed)
     }
 
@@ -106,14 +126,8 @@ impl Pending {
         patience: &Patience,
     ) -> Result<Option<Commit>> {
         self.writer.flush();
-        loop {
-            let files = self.take_files();
-            if files.is_empty() {
-                break;
-            }
-            if self.store(&files, table, patience).await? == Outcome::Overtaken {
-                return Ok(None);
-            }
+        if self.store_all(table, patience).await? == Outcome::Overtaken {
+            return Ok(None);
         }
 
         let outcome = patience.retry(TABLE, async || table.append(&self.files, from, to).await).await?;

@@ -136,6 +136,16 @@ impl Writer {
         (self.uncompressed_bytes, self.compressed_bytes) = (0, 0);
     }
 
+    /// Whether [`Writer::take_file`] may have a file.
+    pub fn has_files(&self) -> bool {
+        !self.due.is_empty() || !self.finished.is_empty()
+    }
+
+    /// Returns the days that it holds records of. Each becomes at least one file.
+    pub fn open_days(&self) -> usize {
+        self.days.len()
+    }
+
     pub fn take_file(&mut self) -> Option<ParquetFile> {
         while self.finished.is_empty() {
             let (key, mut day) = self.due.pop_front()?;

@@ -4,14 +4,15 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use highwater_client::consumer::BatchRecords;
 use highwater_client::registry::Codec;
-use highwater_client::{Client, ConsumerBatch, Isolation, StartFrom, Topic};
+use highwater_client::{Client, Isolation, StartFrom, Topic};
 use highwater_iceberg::{Offsets, Position};
 use highwater_schema::frame::SchemaId;
 
 use super::{Decisions, NO_EPOCH, Reader, Step, id_of};
 use crate::error::Result;
-use crate::files::{ParquetFile, Writer};
+use crate::files::Writer;
 use crate::limits::{SAMPLE_BYTES, SAMPLE_PARTITIONS, SAMPLE_RECORDS};
 use crate::patience::Patience;
 use crate::rows::Record;
@@ -104,16 +105,15 @@ impl Source {
         Ok(doubt)
     }
 
-    /// Adds the records of a batch to a writer, and returns the files that it has finished. After an error, the writer has only
-    /// some of them.
-    pub async fn feed(&self, batch: &ConsumerBatch, writer: &mut Writer) -> Result<Vec<ParquetFile>> {
-        let (mut files, mut headers) = (Vec::new(), Vec::new());
+    /// Adds records of one partition to a writer. Returns true as soon as that has files: take them, and call this again.
+    pub async fn feed(&self, partition: i32, records: &mut BatchRecords<'_>, writer: &mut Writer) -> Result<bool> {
+        let mut headers = Vec::new();
         let mut last: Option<(SchemaId, Lookup)> = None;
-        for record in batch {
+        for record in records {
             headers.clear();
             headers.extend(record.headers());
             let record = Record {
-                partition: batch.partition(),
+                partition,
                 offset: record.offset,
                 timestamp: record.timestamp,
                 key: record.key,
@@ -132,9 +132,11 @@ impl Source {
             }
 
             writer.push(&record, schema);
-            files.extend(std::iter::from_fn(|| writer.take_file()));
+            if writer.has_files() {
+                return Ok(true);
+            }
         }
-        Ok(files)
+        Ok(false)
     }
 
     /// A registry that does not answer says nothing about the record, so this waits for it.

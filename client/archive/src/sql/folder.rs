@@ -4,7 +4,7 @@ use highwater_iceberg::Table;
 
 use super::script::{Bucket, Script};
 use crate::Error;
-use crate::files::{ParquetFile, Writer};
+use crate::files::Writer;
 use crate::reader::{Reader, Source, Step};
 
 /// An empty folder that is filled. The caller deletes it.
@@ -62,8 +62,9 @@ impl Folder {
                 let bytes = [record.key, record.value].into_iter().chain(headers).flatten().map(<[u8]>::len).sum();
                 bytes_left = bytes_left.checked_sub(bytes).ok_or(FolderError::TooLarge)?;
             }
-            for file in source.feed(&batch, writer).await? {
-                self.add_file(&file)?;
+            let mut records = batch.iter();
+            while source.feed(batch.partition(), &mut records, writer).await? {
+                self.add_files(writer)?;
             }
             count(batch.len() as u64);
         }
@@ -72,18 +73,19 @@ impl Folder {
     /// Adds what the writer still holds, and returns the script for all that was added, and how many records did not fit.
     pub fn finish(mut self, mut writer: Writer) -> Result<(Script, u64), FolderError> {
         writer.flush();
-        while let Some(file) = writer.take_file() {
-            self.add_file(&file)?;
-        }
+        self.add_files(&mut writer)?;
         // This gives the views all columns, also if there is no record.
         self.write("columns.parquet", &writer.empty_file())?;
         Ok((self.script, self.misfits))
     }
 
-    fn add_file(&mut self, file: &ParquetFile) -> Result<(), FolderError> {
-        self.files += 1;
-        self.misfits += file.errors;
-        self.write(&format!("records-{:06}.parquet", self.files), &file.bytes).map(drop)
+    fn add_files(&mut self, writer: &mut Writer) -> Result<(), FolderError> {
+        while let Some(file) = writer.take_file() {
+            self.files += 1;
+            self.misfits += file.errors;
+            self.write(&format!("records-{:06}.parquet", self.files), &file.bytes)?;
+        }
+        Ok(())
     }
 
     fn write(&self, name: &str, bytes: &[u8]) -> Result<String, FolderError> {
