@@ -12,6 +12,7 @@ directory. Prints each figure beside its goal, and exits with 1 if one misses it
 """
 
 import argparse
+import contextlib
 import itertools
 import os
 import random
@@ -202,17 +203,17 @@ def reads(given: argparse.Namespace, directory: Path) -> list[bool]:
     return [report("consumer / bare client, %", shares, 70, False), report("requests per GiB", requests, 300)]
 
 
-def join_seconds(given: argparse.Namespace, first: Node, number: int) -> float:
+def join_seconds(given: argparse.Namespace, first: Node, port: int, number: int) -> float:
     """Returns the time from the start of a new node until it is in sync. Then removes that node again."""
 
     def in_sync() -> list[int]:
         return list(first.run("topic", "describe", "tiered")["partitions"][0]["isr"])
 
-    address = f"{number}=127.0.0.1:{9100 + number}"
+    address = f"{number}=127.0.0.1:{port + number}"
     first.run("cluster", "add", address)
     began = time.monotonic()
-    directory = first.directory.with_name(f"node-{number}")
-    with servers.node(given.program, directory, "--id", str(number), "--nodes", f"1=127.0.0.1:9101,{address}"):
+    directory = first.directory.with_name(f"node-{port + number}")
+    with servers.node(given.program, directory, "--id", str(number), "--nodes", f"1=127.0.0.1:{port + 1},{address}"):
         first.run("partition", "move", "tiered", "0", "--to", f"1,{number}")
         wait_until("the new node is in sync", lambda: number in in_sync())
         seconds = time.monotonic() - began
@@ -224,23 +225,23 @@ def join_seconds(given: argparse.Namespace, first: Node, number: int) -> float:
 def join(given: argparse.Namespace, directory: Path) -> list[bool]:
     disk_bytes = given.disk * MB
     segment_bytes, local_bytes = disk_bytes // 32, disk_bytes // 8
-    flags = ["--id", "1", "--nodes", "1=127.0.0.1:9101", f"-Dlog.free.space.floor.bytes={disk_bytes // 8}"]
-    numbers, written, medians = itertools.count(2), 0, []
-    with (
-        servers.small_disk(directory / "disk", disk_bytes) as disk,
-        servers.node(given.program, disk, *flags) as first,
-    ):
-        create_tiered(first, "tiered", segment_bytes, local_bytes)
-        for size in given.join:
-            written += write(first, "tiered", size * MB - written)[0]
+    floor = f"-Dlog.free.space.floor.bytes={disk_bytes // 8}"
+    with contextlib.ExitStack() as stack:
+        clusters = {}
+        for port, size in zip((9100, 9200), given.join):
+            disk = stack.enter_context(servers.small_disk(directory / f"disk-{port}", disk_bytes))
+            first = stack.enter_context(servers.node(given.program, disk, "--id", "1", "--nodes", f"1=127.0.0.1:{port + 1}", floor))
+            create_tiered(first, "tiered", segment_bytes, local_bytes)
+            written = write(first, "tiered", size * MB)[0]
             settle(first, local_bytes + segment_bytes)
-            os.sync()
-            local = first.local_bytes()
-            times = [join_seconds(given, first, next(numbers)) for _ in range(3)]
-            medians.append(statistics.median(times))
-            print(f"{written / MB:.0f} MB in the topic, {local / MB:.0f} MB of it on the disk:", end=" ")
-            print(f"a node joins in {medians[-1]:.2f} s ({min(times):.2f} to {max(times):.2f})", flush=True)
-    return [report("time to join, large / small", [medians[1] / medians[0]], 1.25)]
+            print(f"{written / MB:.0f} MB in the topic, {first.local_bytes() / MB:.0f} MB of it on the disk", flush=True)
+            clusters[port] = first
+        os.sync()
+        # In turn, because the host's disk is slower for a while after it has taken so much.
+        pairs = [[join_seconds(given, first, port, number) for port, first in clusters.items()] for number in range(2, 9)]
+    small, large = (statistics.median(times) for times in zip(*pairs))
+    print(f"a node joins in {small:.2f} s and in {large:.2f} s; medians of {len(pairs)} pairs")
+    return [report("time to join, large / small", [pair[1] / pair[0] for pair in pairs], 1.25)]
 
 
 PARTS: dict[str, Callable[[argparse.Namespace, Path], list[bool]]] = {"through": through, "latency": latency, "reads": reads, "join": join}
