@@ -30,7 +30,7 @@ fn the_script_reads_the_table_and_only_the_records_after_it() {
     broker.ok(&["produce", "a.b", "--create"], "archived record\n");
     broker.ok(&["archive", "a.b", "--to", lake, "--exit"], "");
     // Two days share one file.
-    broker.ok(&["produce", "a.b", "--format", "%d %v\\n"], &format!("{} ne\n{} w\n", now_ms - 86_400_000, now_ms));
+    broker.ok(&["produce", "a.b", "--format", "%d %v\\n"], format!("{} ne\n{} w\n", now_ms - 86_400_000, now_ms));
 
     let (done, files) = sql(&broker, &["a.b", "--archive", lake, "--print", "--max-size", "3"]);
     assert_eq!(done.code, OK, "{}", done.stderr);
