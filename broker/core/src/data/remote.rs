@@ -41,7 +41,10 @@ impl DataMachine {
         token: Token,
         out: &mut Outcome<Reply>,
     ) {
-        if [planted!(OldJobCounts), planted!(EveryUploadCounts)].contains(&true) {
+        if planted!(OldJobCounts) {
+            term = at.epoch;
+        }
+        if planted!(EveryUploadCounts) {
             term = at.epoch;
         }
         // Another leader may have deleted the job's objects in the meantime (tiering rule 2).
