@@ -43,14 +43,16 @@ fn a_node_that_is_starting_lets_tails_reconnect_and_limits_strangers() {
         drop(silent);
         let begin = |_| {
             let mut stream = TcpStream::connect(cluster.peer(0)).expect("connects");
-            stream.set_read_timeout(Some(Duration::from_secs(4))).expect("a deadline");
             stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").expect("writes");
+            stream.set_nonblocking(true).expect("sets the mode");
             stream
         };
-        let mut begun: Vec<_> = (0..140).map(begin).collect();
-        if let Err(error) = begun[0].read_to_end(&mut Vec::new()) {
-            assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset, "the oldest makes room");
-        }
+        let begun: Vec<_> = (0..140).map(begin).collect();
+        // Which one makes room depends on the order in which the node reads their first bytes.
+        let is_closed = |mut stream: &TcpStream| {
+            !stream.read_to_end(&mut Vec::new()).is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
+        };
+        wait::until("a connection makes room", Duration::from_secs(4), || begun.iter().any(is_closed));
     });
 }
 
