@@ -1,7 +1,9 @@
 //! Avro's container files. Their records are JSON here, as `highwater-schema` decodes and encodes them.
 //!
-//!     "Obj" 1, a map of bytes with the schema and the codec, a marker of 16 bytes
-//!     for each block: the number of records, the length, the compressed records, the marker
+//! ```text
+//! "Obj" 1, a map of bytes with the schema and the codec, a marker of 16 bytes
+//! for each block: the number of records, the length, the compressed records, the marker
+//! ```
 
 use std::collections::HashMap;
 use std::io::Write;
