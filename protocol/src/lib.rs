@@ -13,6 +13,7 @@ pub mod error_code;
 pub mod frame;
 pub mod ids;
 pub mod message;
+pub mod mirror;
 pub mod node_operation;
 mod planted;
 pub mod queue;

@@ -77,6 +77,8 @@ pub enum ApiKey {
     DescribeSubscriptions = 32007,
     DescribeRemoteStorage = 32008,
     RestoreBackup = 32009,
+    AlterMirrors = 32011,
+    DescribeMirrors = 32012,
 }
 
 impl ApiKey {
@@ -154,6 +156,8 @@ impl ApiKey {
         Self::DescribeSubscriptions,
         Self::DescribeRemoteStorage,
         Self::RestoreBackup,
+        Self::AlterMirrors,
+        Self::DescribeMirrors,
     ];
 
     /// Returns the API key with this number.
@@ -231,6 +235,8 @@ impl ApiKey {
             32007 => Some(Self::DescribeSubscriptions),
             32008 => Some(Self::DescribeRemoteStorage),
             32009 => Some(Self::RestoreBackup),
+            32011 => Some(Self::AlterMirrors),
+            32012 => Some(Self::DescribeMirrors),
             _ => None,
         }
     }
@@ -310,6 +316,8 @@ impl ApiKey {
             Self::DescribeSubscriptions => "DescribeSubscriptions",
             Self::DescribeRemoteStorage => "DescribeRemoteStorage",
             Self::RestoreBackup => "RestoreBackup",
+            Self::AlterMirrors => "AlterMirrors",
+            Self::DescribeMirrors => "DescribeMirrors",
         }
     }
 
@@ -388,6 +396,8 @@ impl ApiKey {
             Self::DescribeSubscriptions => (0, 0),
             Self::DescribeRemoteStorage => (0, 0),
             Self::RestoreBackup => (0, 0),
+            Self::AlterMirrors => (0, 0),
+            Self::DescribeMirrors => (0, 0),
         }
     }
 
@@ -466,6 +476,8 @@ impl ApiKey {
             Self::DescribeSubscriptions => Some(0),
             Self::DescribeRemoteStorage => Some(0),
             Self::RestoreBackup => Some(0),
+            Self::AlterMirrors => Some(0),
+            Self::DescribeMirrors => Some(0),
         }
     }
 }
@@ -549,6 +561,8 @@ macro_rules! with_all_messages {
             DescribeSubscriptionsRequest, DescribeSubscriptionsResponse, highwater;
             DescribeRemoteStorageRequest, DescribeRemoteStorageResponse, highwater;
             RestoreBackupRequest, RestoreBackupResponse, highwater;
+            AlterMirrorsRequest, AlterMirrorsResponse, highwater;
+            DescribeMirrorsRequest, DescribeMirrorsResponse, highwater;
         }
     };
 }
