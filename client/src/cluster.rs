@@ -663,7 +663,7 @@ impl Client {
     }
 
     /// Refreshes the list of brokers and returns a connection to the first one that is reachable.
-    async fn any_connection(&self) -> Result<Arc<Connection>> {
+    pub(crate) async fn any_connection(&self) -> Result<Arc<Connection>> {
         self.refresh_metadata(Some(&[]), false).await?;
         let mut failure = Error::new(Kind::Connect, "no broker is known");
         for id in self.brokers_round_robin() {

@@ -12,7 +12,7 @@ use bytes::{Bytes, BytesMut};
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::EncodeError;
 use highwater_protocol::frame;
-use highwater_protocol::message::{Message, Request};
+use highwater_protocol::message::{Message, MetadataRequest, Request};
 use highwater_protocol::wire::{Chunk, Reader};
 use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
@@ -23,7 +23,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::buffers::Buffers;
-use crate::embedded::Connector;
+use crate::embedded::{Connector, Gate};
 use crate::error::{Error, Kind, Result};
 use crate::hooks::{ConnectAttempt, FinishedRequest, HookList};
 use crate::opening::{self, Opened, Stream, Versions};
@@ -50,6 +50,15 @@ pub(crate) struct Settings {
     pub(crate) tls: Arc<Tls>,
     pub(crate) sasl: Arc<Sasl>,
     pub(crate) hooks: HookList,
+    pub(crate) gate: Option<Arc<Gate>>,
+}
+
+/// Returns the addresses of `host:port`. With a gate, these are the ones that it has checked.
+pub(crate) async fn resolve(address: &str, gate: Option<&Gate>) -> std::result::Result<Vec<SocketAddr>, String> {
+    match gate {
+        Some(gate) => (gate.resolve)(address).await,
+        None => lookup_host(address).await.map(Iterator::collect).map_err(|error| error.to_string()),
+    }
 }
 
 /// A connection. It closes when this value is dropped.
@@ -130,14 +139,21 @@ impl Connection {
 
     async fn resolve_and_connect(address: &str, settings: &Settings) -> Result<Self> {
         let cannot = |why: String| Error::new(Kind::Connect, format!("cannot connect to {address}: {why}"));
-        let found = match timeout(settings.connect_timeout, lookup_host(address)).await {
-            Ok(Ok(found)) => found.collect::<Vec<_>>(),
-            Ok(Err(error)) => return Err(cannot(error.to_string())),
+        let found = match timeout(settings.connect_timeout, resolve(address, settings.gate.as_deref())).await {
+            Ok(found) => found.map_err(cannot)?,
             Err(_) => {
                 return Err(cannot(format!("the host name was not resolved within {:?}", settings.connect_timeout)));
             }
         };
-        Self::connect_first(address, &found, settings).await
+        let connection = Self::connect_first(address, &found, settings).await?;
+        if let Some(expected) = settings.gate.as_ref().and_then(|gate| gate.cluster_id.as_ref()) {
+            let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
+            let cluster = connection.call(&request).await?.cluster_id.unwrap_or_default();
+            if cluster != *expected {
+                return Err(cannot(format!("it belongs to cluster {cluster:.100}, not to {expected}")));
+            }
+        }
+        Ok(connection)
     }
 
     /// Like [`Connection::connect`], for a client inside a broker.
@@ -156,7 +172,8 @@ impl Connection {
         if settings.sasl.is_enabled() {
             return None;
         }
-        let address = timeout(settings.connect_timeout, lookup_host(name)).await.ok()?.ok()?.next()?;
+        let addresses = timeout(settings.connect_timeout, resolve(name, settings.gate.as_deref())).await.ok()?.ok()?;
+        let address = *addresses.first()?;
         let mechanisms = opening::login_mechanisms(name, address, settings).await?.join(", ");
         let why = format!("{name} wants a login ({mechanisms}): name a user (sasl.username, or --user)");
         Some(Error::new(Kind::Login, why))
@@ -592,6 +609,7 @@ mod tests {
             tls: Arc::default(),
             sasl: Arc::default(),
             hooks: HookList::default(),
+            gate: None,
         };
         let connecting = Connection::connect_first("broker", &addresses, &settings);
         timeout(Duration::from_secs(20), connecting).await.expect("in time").expect("the second one answers");

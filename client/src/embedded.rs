@@ -1,12 +1,16 @@
-//! For a client that runs inside a broker, and reaches the brokers by other ways than their advertised addresses.
+//! For a client that runs inside a broker: it reaches the brokers by other ways than their advertised addresses, or only at
+//! addresses that the broker allows.
 
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::{fmt, io};
 
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::Request;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use crate::cluster::Client;
+use crate::cluster::{Client, Metadata};
 use crate::connection::Connection;
 pub use crate::consumer::aborted::AbortedTransactions;
 pub use crate::denial::explain_denial;
@@ -36,6 +40,53 @@ impl fmt::Debug for Connector {
     }
 }
 
+/// The addresses of a host and port that are being looked up, or why they must not be used.
+pub type Resolving = Pin<Box<dyn Future<Output = std::result::Result<Vec<SocketAddr>, String>> + Send>>;
+
+/// What each connection to another cluster has to pass.
+pub struct Gate {
+    /// Returns the addresses of `host:port`. The client connects to no others.
+    pub resolve: Box<dyn Fn(&str) -> Resolving + Send + Sync>,
+    /// The cluster that every broker must belong to.
+    pub cluster_id: Option<String>,
+}
+
+impl fmt::Debug for Gate {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.debug_struct("Gate").field("cluster_id", &self.cluster_id).finish_non_exhaustive()
+    }
+}
+
+/// Which broker gets a request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Target {
+    /// The first that is reachable.
+    Any,
+    /// The one with this id.
+    Broker(i32),
+}
+
+/// Sends a request that the caller builds for a version up to `highest`, and waits for its response.
+pub async fn call<R: Request>(
+    client: &Client,
+    target: Target,
+    highest: i16,
+    request: impl Fn(i16) -> R,
+) -> Result<R::Response> {
+    let connection = match target {
+        Target::Any => client.any_connection().await?,
+        Target::Broker(broker) => client.connection(broker).await?,
+    };
+    let version = connection.version(R::KEY)?.min(highest);
+    let response = connection.send(&request(version), version)?;
+    response.await
+}
+
+/// Like [`Client::metadata`], but an error of one topic is returned beside the others.
+pub async fn metadata(client: &Client, topics: Option<&[&str]>) -> Result<(Metadata, Vec<(String, ErrorCode)>)> {
+    client.refresh_metadata(topics, false).await
+}
+
 /// A connection for requests that the caller builds.
 #[derive(Debug)]
 pub struct BrokerConnection(Connection);
@@ -44,6 +95,11 @@ impl BrokerConnection {
     /// Opens a connection of its own to a broker.
     pub async fn open(client: &Client, broker: i32) -> Result<Self> {
         client.new_connection(broker).await.map(Self)
+    }
+
+    /// Returns the highest version of a request that both sides support.
+    pub fn version(&self, key: ApiKey) -> Result<i16> {
+        self.0.version(key)
     }
 
     /// Sends a request in this version, and waits for its response.

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use super::{Client, RETRY_BACKOFF, SILENT_BROKER, Shared};
 use crate::bootstrap::{Bootstrap, Protocol};
 use crate::connection::{Connection, Settings};
-use crate::embedded::Connector;
+use crate::embedded::{Connector, Gate};
 use crate::error::Result;
 use crate::hooks::{HookList, Hooks};
 use crate::probe::Prober;
@@ -87,6 +87,7 @@ impl ClientBuilder {
                 tls: Arc::default(),
                 sasl: Arc::default(),
                 hooks: HookList::default(),
+                gate: None,
             },
             wait: Duration::ZERO,
             creates_topics: true,
@@ -180,6 +181,13 @@ impl ClientBuilder {
             _ => return Err(property::unknown_property(key, KEYS)),
         }
         Ok(self)
+    }
+
+    /// Makes each connection pass a gate.
+    #[doc(hidden)]
+    pub fn gate(mut self, gate: Arc<Gate>) -> Self {
+        self.settings.gate = Some(gate);
+        self
     }
 
     /// Whether a setting or the bootstrap list turns on TLS.

@@ -1,11 +1,13 @@
 //! Configures the client of a registry.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::error::{RegistryError, RegistryErrorKind, Result};
 use super::requests::Registry;
 use super::transport::{Settings, Transport};
 use super::url::Url;
+use crate::embedded::Gate;
 use crate::{Client, Sasl, Tls, property};
 
 /// Configures a [`Registry`].
@@ -25,6 +27,7 @@ impl Registry {
             connect_timeout: Duration::from_secs(10),
             request_timeout: Duration::from_secs(30),
             retries: 4,
+            gate: None,
         };
         Ok(RegistryBuilder { urls: Url::parse_list(urls)?, settings })
     }
@@ -81,6 +84,13 @@ impl RegistryBuilder {
             }
             _ => Err(wrong(format!("unknown property {key}"))),
         }
+    }
+
+    /// Makes each connection go to an address that a gate has checked.
+    #[doc(hidden)]
+    pub fn gate(mut self, gate: Arc<Gate>) -> Self {
+        self.settings.gate = Some(gate);
+        self
     }
 
     /// Returns the host of each URL, and whether it has `https`.

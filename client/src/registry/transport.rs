@@ -1,6 +1,7 @@
 //! Sends a request to one URL after another until one answers, within limits of time and size. It follows no redirect and uses no
 //! proxy, so a login reaches only the hosts of these URLs.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -17,6 +18,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::error::{RegistryError, RegistryErrorKind, Result};
 use super::url::Url;
+use crate::connection::resolve;
+use crate::embedded::Gate;
 use crate::{Sasl, Tls};
 
 const MAX_ANSWER_BYTES: usize = 32 << 20;
@@ -38,6 +41,7 @@ pub(super) struct Settings {
     pub(super) connect_timeout: Duration,
     pub(super) request_timeout: Duration,
     pub(super) retries: u32,
+    pub(super) gate: Option<Arc<Gate>>,
 }
 
 #[derive(Debug)]
@@ -114,7 +118,7 @@ impl Server {
             {
                 return Ok(answer);
             }
-            let connection = timeout(settings.connect_timeout, self.connect(&settings.tls)).await;
+            let connection = timeout(settings.connect_timeout, self.connect(settings)).await;
             let connection =
                 connection.unwrap_or_else(|_| Err(format!("no connection within {:?}", settings.connect_timeout)));
             self.exchange(connection.map_err(|why| self.unavailable(why))?, request).await
@@ -148,9 +152,10 @@ impl Server {
         idle.pop().map(|(connection, _)| connection)
     }
 
-    async fn connect(&self, tls: &Tls) -> std::result::Result<Connection, String> {
+    async fn connect(&self, Settings { tls, gate, .. }: &Settings) -> std::result::Result<Connection, String> {
         let address = self.url.address();
-        let socket = TcpStream::connect(&address).await.map_err(|error| error.to_string())?;
+        let found = resolve(&address, gate.as_deref()).await?;
+        let socket = TcpStream::connect(found.as_slice()).await.map_err(|error| error.to_string())?;
         socket.set_nodelay(true).map_err(|error| error.to_string())?;
         if self.url.is_https { start(tls.connect(&address, socket).await?).await } else { start(socket).await }
     }
