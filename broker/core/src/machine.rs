@@ -139,6 +139,10 @@ pub trait Machine: Default + Send + 'static {
     fn flush_mode(&self) -> FlushMode {
         FlushMode::Fsync
     }
+    /// Whether the leader has to write a command for these settings.
+    fn needs_update(&self, _config: &TopicConfig) -> bool {
+        false
+    }
     /// Whether the last folded entry may wait briefly to be flushed with others, because the machine gets thousands of small ones.
     fn lingers(&self) -> bool {
         false
@@ -150,6 +154,10 @@ pub trait Machine: Default + Send + 'static {
     /// Returns what the bucket has of this log, as of the last folded entry. `None` for a machine that is never tiered.
     fn manifest(&self) -> Option<Arc<Manifest>> {
         None
+    }
+    /// Whether the next batch may change the manifest. Otherwise only commands do.
+    fn batches_change_manifest(&self) -> bool {
+        false
     }
     /// Returns the view as of the last folded entry.
     fn view(&self) -> Self::View;

@@ -2,6 +2,10 @@
 
 /// How often a node looks for hanging transactions. It asks the coordinators about those that are open at two checks in a row.
 pub const HANGING_CHECK_MS: u64 = 15_000;
+
+/// How often a leader reports the end of a promoted partition, until the image has it.
+pub const PROMOTION_RETRY_MS: u64 = 500;
+
 /// If a log has at least this many unflushed bytes, a flush syncs its segment instead of journalling the bytes.
 /// Measured on ext4: from about this size on, writing the bytes twice costs more than syncing the segment.
 pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;

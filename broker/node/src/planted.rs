@@ -70,4 +70,5 @@ highwater_protocol::plantable! {
     UnknownFoldersEmptied: "the controller empties the folders of all topics that its image lacks",
     OwnerIgnored: "a node uses the bucket whatever its object owner holds",
     OldTokenWritten: "a node writes a token without confirming that it leads the controller",
+    MirroredTopicExpires: "retention deletes records of a mirrored topic",
 }

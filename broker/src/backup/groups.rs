@@ -23,8 +23,9 @@ use crate::shell::Shell;
 pub(super) async fn gather(shell: &Shell, image: &Image) -> Vec<Option<Vec<SavedGroup>>> {
     let partitions = image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| &topic.partitions);
     let partitions: Vec<i32> = partitions.map(|partition| partition.index).collect();
-    let ask =
-        |partition| async move { Some(ask(shell, GroupsRequest { partition, restored: Vec::new() }).await?.groups) };
+    let ask = |partition| async move {
+        Some(ask(shell, GroupsRequest { partition, ..GroupsRequest::default() }).await?.groups)
+    };
     stream::iter(partitions).map(ask).buffered(COORDINATOR_REQUESTS).collect().await
 }
 
@@ -101,12 +102,12 @@ fn requests(partition: i32, groups: Vec<SavedGroup>) -> Vec<GroupsRequest> {
             bytes += id.len() + offset.encoded_len();
             restored.last_mut().expect("it was just added").offsets.push(offset);
             if bytes >= RESTORE_GROUP_BYTES {
-                requests.push(GroupsRequest { partition, restored: std::mem::take(&mut restored) });
+                requests.push(GroupsRequest { partition, restored: std::mem::take(&mut restored), copied: Vec::new() });
                 bytes = 0;
             }
         }
     }
-    requests.extend((!restored.is_empty()).then_some(GroupsRequest { partition, restored }));
+    requests.extend((!restored.is_empty()).then_some(GroupsRequest { partition, restored, copied: Vec::new() }));
     requests
 }
 

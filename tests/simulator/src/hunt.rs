@@ -15,7 +15,7 @@ const ENOUGH: usize = 20;
 /// Which mistakes to hunt, and for how long.
 #[derive(Clone, Debug)]
 pub struct Hunt {
-    /// The names of mistakes with commas between them, `transactions`, `queues`, `tiering`, or `all`.
+    /// The names of mistakes with commas between them, `transactions`, `queues`, `tiering`, `mirrors`, or `all`.
     pub name: String,
     /// The first seed.
     pub seed: u64,
@@ -38,7 +38,7 @@ impl Hunt {
         if let Some(unknown) = self.name.split(',').find(|name| !Bug::all().any(|bug| is_named(name, bug))) {
             let names: Vec<String> = Bug::all().map(Bug::name).collect();
             println!(
-                "there is no mistake {unknown:?}: use all, transactions, queues, tiering, or some of {}",
+                "there is no mistake {unknown:?}: use all, transactions, queues, tiering, mirrors, or some of {}",
                 names.join(",")
             );
             return false;

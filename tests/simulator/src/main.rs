@@ -27,7 +27,7 @@ struct Arguments {
     /// Number of nodes. By default it depends on the seed.
     #[arg(long)]
     nodes: Option<i32>,
-    /// Make each of these planted mistakes until a seed notices it: names with commas between them, `transactions`, `queues`, `tiering` or `all`.
+    /// Make each of these planted mistakes until a seed notices it: names with commas between them, `transactions`, `queues`, `tiering`, `mirrors` or `all`.
     #[cfg(feature = "planted")]
     #[arg(long)]
     planted: Option<String>,

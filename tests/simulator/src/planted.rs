@@ -140,9 +140,32 @@ const OF_TIERING: &[(Bug, &str)] = &[
     (Bug::Node(node::Bug::OldTokenWritten), "tiering::owners::a_controller"),
 ];
 
+/// The same for mirrors.
+const OF_MIRRORS: &[(Bug, &str)] = &[
+    (Bug::Core(core::Bug::CopyAtAnyOffset), "mirror::records::an_answer_that"),
+    (Bug::Core(core::Bug::AbortedRecordsCopied), "mirror::records::an_aborted"),
+    (Bug::Core(core::Bug::CopiesHaveProducers), "mirror::records::a_local_producer"),
+    (Bug::Core(core::Bug::MarkerAmongCopies), "mirror::records::a_local_transaction"),
+    (Bug::Core(core::Bug::FilledToLogStart), "mirror::records::a_log_may_start"),
+    (Bug::Node(node::Bug::MirroredTopicExpires), "mirror::records::retention"),
+    (Bug::Core(core::Bug::SourceEpochIgnored), "mirror::records::a_replaced_tail"),
+    (Bug::Core(core::Bug::MissedTombstonesCopied), "mirror::records::a_tombstone"),
+    (Bug::Core(core::Bug::MirrorFollowsImage), "mirror::promoting::a_leader_with"),
+    (Bug::Core(core::Bug::NewPartitionPromoted), "mirror::promoting::a_partition_that"),
+    (Bug::Core(core::Bug::MirrorBeforeUpgrade), "mirror::promoting::mirrors_wait"),
+    (Bug::Core(core::Bug::SourceEpochCommitted), "mirror::groups::a_copied_offset"),
+    (Bug::Core(core::Bug::CopiedOffsetNotCapped), "mirror::groups::groups_that"),
+    (Bug::Core(core::Bug::CopyReplacesCommit), "mirror::groups::a_copy_does"),
+];
+
 /// The mistakes that have a schedule, by subject.
-const SUBJECTS: [(&str, &[(Bug, &str)]); 4] =
-    [("transactions", OF_TRANSACTIONS), ("queues", OF_QUEUES), ("schemas", OF_SCHEMAS), ("tiering", OF_TIERING)];
+const SUBJECTS: [(&str, &[(Bug, &str)]); 5] = [
+    ("transactions", OF_TRANSACTIONS),
+    ("queues", OF_QUEUES),
+    ("schemas", OF_SCHEMAS),
+    ("tiering", OF_TIERING),
+    ("mirrors", OF_MIRRORS),
+];
 
 impl Bug {
     /// All mistakes that a run can make.
@@ -157,7 +180,7 @@ impl Bug {
         SUBJECTS.iter().flat_map(|(_, list)| *list).find(|(bug, _)| *bug == self).map(|(_, schedule)| *schedule)
     }
 
-    /// Whether it is a mistake about `transactions`, `queues`, `schemas` or `tiering`.
+    /// Whether it is a mistake about `transactions`, `queues`, `schemas`, `tiering` or `mirrors`.
     pub fn is_about(self, subject: &str) -> bool {
         SUBJECTS.iter().any(|(name, list)| *name == subject && list.iter().any(|(bug, _)| *bug == self))
     }

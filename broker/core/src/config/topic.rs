@@ -72,6 +72,17 @@ pub struct TopicConfig {
     pub tiering: TieringConfig,
     /// `producer.id.expiration.ms` of the broker.
     pub producer_expiration_ms: u64,
+    /// The mirror that copies the topic, until it is promoted.
+    pub mirror: Option<MirrorConfig>,
+}
+
+/// What the partitions of a topic know of its mirror.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct MirrorConfig {
+    /// The name of the mirror.
+    pub name: String,
+    /// Whether the partitions have to end it.
+    pub is_promoting: bool,
 }
 
 impl Default for TopicConfig {
@@ -121,6 +132,7 @@ impl TopicConfig {
             schemas: SchemaRules::from_values(value),
             tiering: TieringConfig::from_values(value),
             producer_expiration_ms,
+            mirror: None,
         }
     }
 

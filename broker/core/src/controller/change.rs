@@ -7,6 +7,7 @@ use prost::{Message, Oneof};
 
 use super::bucket::StoredBucketChange;
 use super::image::ResourceType;
+use super::mirrors::{MirrorChange, StoredMirrorChange};
 use super::operations::{Move, NodeEntry};
 use super::registry::RegistryChange;
 use super::restore::RestoreState;
@@ -19,9 +20,12 @@ pub(super) struct Command {
     pub(super) changes: Vec<Change>,
 }
 
-/// Whether the payload of a command stores a subscription, and so its secret and the values of its headers.
+/// Whether the payload of a command stores a subscription or a mirror, and so its secrets.
 pub fn has_secrets(payload: &[u8]) -> bool {
-    let is_secret = |change: &Change| matches!(change.kind, Some(Kind::Subscription(_)));
+    let is_secret = |change: &Change| match &change.kind {
+        Some(Kind::Mirror(stored)) => matches!(stored.change, Some(MirrorChange::Mirror(_))),
+        kind => matches!(kind, Some(Kind::Subscription(_))),
+    };
     Command::decode(payload).is_ok_and(|command| command.changes.iter().any(is_secret))
 }
 
@@ -41,7 +45,7 @@ pub(super) struct Snapshot {
 pub(super) struct Change {
     #[prost(
         oneof = "Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31"
     )]
     pub(super) kind: Option<Kind>,
 }
@@ -119,6 +123,9 @@ pub(super) enum Kind {
     Bucket(StoredBucketChange),
     #[prost(message, tag = "30")]
     Restore(RestoreState),
+    /// This needs `highwater.version` 9.
+    #[prost(message, tag = "31")]
+    Mirror(StoredMirrorChange),
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -173,6 +173,19 @@ pub(super) fn set(
     config_changes((image, fixed), &wanted, false, &mut Rooms::of(image), Settings::clone)
 }
 
+/// Returns the changes that give a topic these settings, and no others.
+pub(super) fn replace_of_topic(
+    image: &Image,
+    fixed: &Settings,
+    topic: &str,
+    settings: &Settings,
+) -> Result<Vec<Change>, Rejection> {
+    let operations = settings.iter().map(|(name, value)| Operation { name, operation: SET, value: Some(value) });
+    let wanted =
+        ResourceUpdate { kind: ResourceType::Topic.number(), resource: topic, operations: operations.collect() };
+    config_changes((image, fixed), &wanted, false, &mut Rooms::of(image), |_| Settings::new())
+}
+
 fn collect_changes(
     verdict: Result<Vec<Change>, Rejection>,
     validate_only: bool,

@@ -30,7 +30,7 @@ pub(super) fn create(
         let grown = if is_repeated {
             Err((ErrorCode::InvalidRequest, format!("topic {} appears more than once in the request", topic.name)))
         } else {
-            with_new_partitions(image, topic, &mut placement)
+            check_not_mirrored(image, &topic.name).and_then(|()| with_new_partitions(image, topic, &mut placement))
         };
         let mut result = CreatePartitionsTopicResult { name: topic.name.clone(), ..Default::default() };
         match grown {
@@ -46,7 +46,14 @@ pub(super) fn create(
     (changes, Reply::CreatePartitions(CreatePartitionsResponse { results, ..CreatePartitionsResponse::default() }))
 }
 
-fn with_new_partitions(
+/// Rejects partitions that the source of a mirrored topic does not have.
+fn check_not_mirrored(image: &Image, topic: &str) -> Result<(), Rejection> {
+    let Some(mirror) = image.mirrors.config(topic) else { return Ok(()) };
+    let advice = "add the partitions in its source, or promote it first";
+    Err((ErrorCode::PolicyViolation, format!("mirror {} copies topic {topic}: {advice}", mirror.name)))
+}
+
+pub(super) fn with_new_partitions(
     image: &Image,
     wanted: &CreatePartitionsTopic,
     placement: &mut Placement<'_>,

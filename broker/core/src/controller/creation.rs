@@ -51,6 +51,18 @@ pub(super) fn create_restored(
     Ok(changes)
 }
 
+/// Returns the changes that create a topic whose name was checked. The caller stores the next replica number.
+pub(super) fn create_one(
+    image: &Image,
+    topic: &CreatableTopic,
+    id: Uuid,
+    fixed: &Settings,
+    placement: &mut Placement<'_>,
+) -> Result<Vec<Change>, Rejection> {
+    let new = TopicChange { id: id.as_bytes().to_vec(), ..new_topic(image, topic, fixed, placement)? };
+    Ok([Kind::Topic(new).into()].into_iter().chain(settings_of(topic)).collect())
+}
+
 fn settings_of(topic: &CreatableTopic) -> impl Iterator<Item = Change> {
     topic.configs.iter().map(|config| Change::set(ResourceType::Topic, &topic.name, &config.name, config.value.clone()))
 }

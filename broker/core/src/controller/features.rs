@@ -33,12 +33,14 @@ pub(super) const QUEUES_LEVEL: i16 = 6;
 const REGISTRY_LEVEL: i16 = 7;
 /// The level from which on records go to a bucket. Older releases would skip the commands that list its objects.
 const TIERING_LEVEL: i16 = 8;
+/// The level from which on there are mirrors. Older releases would let clients write to their topics.
+const MIRRORS_LEVEL: i16 = 9;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=TIERING_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=MIRRORS_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -115,6 +117,11 @@ impl Image {
     /// Whether all brokers know tiered storage and backups.
     pub fn has_tiering(&self) -> bool {
         self.features.get(FORMATS).is_some_and(|level| *level >= TIERING_LEVEL)
+    }
+
+    /// Whether all brokers know mirrors.
+    pub fn has_mirrors(&self) -> bool {
+        self.features.get(FORMATS).is_some_and(|level| *level >= MIRRORS_LEVEL)
     }
 
     /// Whether all brokers can store share groups and subscriptions.

@@ -19,6 +19,7 @@ use uuid::Uuid;
 use super::bucket::ForwardedBucketEdit;
 use super::change::{BrokerChange, CredentialChange, LogEndChange, PartitionChange, SecretChange};
 use super::image::{Broker, LogEnd, Partition, uuid_of};
+use super::mirrors;
 use super::operations::Operation;
 use super::registration::Registration;
 use super::registry::Edit;
@@ -47,7 +48,7 @@ pub enum ForwardError {
 struct ForwardedRequest {
     #[prost(
         oneof = "RequestKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 31"
     )]
     kind: Option<RequestKind>,
 }
@@ -112,6 +113,8 @@ enum RequestKind {
     EditBucket(ForwardedBucketEdit),
     #[prost(message, tag = "29")]
     Restore(Box<Step>),
+    #[prost(message, tag = "31")]
+    EditMirror(Box<mirrors::Edit>),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -337,6 +340,7 @@ pub fn encode(request: &Request) -> Vec<u8> {
         Request::EditRegistry(edit) => RequestKind::EditRegistry(edit.clone()),
         Request::EditBucket(edit) => RequestKind::EditBucket(ForwardedBucketEdit { edit: Some(edit.clone()) }),
         Request::Restore(step, _) => RequestKind::Restore(step.clone()),
+        Request::EditMirror(edit, _) => RequestKind::EditMirror(edit.clone()),
         Request::Operate(operation) => RequestKind::Operate(ForwardedOperation { operation: Some(operation.clone()) }),
     };
     ForwardedRequest { kind: Some(kind) }.encode_to_vec()
@@ -426,6 +430,7 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
         RequestKind::EditRegistry(edit) => Request::EditRegistry(edit),
         RequestKind::EditBucket(forwarded) => Request::EditBucket(forwarded.edit.ok_or(ForwardError::Unknown)?),
         RequestKind::Restore(step) => Request::Restore(step, Arc::clone(fixed)),
+        RequestKind::EditMirror(edit) => Request::EditMirror(edit, Arc::clone(fixed)),
         RequestKind::CreateSecret(change) => {
             Request::CreateSecret(ClusterSecret::from_change(&change).ok_or(ForwardError::Unknown)?)
         }
@@ -656,6 +661,10 @@ mod tests {
             Request::Operate(Operation::Drain(node(chance))),
             Request::Operate(Operation::Cancel(())),
             Request::DeleteSubscription { name: "billing".to_owned(), id: uuid(chance) },
+            Request::EditMirror(
+                Box::new(mirrors::Edit::ended(vec![mirrors::PartitionEnd::default()])),
+                Arc::clone(fixed),
+            ),
         ]
     }
 

@@ -13,6 +13,7 @@ use super::change::{
     PartitionChange, SoleVoterChange, TopicChange,
 };
 use super::features::{FORMATS, OPERATIONS_LEVEL, SECURITY_LEVEL, Supported, TRANSACTIONS_LEVEL};
+use super::mirrors::Mirrors;
 use super::operations::{Mode, Operations};
 use super::registry::Registry;
 use super::restore::{Phase, RestoreState};
@@ -204,6 +205,8 @@ pub struct Image {
     pub bucket: BucketState,
     /// The restore of another cluster into this one.
     pub restore: RestoreState,
+    /// The mirrors of other clusters.
+    pub mirrors: Mirrors,
 }
 
 impl ResourceType {
@@ -415,7 +418,8 @@ impl Image {
 
     /// Returns the settings of a topic that are in force on a broker.
     pub fn topic_config(&self, topic: &str, node_id: i32, fixed: &Settings) -> TopicConfig {
-        self.config_with(self.settings(ResourceType::Topic, topic), node_id, fixed)
+        let config = self.config_with(self.settings(ResourceType::Topic, topic), node_id, fixed);
+        TopicConfig { mirror: self.mirrors.config(topic), ..config }
     }
 
     /// Same, for a topic with these settings of its own.
@@ -470,6 +474,7 @@ impl Image {
             Some(Kind::Registry(change)) => self.registry.fold(change),
             Some(Kind::Bucket(change)) => self.bucket.fold(change),
             Some(Kind::Restore(state)) => self.restore = state,
+            Some(Kind::Mirror(change)) => self.mirrors.fold(change),
             Some(security) => Arc::make_mut(&mut self.security).fold(security),
             None => {}
         }
@@ -508,6 +513,7 @@ impl Image {
         changes.extend(self.registry.as_changes());
         changes.extend(self.bucket.as_changes());
         changes.extend((self.restore.phase() != Phase::None).then(|| Kind::Restore(self.restore.clone()).into()));
+        changes.extend(self.mirrors.as_changes());
         changes
     }
 
@@ -529,6 +535,7 @@ impl Image {
         self.summary.remove_topic(&topic);
         self.names.remove_mut(&id);
         self.bucket.forget_topic(id);
+        self.mirrors.forget_topic(&topic.name);
         self.topics.remove(&topic.name);
         self.remove_settings(&(ResourceType::Topic, topic.name.clone()));
     }

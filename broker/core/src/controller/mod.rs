@@ -15,6 +15,7 @@ mod fencing;
 pub mod forward;
 pub mod image;
 mod membership_reported;
+pub mod mirrors;
 mod missing_replicas;
 mod moving;
 pub mod operations;
@@ -197,6 +198,8 @@ pub enum Request {
     EditBucket(BucketEdit),
     /// A step of a restore, with the settings that the broker's process was started with.
     Restore(Box<restore::Step>, Arc<Settings>),
+    /// Change a mirror, with the same.
+    EditMirror(Box<mirrors::Edit>, Arc<Settings>),
 }
 
 impl Request {
@@ -327,6 +330,7 @@ impl Machine for ControllerMachine {
             Request::EditRegistry(edit) => registry::decide(image, &edit),
             Request::EditBucket(edit) => bucket::decide(image, edit),
             Request::Restore(step, fixed) => restore::decide(image, *step, &fixed, &self.full_nodes, at.wall),
+            Request::EditMirror(edit, fixed) => mirrors::decide(image, *edit, &fixed, &self.full_nodes),
             Request::AllocateProducerIds => {
                 let first = image.next_producer_id;
                 (vec![Change::next_producer_id(first + PRODUCER_ID_BLOCK)], Reply::ProducerIds(first))

@@ -5,6 +5,7 @@ use highwater_protocol::ids::Offset;
 use prost::Message;
 
 use super::manifest::{Row, Tier};
+use super::mirror::{Mirrored, Progress, Stop};
 use crate::config::topic::FlushMode;
 use crate::txn::partition::SavedTransaction;
 
@@ -26,6 +27,15 @@ pub(super) struct Command {
     pub(super) untiers: bool,
     #[prost(bool, tag = "6")]
     pub(super) ends_restore: bool,
+    /// This and all below need `highwater.version` 9. Each makes it a mirrored partition.
+    #[prost(message, optional, tag = "7")]
+    pub(super) progress: Option<Progress>,
+    #[prost(message, optional, tag = "8")]
+    pub(super) stop: Option<Stop>,
+    #[prost(bool, tag = "9")]
+    pub(super) clears_stop: bool,
+    #[prost(bool, tag = "10")]
+    pub(super) ends_mirror: bool,
 }
 
 /// A snapshot.
@@ -50,6 +60,8 @@ pub(super) struct Snapshot {
     pub(super) restored_to: Option<i64>,
     #[prost(bool, tag = "9")]
     pub(super) is_restoring: bool,
+    #[prost(message, optional, tag = "10")]
+    pub(super) mirror: Option<Mirrored>,
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -1,12 +1,14 @@
 //! The data machine: the state of one partition of a user topic.
 //!
 //! Its state is the next offset, the log start, the last batches of every idempotent producer, the open transactions, and the
-//! [`manifest`] of its objects in the bucket.
+//! [`manifest`] of its objects in the bucket. A [`mirror`] adds how far it has come.
 //! The leader also runs the [queues](crate::queue) of the partition, as soft state.
 
 mod admit;
 mod command;
+mod copies;
 pub mod manifest;
+pub mod mirror;
 mod producers;
 mod remote;
 mod transactional;
@@ -22,11 +24,13 @@ use prost::Message;
 
 use self::admit::ProducedBatch;
 use self::command::{Command, Snapshot};
+pub use self::copies::Copies;
 use self::manifest::Manifest;
+use self::mirror::{Mirrored, Position};
 pub use self::producers::Producer;
 use self::producers::Producers;
 pub use self::remote::RemoteRequest;
-use crate::config::topic::FlushMode;
+use crate::config::topic::{FlushMode, TopicConfig};
 use crate::controller::bucket::Beginning;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
 use crate::queue::{QueueReply, QueueRequest, Queues};
@@ -169,6 +173,8 @@ pub enum Reply {
     Queue(QueueReply),
     /// The committed manifest.
     Manifest(Arc<Manifest>),
+    /// How far the partition is mirrored.
+    Position(Box<Position>),
 }
 
 /// The machine.
@@ -182,6 +188,7 @@ pub struct DataMachine {
     manifest: Arc<Manifest>,
     /// Only a restore writes to the log, from its first entry until its command.
     is_restoring: bool,
+    mirror: Option<Box<Mirrored>>,
     verifications: Verifications<ProducedBatch>,
     queues: Queues,
     next_expiry: Option<Monotonic>,
@@ -195,14 +202,21 @@ impl Machine for DataMachine {
     type View = View;
 
     fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
+        let mut takes_only_copies = self.is_restoring || self.is_mirrored(at.config);
+        if planted!(MarkerAmongCopies) {
+            takes_only_copies &= !matches!(request, Request::WriteMarker(_));
+        }
         match request {
             Request::Produce { .. } | Request::DeleteRecords { .. } if self.is_restoring => {
                 let message = "the partition is being restored from a backup: try again".to_owned();
                 let reply = Reply::Rejected { code: ErrorCode::NotLeaderOrFollower, message, records: Vec::new() };
                 out.replies.push((token, Until::Appended(Wait::LastFolded), reply));
             }
-            // The transaction has no records here, and a marker would take the offset of a restored one.
-            Request::WriteMarker(_) if self.is_restoring => {
+            Request::Produce { .. } | Request::DeleteRecords { .. } if takes_only_copies => {
+                out.replies.push((token, Until::Appended(Wait::LastFolded), mirror::read_only(at.config)));
+            }
+            // The transaction has no records here, and a marker would take the offset of a copied one.
+            Request::WriteMarker(_) if takes_only_copies => {
                 out.replies.push((token, Until::Committed(Wait::LastFolded), Reply::MarkerWritten));
             }
             Request::Produce { batch, header, acks, bad_timestamps, bad_schema, transaction } => {
@@ -299,8 +313,12 @@ impl Machine for DataMachine {
     }
 
     fn fold(&mut self, at: EntryId, entry: Entry<'_>) -> Option<View> {
+        let mut is_copy = self.is_restoring || self.has_copies();
+        if planted!(CopiesHaveProducers) {
+            is_copy = self.is_restoring;
+        }
         match entry {
-            Entry::Batch(header, _) if self.is_restoring => self.next_offset = header.next_offset(),
+            Entry::Batch(header, _) if is_copy => self.fold_copy(header),
             Entry::Batch(header, bytes) => {
                 self.next_offset = header.next_offset();
                 self.producers.fold(at, header);
@@ -321,12 +339,20 @@ impl Machine for DataMachine {
         self.flush_mode
     }
 
+    fn needs_update(&self, config: &TopicConfig) -> bool {
+        config.flush_mode != self.flush_mode || self.must_end_mirror(config)
+    }
+
     fn open_transactions(&self, term: LeaderEpoch) -> Vec<OpenTransaction> {
         self.transactions.all_open(term, self.next_offset)
     }
 
     fn manifest(&self) -> Option<Arc<Manifest>> {
         Some(Arc::clone(&self.manifest))
+    }
+
+    fn batches_change_manifest(&self) -> bool {
+        self.is_below_source_start()
     }
 
     fn view(&self) -> View {
@@ -349,6 +375,7 @@ impl Machine for DataMachine {
             tiered_to: self.manifest.tiered_to.0,
             restored_to: self.manifest.restored_to.map(|end| end.0),
             is_restoring: self.is_restoring,
+            mirror: self.mirror.as_deref().cloned(),
         };
         snapshot.encode(out).expect("writing to a vector cannot fail");
     }
@@ -367,6 +394,7 @@ impl Machine for DataMachine {
         Ok(Self {
             manifest: Arc::new(manifest),
             is_restoring: snapshot.is_restoring,
+            mirror: snapshot.mirror.map(Box::new),
             next_offset: Offset(snapshot.next_offset),
             log_start: Offset(snapshot.log_start),
             producers: Producers::load(snapshot.producers),
@@ -423,19 +451,28 @@ impl DataMachine {
         }
     }
 
-    /// Changes the flush mode through the log, so that all replicas change it at the same entry.
+    /// Changes the flush mode and ends a mirror through the log, so that all replicas do it at the same entry.
     fn update_config(&self, at: &LeaderContext<'_>, out: &mut Outcome<Reply>) {
-        if at.config.flush_mode != self.flush_mode {
-            out.append = Some(Append::Command(Command::change_flush_mode(at.config.flush_mode).to_bytes()));
+        if self.needs_update(at.config) {
+            let command = Command::change_flush_mode(at.config.flush_mode);
+            let command = Command { ends_mirror: self.must_end_mirror(at.config), ..command };
+            out.append = Some(Append::Command(command.to_bytes()));
+        }
+    }
+
+    fn raise_log_start(&mut self, to: Offset) {
+        if to > self.log_start {
+            self.log_start = to;
+            Arc::make_mut(&mut self.manifest).move_log_start(to);
         }
     }
 
     fn fold_command(&mut self, at: EntryId, bytes: &[u8]) {
         let command = Command::decode(bytes).expect("our own command decodes once its CRC is checked");
         if let Some(log_start) = command.log_start {
-            self.log_start = self.log_start.max(Offset(log_start));
-            Arc::make_mut(&mut self.manifest).move_log_start(self.log_start);
+            self.raise_log_start(Offset(log_start));
         }
+        self.fold_mirror_command(&command);
         if let Some(tier) = command.tier.filter(|tier| self.manifest.is_continued_by(tier)) {
             Arc::make_mut(&mut self.manifest).add(tier, at.index);
         }

@@ -1,12 +1,14 @@
-//! The requests of the jobs that fill the bucket, and of those that restore a partition from it.
+//! The requests of the jobs that fill the bucket, of those that restore a partition from it, and of mirrors.
 
 use bytes::BytesMut;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{LeaderEpoch, Offset};
 use highwater_protocol::records::batch::{BatchHeader, stamp, verify_crc};
+use highwater_protocol::records::marker::TransactionMarker;
 
 use super::command::Command;
 use super::manifest::{MAX_ROWS, Tier};
+use super::mirror::{Progress, Stop};
 use super::{DataMachine, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
 
@@ -24,6 +26,12 @@ pub enum RemoteRequest {
     /// Append a batch of another log at the offset that it has there, which must be the next one. Its producer is not
     /// remembered, and it opens no transaction.
     Copy(BytesMut),
+    /// Return how far the partition is mirrored, once that is committed and a majority has confirmed that this replica leads.
+    Position,
+    /// Store what a mirror knows of its source, if this offset is the next one.
+    Progress(Offset, Progress),
+    /// Store why a mirrored partition is no longer copied, or that it is copied again.
+    Stop(Option<Stop>),
     /// End the restore, and begin to serve.
     EndRestore {
         /// The first offset to keep.
@@ -47,6 +55,7 @@ impl DataMachine {
         if planted!(EveryUploadCounts) {
             term = at.epoch;
         }
+        let wants_position = matches!(request, RemoteRequest::Position);
         // Another leader may have deleted the job's objects in the meantime (tiering rule 2).
         let decided = if term == at.epoch {
             self.remote_entry(at, request)
@@ -54,6 +63,9 @@ impl DataMachine {
             Err(format!("the job began in term {}, and the term is now {}", term.0, at.epoch.0))
         };
         let (until, reply) = match decided {
+            Ok(None) if wants_position => {
+                (Until::Committed(Wait::LastFolded), Reply::Position(Box::new(self.position())))
+            }
             Ok(None) => (Until::Committed(Wait::LastFolded), Reply::Manifest(self.manifest.clone())),
             Ok(append) => {
                 out.append = append;
@@ -70,11 +82,19 @@ impl DataMachine {
     fn remote_entry(&self, at: &LeaderContext<'_>, request: RemoteRequest) -> Result<Option<Append>, String> {
         let log_start = |offset: Offset| Some(offset.min(self.next_offset).0);
         let command = match request {
-            RemoteRequest::Manifest => return Ok(None),
-            RemoteRequest::Copy(_) | RemoteRequest::EndRestore { .. } if !self.is_restoring => {
+            RemoteRequest::Manifest | RemoteRequest::Position => return Ok(None),
+            RemoteRequest::EndRestore { .. } if !self.is_restoring => {
                 return Err("the partition is not being restored".to_owned());
             }
             RemoteRequest::Copy(batch) => return self.copied(at, batch).map(|batch| Some(Append::Batch(batch))),
+            RemoteRequest::Progress(offset, progress) => {
+                self.check_copy(at.config, offset)?;
+                Command { progress: Some(progress), ..Command::default() }
+            }
+            RemoteRequest::Stop(stop) => {
+                self.check_copy(at.config, self.next_offset)?;
+                Command { clears_stop: stop.is_none(), stop, ..Command::default() }
+            }
             RemoteRequest::Tier(tier) => {
                 self.check_tier(&tier)?;
                 Command { tier: Some(tier), ..Command::default() }
@@ -104,12 +124,18 @@ impl DataMachine {
     /// Checks only length, magic, CRC and offsets: the other log has accepted the records, and may have compacted them.
     fn copied(&self, at: &LeaderContext<'_>, mut batch: BytesMut) -> Result<BytesMut, String> {
         let header = BatchHeader::decode(&batch).map_err(|error| error.to_string())?;
-        if header.total_bytes() != batch.len() || header.last_offset_delta < 0 || header.is_control() {
-            return Err(format!("the batch at offset {} is a marker, or has a wrong length", header.base_offset));
+        let ends_nothing = || TransactionMarker::read(&batch).is_some_and(|marker| marker.ended.is_none());
+        if header.total_bytes() != batch.len() || header.last_offset_delta < 0 || header.is_control() && !ends_nothing()
+        {
+            return Err(format!(
+                "the batch at offset {} ends a transaction, or has a wrong length",
+                header.base_offset
+            ));
         }
         verify_crc(&batch).map_err(|error| error.to_string())?;
-        if header.base_offset != self.next_offset.0 {
-            return Err(format!("the batch has offset {}, and {} is next", header.base_offset, self.next_offset.0));
+        self.check_copy(at.config, Offset(header.base_offset))?;
+        if !self.is_restoring {
+            self.check_source_epoch(&header)?;
         }
         stamp(&mut batch, self.next_offset, at.epoch);
         Ok(batch)

@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use super::classic::ClassicGroup;
 use super::records::Change;
+use super::share::NO_FENCE;
 use super::{Decision, Group, GroupMachine, offsets};
 use crate::controller::image::Image;
 use crate::machine::LeaderContext;
@@ -49,7 +50,7 @@ pub struct SavedOffset {
     pub metadata: String,
 }
 
-/// What became of a group that a coordinator was to restore.
+/// What became of a group that a coordinator was to restore or copy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Restored {
     /// Its offsets are set.
@@ -58,6 +59,8 @@ pub enum Restored {
     Later,
     /// A group of another type has its id.
     Taken,
+    /// Its offsets are copied, except those that a client has used here.
+    Moved,
 }
 
 impl SavedOffset {
@@ -86,7 +89,7 @@ impl GroupMachine {
             return Restored::Later;
         }
         if let Some(origin) = saved.share_origin {
-            return self.restore_queues(saved, origin, at, out);
+            return self.restore_queues(saved, origin, NO_FENCE, at, out);
         }
         if self.is_share(&saved.id, image) {
             return Restored::Taken;

@@ -16,6 +16,7 @@ mod admin;
 mod backup;
 mod classic;
 mod consumer;
+mod copies;
 mod embedded;
 mod fold;
 mod members;
@@ -255,6 +256,10 @@ impl Machine for GroupMachine {
             Request::Restore(saved) => {
                 let restored = self.restore(&saved, at, &mut decision);
                 decision.reply(token, Reply::Restored(restored));
+            }
+            Request::Copy(source) => {
+                let copied = self.copy(source, at, &mut decision);
+                decision.reply(token, Reply::Restored(copied));
             }
             Request::UpdateCluster => {
                 self.update_cluster(&at.cluster.image);

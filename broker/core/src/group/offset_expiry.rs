@@ -52,7 +52,6 @@ impl GroupMachine {
     }
 
     pub(super) fn expire_offsets(&mut self, at: &LeaderContext<'_>, out: &mut Decision) {
-        let kept_ms = at.cluster.group_config.offsets_retention_ms;
         let ids: Vec<String> = self.groups.keys().cloned().collect();
         for id in ids {
             let room = MAX_CHANGES_PER_BATCH.saturating_sub(out.changes.len());
@@ -67,7 +66,7 @@ impl GroupMachine {
                 }
             };
             let Some(since) = since else { continue };
-            let (expired, has_none) = self.offsets.expired(&id, &since, at.wall, kept_ms, room - 1);
+            let (expired, has_none) = self.offsets.expired(&id, &since, at, room - 1);
             out.changes.extend(expired);
             if has_none && is_unused && !self.pending.has_group(&id) {
                 self.delete_group(&id, out);

@@ -14,6 +14,7 @@ use highwater_protocol::message::offset_fetch_response::{
 };
 use uuid::Uuid;
 
+use super::copies::COPIED;
 use super::offset_expiry::RetentionStart;
 use super::records::{self, Change};
 use super::{ReportedOffset, SavedOffset};
@@ -132,6 +133,10 @@ impl Offsets {
         self.of(group).map(|(key, _)| Change::offset(&key, None))
     }
 
+    pub(super) fn get(&self, key: &OffsetCommitKey) -> Option<&OffsetCommitValue> {
+        self.0.get(&key.group)?.get(&key.topic)?.get(&key.partition)
+    }
+
     /// Whether a partition has an offset.
     pub(super) fn has(&self, group: &str, topic: &str, partition: i32) -> bool {
         let partitions = self.0.get(group).and_then(|topics| topics.get(topic));
@@ -149,16 +154,26 @@ impl Offsets {
     }
 
     /// Returns tombstones for the expired offsets of a group, at most `most`, and whether the group has no other offsets.
+    /// The time of a copy begins when its mirror is gone.
     pub(super) fn expired(
         &self,
         id: &str,
         since: &RetentionStart,
-        wall: Timestamp,
-        kept_ms: i64,
+        at: &LeaderContext<'_>,
         most: usize,
     ) -> (Vec<Change>, bool) {
+        let (wall, image, kept_ms) = (at.wall, &at.cluster.image, at.cluster.group_config.offsets_retention_ms);
         let (mut expired, mut remaining) = (Vec::new(), 0);
         for (key, value) in self.of(id) {
+            if value.commit_timestamp == COPIED {
+                let is_left = image.topic_by_id(value.topic_id).is_some() && image.mirrors.topic(&key.topic).is_none();
+                if is_left && expired.len() < most {
+                    let committed = OffsetCommitValue { commit_timestamp: wall.0, ..value.clone() };
+                    expired.push(Change::offset(&key, Some(&committed)));
+                }
+                remaining += 1;
+                continue;
+            }
             let base = match since {
                 RetentionStart::Commit => Some(value.commit_timestamp),
                 RetentionStart::Emptied(at) => Some(value.commit_timestamp.max(*at)),

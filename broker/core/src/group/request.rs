@@ -96,6 +96,8 @@ pub enum Request {
     BackUp,
     /// Sets offsets from a backup. They must fit into one entry.
     Restore(SavedGroup),
+    /// Sets offsets from the source of a mirror. They must fit into one entry.
+    Copy(SavedGroup),
     /// The controller's image changed. Offsets of deleted topics are deleted.
     UpdateCluster,
 }
@@ -143,7 +145,7 @@ pub enum Reply {
     DeleteOffsets(OffsetDeleteResponse),
     /// The groups that have offsets or queues.
     BackedUp(Vec<SavedGroup>),
-    /// To a restore.
+    /// To a restore or a copy.
     Restored(Restored),
     /// The coordinator uses the new image.
     ClusterUpdated,

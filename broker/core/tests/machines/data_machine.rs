@@ -369,6 +369,7 @@ fn reply_text(reply: &Reply) -> String {
         Reply::Rejected { code, message, .. } => format!("{code:?}: {message}"),
         Reply::ConfigUpdated => "settings updated".to_owned(),
         Reply::Manifest(manifest) => format!("{manifest:?}"),
+        Reply::Position(position) => format!("{position:?}"),
         Reply::Noted => "noted".to_owned(),
         Reply::MarkerWritten => "marker written".to_owned(),
         Reply::LogStart(offset) => format!("log starts at {}", offset.0),

@@ -30,6 +30,7 @@ impl<'a> ChangedTopics<'a> {
         };
         let mut names = BTreeSet::from([OFFSETS_TOPIC]);
         names.extend(image.settings_changed_since(before, ResourceType::Topic));
+        names.extend(image.mirrors.topics_changed_since(&before.mirrors));
         let mut replaced = BTreeSet::new();
         for (then, now) in image.topics_changed_since(before) {
             replaced.extend(then.map(|topic| topic.id));

@@ -34,7 +34,7 @@ impl Node {
     /// Hands a request to a coordinator on this node.
     pub(crate) fn answer_about_groups(
         &self,
-        GroupsRequest { partition, restored }: GroupsRequest,
+        GroupsRequest { partition, restored, copied }: GroupsRequest,
         clock: Clock,
         outbox: &mut dyn Outbox,
     ) -> PendingResponse {
@@ -43,11 +43,14 @@ impl Node {
             return Box::pin(async { PeerResponse::Groups(GroupsResponse::default()) });
         };
         let mut replies = Vec::new();
-        if restored.is_empty() {
+        if restored.is_empty() && copied.is_empty() {
             replies.push((String::new(), coordinator.submit(group::Request::BackUp, clock, outbox)));
         }
         for group in restored {
             replies.push((group.id.clone(), coordinator.submit(group::Request::Restore(group), clock, outbox)));
+        }
+        for group in copied {
+            replies.push((group.id.clone(), coordinator.submit(group::Request::Copy(group), clock, outbox)));
         }
 
         Box::pin(async move {
@@ -57,6 +60,7 @@ impl Node {
                     Ok(group::Reply::BackedUp(groups)) => response.groups = groups,
                     Ok(group::Reply::Restored(Restored::Done)) => {}
                     Ok(group::Reply::Restored(Restored::Taken)) => response.taken.push(id),
+                    Ok(group::Reply::Restored(Restored::Moved)) => response.moved.push(id),
                     _ => response.is_complete = false,
                 }
             }

@@ -50,7 +50,7 @@ type Replicas<M> = RwLock<BTreeMap<PartitionId, Arc<Replica<M>>>>;
 trait HostedMachine: Machine<View = View> {
     fn replicas(hosting: &Hosting) -> &Replicas<Self>;
     /// The request that tells the machine about a new image or configuration, if it needs one.
-    fn update_request(flush_mode_differs: bool) -> Option<Self::Request>;
+    fn update_request(needs_update: bool) -> Option<Self::Request>;
 }
 
 impl HostedMachine for DataMachine {
@@ -58,8 +58,8 @@ impl HostedMachine for DataMachine {
         &hosting.data
     }
 
-    fn update_request(flush_mode_differs: bool) -> Option<data::Request> {
-        flush_mode_differs.then_some(data::Request::UpdateConfig)
+    fn update_request(needs_update: bool) -> Option<data::Request> {
+        needs_update.then_some(data::Request::UpdateConfig)
     }
 }
 

@@ -20,6 +20,7 @@ pub(crate) mod peer_input;
 pub(crate) mod peer_list;
 pub(crate) mod periodic;
 pub(crate) mod producer_ids;
+mod promotions;
 pub(crate) mod queues;
 pub(crate) mod quorum;
 pub(crate) mod recover_cluster;
@@ -66,6 +67,7 @@ use crate::node::hosting::{Hosting, RecoveredLogs};
 use crate::node::peer_list::PeerList;
 use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
+use crate::node::promotions::Promotions;
 use crate::node::queues::NodeQueues;
 use crate::node::recover_cluster::finish_rejoin;
 use crate::node::remote_status::RemoteStatuses;
@@ -99,6 +101,7 @@ pub struct Node {
     pub(crate) is_known_full: AtomicBool,
     producer_ids: ProducerIds,
     pub(crate) hanging: Mutex<HangingCheck>,
+    promotions: Mutex<Promotions>,
     pub(crate) deleted_topics: DeletedTopics,
     pub(crate) progress_saves: ProgressSaves,
     pub(crate) queues: NodeQueues,
@@ -161,6 +164,7 @@ impl Node {
             is_known_full: AtomicBool::new(false),
             producer_ids: ProducerIds::default(),
             hanging: Mutex::default(),
+            promotions: Mutex::default(),
             deleted_topics: DeletedTopics::default(),
             progress_saves: ProgressSaves::default(),
             queues: NodeQueues::default(),

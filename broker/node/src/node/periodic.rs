@@ -50,6 +50,7 @@ impl Node {
         self.register(clock, outbox);
         self.check_hanging_transactions(clock, outbox);
         let image = self.image();
+        self.finish_promotions(&image, clock, outbox);
         // The only node left of several may still have partitions to recover.
         let is_alone = |group: &Partition| group.replicas.len() + group.leaving.len() == 1;
         if self.peers_count() == 0 && image.brokers.len() < 2 && image.controllers.as_ref().is_none_or(is_alone) {

@@ -8,7 +8,7 @@ pub struct ProducerIds(Mutex<std::ops::Range<i64>>);
 
 impl ProducerIds {
     /// Returns the next id, or `None` if the node needs a new block from the controller.
-    /// Ids below `lowest` may be those of restored records.
+    /// Ids below `lowest` may be those of restored or mirrored records.
     pub fn take(&self, lowest: i64) -> Option<i64> {
         self.0.lock().next().filter(|id| *id >= lowest)
     }

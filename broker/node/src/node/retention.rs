@@ -61,7 +61,12 @@ impl Node {
         let first_offset = replica.reader().first_offset();
         let manifest = replica.manifest().unwrap_or_default();
         let mut start = manifest.rows().is_empty().then_some(first_offset);
-        if config.deletes() {
+        // The log start of a mirrored topic follows the source's.
+        let mut deletes = config.deletes() && config.mirror.is_none();
+        if planted!(MirroredTopicExpires) {
+            deletes = config.deletes();
+        }
+        if deletes {
             // The segment that was just sealed may have received more records meanwhile.
             let segments = with_rows(&manifest, log.ages(oldest_kept(config.retention_ms))?);
             start = start.max(retained_from(&segments, config.retention_ms, config.retention_bytes, clock.wall));

@@ -1,17 +1,20 @@
-//! Messages by which a backup reads the groups of a coordinator, and a restore sets them.
+//! Messages by which a backup reads the groups of a coordinator, and a restore or a mirror sets them.
 
 use highwater_core::group::SavedGroup;
 use prost::Message;
 
-/// Asks a coordinator for all its groups, or restores some.
+/// Asks a coordinator for all its groups, or sets the offsets of some.
 #[derive(Clone, PartialEq, Message)]
 pub struct GroupsRequest {
     /// The partition of `__consumer_offsets`.
     #[prost(int32, tag = "1")]
     pub partition: i32,
-    /// The groups to restore. Without any, the response has all groups.
+    /// The groups to restore. Without any to restore or copy, the response has all groups.
     #[prost(message, repeated, tag = "2")]
     pub restored: Vec<SavedGroup>,
+    /// The groups of a mirror's source. They need `highwater.version` 9.
+    #[prost(message, repeated, tag = "3")]
+    pub copied: Vec<SavedGroup>,
 }
 
 /// The coordinator's answer.
@@ -26,4 +29,7 @@ pub struct GroupsResponse {
     /// The groups that it cannot restore, because a group of another type has their id.
     #[prost(string, repeated, tag = "3")]
     pub taken: Vec<String>,
+    /// The copied groups that keep an offset or a queue, because a client has used it here.
+    #[prost(string, repeated, tag = "4")]
+    pub moved: Vec<String>,
 }

@@ -471,7 +471,7 @@ impl<M: Machine> Replica<M> {
         }
 
         // Files are trimmed by a view or by the commit index, and whoever misses them then has to find the reason here.
-        if std::mem::take(&mut inner.has_new_commands) {
+        if std::mem::take(&mut inner.has_new_manifest) {
             *self.manifest.write() = inner.machine.manifest();
         }
 
@@ -690,7 +690,7 @@ impl<M: Machine> Inner<M> {
         self.rebuild_machine(last.index)?;
         self.folded = last;
         self.has_truncated = true;
-        self.has_new_commands = true;
+        self.has_new_manifest = true;
 
         // Other entries will commit at these indexes, and must not bring old snapshots and views into force
         // (safety rules 9 and 10).
@@ -739,9 +739,12 @@ impl<M: Machine> Inner<M> {
     /// Folds an appended entry into the machine.
     fn fold(&mut self, entry: &LogEntry) {
         let (view, is_roll) = match parse_trusted(&entry.frame).expect("an appended frame decodes") {
-            Frame::Batch(header, bytes) => (self.machine.fold(entry.id, Entry::Batch(&header, bytes)), false),
+            Frame::Batch(header, bytes) => {
+                self.has_new_manifest |= self.machine.batches_change_manifest();
+                (self.machine.fold(entry.id, Entry::Batch(&header, bytes)), false)
+            }
             Frame::Internal { kind: FrameKind::Command, payload, .. } => {
-                self.has_new_commands = true;
+                self.has_new_manifest = true;
                 (self.machine.fold(entry.id, Entry::Command(payload)), false)
             }
             Frame::Internal { kind, .. } => (self.machine.fold(entry.id, Entry::Other), kind == FrameKind::Roll),

@@ -155,8 +155,8 @@ pub(crate) struct Inner<M: Machine> {
     pub(crate) membership_ready: u64,
     /// Snapshots of rolls that are not applied yet.
     pub(crate) rolls: VecDeque<Snapshot>,
-    /// Commands were folded or removed since the manifest was last published.
-    pub(crate) has_new_commands: bool,
+    /// Entries that may change the manifest were folded or removed since it was last published.
+    pub(crate) has_new_manifest: bool,
     pub(crate) config: Arc<TopicConfig>,
     pub(crate) cluster: Arc<Cluster>,
     /// The term in which the machine was last told that it leads.
@@ -215,7 +215,7 @@ impl<M: Machine> Replica<M> {
             membership_index: Index(0),
             membership_ready: 0,
             rolls: VecDeque::new(),
-            has_new_commands: false,
+            has_new_manifest: false,
             config,
             cluster,
             elected_in: None,
@@ -332,12 +332,12 @@ impl<M: Machine> Replica<M> {
         })
     }
 
-    /// Sets the topic's configuration and the cluster's state. Returns whether the flush mode has to change.
+    /// Sets the topic's configuration and the cluster's state. Returns whether the machine needs a command for that.
     pub(crate) fn configure(self: &Arc<Self>, config: Arc<TopicConfig>, cluster: Arc<Cluster>) -> bool {
         self.with_lock(|inner| {
             inner.config = config;
             inner.cluster = cluster;
-            inner.machine.flush_mode() != inner.config.flush_mode
+            inner.machine.needs_update(&inner.config)
         })
     }
 

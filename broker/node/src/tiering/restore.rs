@@ -2,11 +2,9 @@
 
 use bytes::BytesMut;
 use futures_util::future::try_join_all;
-use highwater_core::data::RemoteRequest;
 use highwater_core::data::manifest::{Row, Tier};
-use highwater_protocol::ids::{LeaderEpoch, Offset};
-use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_last_offset_delta};
-use highwater_protocol::records::builder::BatchBuilder;
+use highwater_core::data::{Copies, RemoteRequest};
+use highwater_protocol::ids::Offset;
 use highwater_storage::object::{Block, ObjectError, Trailer};
 
 use super::files::Folder;
@@ -62,15 +60,14 @@ async fn copy_object(job: &Job, source: Folder, target: Folder, row: &Row) -> Re
 async fn copy_records(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<(), JobError> {
     let _slot = if plan.bytes() <= SMALL_UPLOAD_BYTES as u64 { None } else { Some(job.upload_slot().await) };
     let from = leader.view()?.high_watermark;
-    let mut copies = Copies { next: from, held: None, ready: Vec::new() };
+    let mut copies = Copies::starting_at(from);
     for row in &plan.objects()[plan.objects().partition_point(|row| row.next_offset <= from.0)..] {
         let key = plan.source(leader.folder).key_of(row);
         for info in trailer(job, &key, row).await?.blocks_from(from) {
             let bytes = job.bucket.get(&key, Some(info.range())).await?;
             let block = Block::decode(bytes, info).map_err(|error| damaged(&key, &error))?;
             for batch in block.committed_batches(from) {
-                copies.fill_to(Offset(batch.header.base_offset));
-                copies.held = Some(BytesMut::from(&batch.bytes[..]));
+                copies.push(Offset(batch.header.base_offset), BytesMut::from(&batch.bytes[..]));
                 if copies.ready.len() >= COPIED_BATCHES {
                     append(job, leader, std::mem::take(&mut copies.ready)).await?;
                 }
@@ -82,40 +79,11 @@ async fn copy_records(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Res
     append(job, leader, copies.ready).await
 }
 
-/// Batches that follow each other without a hole, as a log needs them.
-struct Copies {
-    /// The offset after the ready ones.
-    next: Offset,
-    /// The batch that begins there. It ends where the next one begins.
-    held: Option<BytesMut>,
-    ready: Vec<RemoteRequest>,
-}
-
-impl Copies {
-    /// The offsets of markers, aborted records and holes of compaction go to the batch before them. An empty batch takes them only if
-    /// there is none: kafka-go goes back to the start after a response without any other, and KafkaJS does not get past it.
-    fn fill_to(&mut self, end: Offset) {
-        while self.next < end {
-            let offsets = i32::try_from(end.0 - self.next.0).unwrap_or(i32::MAX);
-            let mut batch = self.held.take().unwrap_or_else(|| {
-                let mut empty = BatchBuilder::empty(offsets);
-                stamp(&mut empty, self.next, LeaderEpoch::default());
-                empty
-            });
-            if BatchHeader::decode(&batch).is_ok_and(|header| header.last_offset_delta < offsets - 1) {
-                stamp_last_offset_delta(&mut batch, offsets - 1);
-            }
-            self.ready.push(RemoteRequest::Copy(batch));
-            self.next.0 += i64::from(offsets);
-        }
-    }
-}
-
-async fn append(job: &Job, leader: &Leadership, requests: Vec<RemoteRequest>) -> Result<(), JobError> {
+async fn append(job: &Job, leader: &Leadership, batches: Vec<BytesMut>) -> Result<(), JobError> {
     if let Some(reason) = job.node.why_no_room(leader.replica.key()) {
         return Err(JobError::Stuck(reason));
     }
-    leader.submit(job, requests).await.map(drop)
+    leader.submit(job, batches.into_iter().map(RemoteRequest::Copy).collect()).await.map(drop)
 }
 
 async fn trailer(job: &Job, key: &str, row: &Row) -> Result<Trailer, BucketError> {

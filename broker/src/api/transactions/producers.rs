@@ -65,7 +65,7 @@ fn check_rights(context: &RequestContext, transactional_id: Option<&str>) -> Res
 pub(super) async fn next_id(context: &RequestContext) -> Result<i64, ErrorCode> {
     let shell = &context.shell;
     loop {
-        if let Some(id) = shell.node.producer_ids().take(shell.image().restore.first_producer_id) {
+        if let Some(id) = shell.node.producer_ids().take(shell.image().first_producer_id()) {
             return Ok(id);
         }
         let mut actions = Actions::default();

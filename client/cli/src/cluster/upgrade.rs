@@ -14,7 +14,7 @@ use crate::{confirm, output};
 /// How long a broker may take to name its levels.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// What each level of `highwater.version` allows, from 2 on.
-const FEATURES: [&str; 7] = [
+const FEATURES: [&str; 8] = [
     "users, ACLs and quotas",
     "transactions",
     "adding, draining, removing and balancing nodes",
@@ -22,6 +22,7 @@ const FEATURES: [&str; 7] = [
     "share groups, queues and subscriptions",
     "the schema registry",
     "tiered storage and backups",
+    "mirrors",
 ];
 /// The features of Kafka that an upgrade raises too, with their names in JSON. They can be lowered again.
 const KAFKA_FEATURES: [(&str, &str); 2] =

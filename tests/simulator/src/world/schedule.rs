@@ -5,11 +5,12 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use highwater_core::controller::features::Supported;
 use highwater_core::controller::{Reply, Request};
-use highwater_node::Node;
+use highwater_node::{Clock, Node};
 
 use super::{MOMENT_MS, Meanwhile, World};
+use crate::host::Effects;
 use crate::ledger::{PartitionId, Violation};
-use crate::pending_request::{Outcome, PendingRequest};
+use crate::pending_request::{FutureReply, Outcome, PendingRequest};
 use crate::session::{Answer, Call, Session};
 
 /// How long a schedule waits for something that has to happen.
@@ -77,6 +78,17 @@ impl World {
         reply
             .and_then(|reply| reply.now_or_never()?.ok())
             .ok_or_else(|| Violation("the controller does not reply".to_owned()))
+    }
+
+    /// Lets any request arrive at a host now. It is lost if no node runs there.
+    pub fn visit<T>(
+        &mut self,
+        host: usize,
+        submit: impl FnOnce(&Arc<Node>, Clock, &mut Effects) -> FutureReply<T>,
+    ) -> PendingRequest<T> {
+        let pending = PendingRequest::new((host, self.hosts[host].lives), self.now_us);
+        pending.slot().replace(Some(self.with(host, submit).flatten()));
+        pending
     }
 
     /// Lets a request arrive at the leader now.

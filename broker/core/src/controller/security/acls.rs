@@ -273,7 +273,7 @@ impl Acls {
         patterns.filter_map(|(kind, pattern_type, name)| self.pattern(*kind, *pattern_type, name))
     }
 
-    fn contains(&self, acl: &Acl) -> bool {
+    pub(in super::super) fn contains(&self, acl: &Acl) -> bool {
         let pattern = self.pattern(acl.resource_type, acl.pattern_type, &acl.resource_name);
         let entries = pattern.and_then(|pattern| pattern.entries.get(&acl.principal));
         entries.is_some_and(|entries| entries.contains(&Entry::of(acl)))
@@ -357,7 +357,7 @@ pub(in super::super) fn create(image: &Image, request: &CreateAclsRequest) -> (V
     (changes, Reply::CreateAcls(CreateAclsResponse { results, ..CreateAclsResponse::default() }))
 }
 
-/// Returns the change that adds a rule of a backup. Its user may not exist yet.
+/// Returns the change that adds a rule of a backup or a mirror. Its user may not exist yet.
 pub(in super::super) fn restore(image: &Image, saved: &AclChange) -> Result<Vec<Change>, Rejection> {
     let Some(acl) = read(saved) else { return invalid("the backup has an ACL of a newer release: upgrade all nodes") };
     if image.security.acls.contains(&acl) {
@@ -525,7 +525,7 @@ pub(in super::super) fn change(acl: &Acl) -> AclChange {
     }
 }
 
-fn read(change: &AclChange) -> Option<Acl> {
+pub(in super::super) fn read(change: &AclChange) -> Option<Acl> {
     let number = |number: i32| i8::try_from(number).ok();
     Some(Acl {
         resource_type: ResourceType::from_number(number(change.resource_type)?)?,

@@ -187,11 +187,9 @@ impl Quotas {
     }
 
     pub(super) fn fold(&mut self, change: QuotaChange) {
-        let Some(key) = QuotaKey::from_name(&change.key) else { return };
-        let name = |subject: Option<QuotaSubject>| subject.map(Name::from_subject);
-        let entity = Entity { user: name(change.user), client_id: name(change.client_id), ip: name(change.ip) };
+        let Some((entity, key, value)) = read(change) else { return };
         let mut values = self.0.get(&entity).cloned().unwrap_or_default();
-        match change.value {
+        match value {
             Some(value) => values.insert(key, Rate(value)),
             None => values.remove(&key),
         };
@@ -216,9 +214,20 @@ pub fn address_name(address: IpAddr) -> String {
 }
 
 fn change(entity: &Entity, key: QuotaKey, value: Option<f64>) -> Change {
+    Kind::Quota(stored(entity, key, value)).into()
+}
+
+pub(in super::super) fn stored(entity: &Entity, key: QuotaKey, value: Option<f64>) -> QuotaChange {
     let subject = |name: &Option<Name>| name.as_ref().map(Name::as_subject);
     let (user, client_id, ip) = (subject(&entity.user), subject(&entity.client_id), subject(&entity.ip));
-    Kind::Quota(QuotaChange { user, client_id, ip, key: key.name().to_owned(), value }).into()
+    QuotaChange { user, client_id, ip, key: key.name().to_owned(), value }
+}
+
+/// Returns `None` for a key of a newer release.
+pub(in super::super) fn read(change: QuotaChange) -> Option<(Entity, QuotaKey, Option<f64>)> {
+    let name = |subject: Option<QuotaSubject>| subject.map(Name::from_subject);
+    let entity = Entity { user: name(change.user), client_id: name(change.client_id), ip: name(change.ip) };
+    Some((entity, QuotaKey::from_name(&change.key)?, change.value))
 }
 
 /// AlterClientQuotas. Each entity is changed as a whole or not at all.
@@ -246,7 +255,7 @@ pub(in super::super) fn alter(image: &Image, request: &AlterClientQuotasRequest)
     (changes, Reply::AlterQuotas(AlterClientQuotasResponse { entries, ..AlterClientQuotasResponse::default() }))
 }
 
-/// Returns the change that sets a quota of a backup.
+/// Returns the change that sets a quota of a backup or a mirror.
 pub(in super::super) fn restore(image: &Image, saved: QuotaChange) -> Result<Vec<Change>, Rejection> {
     let parts = [("user", saved.user), ("client-id", saved.client_id), ("ip", saved.ip)];
     let part = |(kind, subject): (&str, Option<QuotaSubject>)| {

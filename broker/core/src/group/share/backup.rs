@@ -1,15 +1,15 @@
-//! The queues of a share group in a backup: only the first unfinished offset of each.
+//! The queues of a share group in a backup or a mirror: only the first unfinished offset of each.
 
 use std::collections::BTreeSet;
 
-use super::queues::{GroupQueues, Queue, topic_record};
+use super::queues::{COPIED, GroupQueues, Queue, topic_record};
 use super::records::PartitionId;
 use super::{ShareGroup, check_id};
 use crate::controller::image::Image;
 use crate::group::records::Change;
 use crate::group::{Decision, GroupMachine, Restored, SavedGroup, SavedOffset};
 use crate::machine::LeaderContext;
-use crate::queue::{Origin, QueueId, StoredQueue};
+use crate::queue::{Fence, Origin, QueueId, StoredQueue};
 
 impl GroupMachine {
     /// Returns nothing if the group is no share group, or that of a deleted subscription.
@@ -35,6 +35,7 @@ impl GroupMachine {
         &mut self,
         saved: &SavedGroup,
         origin: i32,
+        fence: Fence,
         at: &LeaderContext<'_>,
         out: &mut Decision,
     ) -> Restored {
@@ -57,14 +58,48 @@ impl GroupMachine {
         out.changes.extend(new_topics.map(|topic| topic_record(id, topic, generation, image)));
         for offset in &saved.offsets {
             let (topic_id, partition) = (offset.topic_uuid(), offset.partition);
-            let queue = Queue::new(generation, StoredQueue::at(offset.offset));
+            let queue = Queue { generation, fence, state: StoredQueue::at(offset.offset) };
             out.changes.push(Change::queue(id, (topic_id, partition), Some(&queue.value())));
-            if queues.queue((topic_id, partition)).is_some() {
+            if queues.queue((topic_id, partition)).is_some_and(|old| old.fence != COPIED) {
                 out.replaced.push(QueueId { group: id.clone(), topic_id, partition });
             }
         }
         self.soft.sweeps.add(id);
         Restored::Done
+    }
+
+    /// Sets the queues that differ from earlier copies, unless a leader has loaded them or an operator has reset them.
+    pub(in crate::group) fn copy_queues(
+        &mut self,
+        mut source: SavedGroup,
+        origin: i32,
+        at: &LeaderContext<'_>,
+        out: &mut Decision,
+    ) -> Restored {
+        if at.cluster.image.share_version() == 0 {
+            return Restored::Taken;
+        }
+        let queues = self.queues_of(&source.id);
+        let mut unchanged = Restored::Done;
+        source.offsets.retain(|offset| {
+            let Some(queue) = queues.queue((offset.topic_uuid(), offset.partition)) else { return true };
+            let mut has_moved = queue.fence != COPIED;
+            if planted!(CopyReplacesCommit) {
+                has_moved = false;
+            }
+            if has_moved {
+                unchanged = Restored::Moved;
+            }
+            !has_moved && queue.state.start() != offset.offset
+        });
+
+        if source.offsets.is_empty() {
+            return unchanged;
+        }
+        match self.restore_queues(&source, origin, COPIED, at, out) {
+            Restored::Done => unchanged,
+            other => other,
+        }
     }
 }
 

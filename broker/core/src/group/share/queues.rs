@@ -16,7 +16,9 @@ use crate::group::records::Change;
 use crate::queue::{Fence, Generation, StoredQueue, StoredRange};
 
 /// The fence of a queue that no leader has loaded. It is lower than any leader's.
-const NO_FENCE: Fence = Fence { term: -1, sequence: 0 };
+pub(in crate::group) const NO_FENCE: Fence = Fence { term: -1, sequence: 0 };
+/// The same for a queue that a mirror has set, and may set again.
+pub(super) const COPIED: Fence = Fence { term: -1, sequence: 1 };
 
 /// The delayed records of one generation of a queue, by offset.
 pub(super) type Delayed = BTreeMap<i64, DelayedRecordValue>;

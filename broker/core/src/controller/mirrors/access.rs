@@ -1,0 +1,188 @@
+//! The ACLs and quotas of a source. A mirror changes and removes only those that it has added.
+
+use std::collections::BTreeSet;
+
+use highwater_protocol::acl::Acl;
+use highwater_protocol::error_code::ErrorCode;
+use prost::Message;
+use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
+
+use super::stored::AddedChange;
+use super::{Action, Mirror};
+use crate::controller::Rejection;
+use crate::controller::change::{AclChange, Change, Kind, QuotaChange};
+use crate::controller::image::Image;
+use crate::controller::security::acls;
+use crate::controller::security::quotas::{self, Entity, QuotaKey, Rate};
+
+/// What one mirror has added.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct Added {
+    acls: RedBlackTreeSetSync<Acl>,
+    quotas: RedBlackTreeMapSync<(Entity, QuotaKey), Rate>,
+}
+
+/// What differs from the source.
+#[derive(Clone, PartialEq, Message)]
+pub struct Access {
+    #[prost(message, repeated, tag = "1")]
+    acls: Vec<AclChange>,
+    #[prost(message, repeated, tag = "2")]
+    removed_acls: Vec<AclChange>,
+    /// One without a value is removed.
+    #[prost(message, repeated, tag = "3")]
+    quotas: Vec<QuotaChange>,
+}
+
+/// The changes of an edit, and the image after them.
+struct Draft<'a> {
+    image: Image,
+    mirror: &'a str,
+    changes: Vec<Change>,
+}
+
+impl Action {
+    /// Returns what gives a mirror all these ACLs of its source and no others, unless it has them.
+    pub fn acls(image: &Image, mirror: &Mirror, source: &[Acl]) -> Option<Self> {
+        let source: BTreeSet<&Acl> = source.iter().collect();
+        let own = added(image, &mirror.name).into_iter().flat_map(|added| &added.acls);
+        let access = Access {
+            acls: source
+                .iter()
+                .filter(|acl| takes_acl(image, &mirror.name, acl))
+                .map(|acl| acls::change(acl))
+                .collect(),
+            removed_acls: own.filter(|acl| !source.contains(acl)).map(acls::change).collect(),
+            quotas: Vec::new(),
+        };
+        (access != Access::default()).then_some(Self::Access(access))
+    }
+
+    /// The same for quotas.
+    pub fn quotas(image: &Image, mirror: &Mirror, source: &[(Entity, QuotaKey, f64)]) -> Option<Self> {
+        let named: BTreeSet<_> = source.iter().map(|(entity, key, _)| (entity, *key)).collect();
+        let own = added(image, &mirror.name).into_iter().flat_map(|added| added.quotas.keys());
+        let gone =
+            own.filter(|(entity, key)| !named.contains(&(entity, *key))).map(|(entity, key)| (entity, *key, None));
+        let set = source.iter().map(|(entity, key, value)| (entity, *key, Some(*value)));
+        let new = set.filter(|(entity, key, value)| takes_quota(image, &mirror.name, (entity, *key), *value));
+
+        let quotas: Vec<_> = gone.chain(new).map(|(entity, key, value)| quotas::stored(entity, key, value)).collect();
+        (!quotas.is_empty()).then(|| Self::Access(Access { quotas, ..Access::default() }))
+    }
+}
+
+impl Added {
+    pub(super) fn fold(&mut self, change: &AddedChange) {
+        if let Some(acl) = change.acl.as_ref().and_then(acls::read) {
+            self.acls.insert_mut(acl);
+        }
+        if let Some(acl) = change.removed_acl.as_ref().and_then(acls::read) {
+            self.acls.remove_mut(&acl);
+        }
+        match change.quota.clone().and_then(quotas::read) {
+            Some((entity, key, Some(value))) => self.quotas.insert_mut((entity, key), Rate(value)),
+            Some((entity, key, None)) => drop(self.quotas.remove_mut(&(entity, key))),
+            None => {}
+        }
+    }
+
+    pub(super) fn as_changes(&self, mirror: &str) -> Vec<Change> {
+        let acls = self.acls.iter().map(|acl| AddedChange { acl: Some(acls::change(acl)), ..of(mirror) });
+        let quotas = self.quotas.iter().map(|((entity, key), rate)| AddedChange {
+            quota: Some(quotas::stored(entity, *key, Some(rate.0))),
+            ..of(mirror)
+        });
+        acls.chain(quotas).map(Change::from).collect()
+    }
+}
+
+/// Checks that the controller would accept a quota. [`Acl::check`] does that for a rule.
+pub fn check_quota(image: &Image, entity: &Entity, key: QuotaKey, value: f64) -> Result<(), String> {
+    quotas::restore(image, quotas::stored(entity, key, Some(value))).map(drop).map_err(|(_, why)| why)
+}
+
+/// Makes all changes or none: an ALLOW without the DENY beside it would open something.
+pub(super) fn changes(image: &Image, mirror: &Mirror, wanted: Access) -> Result<Vec<Change>, Rejection> {
+    let mut draft = Draft { image: image.clone(), mirror: &mirror.name, changes: Vec::new() };
+    wanted.removed_acls.into_iter().try_for_each(|acl| draft.remove_acl(acl))?;
+    wanted.acls.into_iter().try_for_each(|acl| draft.add_acl(acl))?;
+    wanted.quotas.into_iter().try_for_each(|quota| draft.set_quota(quota))?;
+    Ok(draft.changes)
+}
+
+impl Draft<'_> {
+    fn add_acl(&mut self, change: AclChange) -> Result<(), Rejection> {
+        let acl = acls::read(&change).ok_or_else(unknown)?;
+        acl.check().map_err(|why| (ErrorCode::InvalidRequest, format!("cannot copy an ACL of the source: {why}")))?;
+        if takes_acl(&self.image, self.mirror, &acl) {
+            acls::restore(&self.image, &change)?.into_iter().for_each(|change| self.push(change));
+            self.push(AddedChange { acl: Some(change), ..of(self.mirror) });
+        }
+        Ok(())
+    }
+
+    /// The rule stays as long as the source of another mirror has it.
+    fn remove_acl(&mut self, change: AclChange) -> Result<(), Rejection> {
+        let acl = acls::read(&change).ok_or_else(unknown)?;
+        if added(&self.image, self.mirror).is_some_and(|added| added.acls.contains(&acl)) {
+            self.push(AddedChange { removed_acl: Some(change.clone()), ..of(self.mirror) });
+            if !is_of_a_mirror(&self.image, &acl) {
+                self.push(Kind::AclRemoved(change));
+            }
+        }
+        Ok(())
+    }
+
+    fn set_quota(&mut self, change: QuotaChange) -> Result<(), Rejection> {
+        let (entity, key, value) = quotas::read(change.clone()).ok_or_else(unknown)?;
+        let is_taken = takes_quota(&self.image, self.mirror, (&entity, key), value);
+        if is_taken && value.is_some() {
+            quotas::restore(&self.image, change.clone())?.into_iter().for_each(|change| self.push(change));
+        } else if is_taken {
+            self.push(Kind::Quota(change.clone()));
+        }
+        if (is_taken || value.is_none()) && added_quota(&self.image, self.mirror, (&entity, key)) != value {
+            self.push(AddedChange { quota: Some(change), ..of(self.mirror) });
+        }
+        Ok(())
+    }
+
+    fn push(&mut self, change: impl Into<Change>) {
+        let change = change.into();
+        self.image.fold(change.clone());
+        self.changes.push(change);
+    }
+}
+
+/// Whether a rule of the source is missing here, or belongs only to other mirrors. That of an operator stays the operator's.
+fn takes_acl(image: &Image, mirror: &str, acl: &Acl) -> bool {
+    let is_own = added(image, mirror).is_some_and(|added| added.acls.contains(acl));
+    !image.security.acls.contains(acl) || !is_own && is_of_a_mirror(image, acl)
+}
+
+fn is_of_a_mirror(image: &Image, acl: &Acl) -> bool {
+    image.mirrors.added.values().any(|added| added.acls.contains(acl))
+}
+
+/// Whether a quota has another value here, and not one that somebody else has set.
+fn takes_quota(image: &Image, mirror: &str, (entity, key): (&Entity, QuotaKey), value: Option<f64>) -> bool {
+    let local = image.security.quotas.get(entity, key);
+    local != value && (local.is_none() || local == added_quota(image, mirror, (entity, key)))
+}
+
+fn added_quota(image: &Image, mirror: &str, (entity, key): (&Entity, QuotaKey)) -> Option<f64> {
+    added(image, mirror)?.quotas.get(&(entity.clone(), key)).map(|rate| rate.0)
+}
+
+fn added<'a>(image: &'a Image, mirror: &str) -> Option<&'a Added> {
+    image.mirrors.added.get(mirror)
+}
+
+fn of(mirror: &str) -> AddedChange {
+    AddedChange { mirror: mirror.to_owned(), ..AddedChange::default() }
+}
+
+fn unknown() -> Rejection {
+    (ErrorCode::UnsupportedVersion, "the controller does not know this kind of ACL or quota: upgrade it".to_owned())
+}

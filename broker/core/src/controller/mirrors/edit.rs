@@ -1,0 +1,212 @@
+//! The requests that change mirrors. Each may be repeated, and then changes nothing.
+
+use highwater_protocol::error_code::ErrorCode;
+use prost::{Message, Oneof};
+
+use super::access::{self, Access};
+use super::promotion::{self, Ends, PartitionEnd, Promotion};
+use super::topics::{self, SourceTopics};
+use super::{CONFLICT, Mirror, MirrorChange, MirroredTopic, Phase, check_level, not_found};
+use crate::config::Settings;
+use crate::controller::change::Change;
+use crate::controller::image::Image;
+use crate::controller::topics::check_topic_name;
+use crate::controller::{Rejection, Reply, error_fields};
+
+/// Most mirrors of a cluster.
+pub const MIRRORS: usize = 100;
+/// Most bytes of a mirror, with its settings and secrets.
+const MIRROR_BYTES: usize = 256 << 10;
+/// A new mirror skips between so many producer ids and twice as many.
+const SKIPPED_PRODUCER_IDS: u64 = 1 << 40;
+
+/// A change of one mirror.
+#[derive(Clone, PartialEq, Message)]
+pub struct Edit {
+    #[prost(string, tag = "1")]
+    name: String,
+    /// A late edit must not change a later mirror of the same name.
+    #[prost(bytes = "vec", tag = "2")]
+    id: Vec<u8>,
+    /// It is missing if it comes from a newer release.
+    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9")]
+    action: Option<Action>,
+}
+
+/// What an [`Edit`] does.
+#[derive(Clone, PartialEq, Oneof)]
+pub enum Action {
+    /// Stores a new mirror, or the next revision of one.
+    #[prost(message, tag = "3")]
+    Put(Mirror),
+    /// Deletes a mirror whose topics are all promoted. What it has copied stays.
+    #[prost(message, tag = "4")]
+    Delete(()),
+    /// Pauses or resumes.
+    #[prost(message, tag = "5")]
+    Pause(Pause),
+    /// Begins a promotion. The leaders of the partitions finish it.
+    #[prost(message, tag = "6")]
+    Promote(Promotion),
+    /// Creates topics, or gives them the partitions and settings of the source. The reply is that of CreateTopics.
+    #[prost(message, tag = "7")]
+    Topics(SourceTopics),
+    /// Adds and removes ACLs or quotas, all or none. [`Action::acls`] and [`Action::quotas`] make it.
+    #[prost(message, tag = "8")]
+    Access(Access),
+    /// Partitions report that their mirror has ended. [`Edit::ended`] makes it.
+    #[prost(message, tag = "9")]
+    Ended(Ends),
+}
+
+/// What to pause or resume.
+#[derive(Clone, PartialEq, Message)]
+pub struct Pause {
+    /// The names of the topics. None stands for the whole mirror, and resumes its topics, too.
+    #[prost(string, repeated, tag = "1")]
+    pub topics: Vec<String>,
+    /// Whether to pause.
+    #[prost(bool, tag = "2")]
+    pub is_paused: bool,
+}
+
+impl Edit {
+    /// Returns an edit of a mirror.
+    pub fn new(mirror: &Mirror, action: Action) -> Self {
+        Self { name: mirror.name.clone(), id: mirror.id.clone(), action: Some(action) }
+    }
+
+    /// Returns the report of partitions, of any mirrors.
+    pub fn ended(ends: Vec<PartitionEnd>) -> Self {
+        Self { action: Some(Action::Ended(Ends { ends })), ..Self::default() }
+    }
+
+    /// Checks that the controller would accept this edit in the state of an image.
+    pub fn check(&self, image: &Image, fixed: &Settings) -> Result<(), (ErrorCode, String)> {
+        changes(image, self.clone(), fixed, &[]).map(drop)
+    }
+}
+
+pub(in crate::controller) fn decide(
+    image: &Image,
+    edit: Edit,
+    fixed: &Settings,
+    full_nodes: &[i32],
+) -> (Vec<Change>, Reply) {
+    changes(image, edit, fixed, full_nodes).unwrap_or_else(|rejection| {
+        let code = rejection.0;
+        (Vec::new(), Reply::Rejected { code, message: error_fields(rejection).1.unwrap_or_default() })
+    })
+}
+
+fn changes(image: &Image, edit: Edit, fixed: &Settings, full_nodes: &[i32]) -> Result<(Vec<Change>, Reply), Rejection> {
+    check_level(image)?;
+    let newer = || (ErrorCode::UnsupportedVersion, "the controller has an older release: upgrade it".to_owned());
+    let mirror = image.mirrors.get(&edit.name).filter(|mirror| mirror.id == edit.id);
+    let changes = match (edit.action.ok_or_else(newer)?, mirror) {
+        (Action::Put(new), _) => put(image, new)?,
+        (Action::Ended(report), _) => promotion::note_ends(image, report),
+        (Action::Delete(()), None) => Vec::new(),
+        (_, None) => return Err(not_found(&edit.name)),
+        (Action::Delete(()), Some(mirror)) => delete(image, mirror)?,
+        (Action::Pause(wanted), Some(mirror)) => pause(image, mirror, &wanted)?,
+        (Action::Promote(wanted), Some(mirror)) => promotion::begin(image, mirror, &wanted)?,
+        (Action::Access(wanted), Some(mirror)) => access::changes(image, mirror, wanted)?,
+        (Action::Topics(wanted), Some(mirror)) => return topics::copy(image, mirror, &wanted, fixed, full_nodes),
+    };
+    Ok((changes, Reply::Accepted))
+}
+
+fn put(image: &Image, new: Mirror) -> Result<Vec<Change>, Rejection> {
+    let name = &new.name;
+    if check_topic_name(name).is_err() {
+        let message = format!("{name:.255} is no name for a mirror: use 1 to 249 letters, digits, '.', '_' and '-'");
+        return Err((ErrorCode::InvalidRequest, message));
+    }
+    if new.encoded_len() > MIRROR_BYTES {
+        let bytes = new.encoded_len();
+        let message = format!("mirror {name} would have {bytes} bytes of settings, and the limit is {MIRROR_BYTES}");
+        return Err((ErrorCode::InvalidConfig, message));
+    }
+
+    match image.mirrors.get(name) {
+        None if new.revision != 1 => Err(not_found(name)),
+        None => create(image, new),
+        Some(old) if **old == new => Ok(Vec::new()),
+        Some(old) if old.id != new.id && new.revision == 1 => Err((
+            ErrorCode::DuplicateResource,
+            format!("mirror {name} exists already: alter it, or choose another name"),
+        )),
+        Some(old) if (&old.id, old.revision + 1, old.is_promoted) != (&new.id, new.revision, new.is_promoted) => {
+            Err((CONFLICT, format!("mirror {name} was changed at the same time: try again")))
+        }
+        Some(old) if old.source_cluster_id != new.source_cluster_id => {
+            let (was, is) = (&old.source_cluster_id, &new.source_cluster_id);
+            let message = format!("mirror {name} copies cluster {was}, not {is}: create another mirror for that one");
+            Err((ErrorCode::InconsistentClusterId, message))
+        }
+        Some(_) => Ok(vec![new.into()]),
+    }
+}
+
+fn create(image: &Image, new: Mirror) -> Result<Vec<Change>, Rejection> {
+    image.check_not_restoring()?;
+    if image.mirrors.iter().count() >= MIRRORS {
+        let message = format!("the cluster has {MIRRORS} mirrors, which is the limit: delete one first");
+        return Err((ErrorCode::PolicyViolation, message));
+    }
+
+    // A producer that moves here without a restart keeps its id. The source may have skipped ids, too (mirror rule 3).
+    let skipped = SKIPPED_PRODUCER_IDS + new.uuid().as_u64_pair().1 % SKIPPED_PRODUCER_IDS;
+    let first_id = image.next_producer_id.checked_add_unsigned(skipped).filter(|id| *id < i64::MAX / 2);
+    let first_id = first_id.ok_or_else(|| {
+        (ErrorCode::PolicyViolation, "the cluster has too few producer ids left for another mirror".to_owned())
+    })?;
+    Ok(vec![new.into(), Change::next_producer_id(first_id), MirrorChange::FirstProducerId(first_id).into()])
+}
+
+fn delete(image: &Image, mirror: &Mirror) -> Result<Vec<Change>, Rejection> {
+    let name = &mirror.name;
+    match image.mirrors.topics_of(name).find(|topic| topic.phase() != Phase::Promoted) {
+        None => Ok(vec![MirrorChange::Deleted(name.clone()).into()]),
+        Some(topic) => {
+            let (topic, phase) = (&topic.name, topic.phase().name());
+            let advice = format!("run `highwater mirror promote {name}` first, or pause it and delete its topics");
+            Err((ErrorCode::PolicyViolation, format!("topic {topic} of mirror {name} is still {phase}: {advice}")))
+        }
+    }
+}
+
+fn pause(image: &Image, mirror: &Mirror, wanted: &Pause) -> Result<Vec<Change>, Rejection> {
+    let mut changes = Vec::new();
+    let mut topics = Vec::new();
+    for name in &wanted.topics {
+        let topic = own_topic(image, mirror, name)?;
+        if !topic.is_copied() {
+            let message = format!("topic {name} is {}, and no longer copied", topic.phase().name());
+            return Err((ErrorCode::InvalidRequest, message));
+        }
+        topics.push(topic);
+    }
+    if wanted.topics.is_empty() {
+        if mirror.is_paused != wanted.is_paused {
+            changes
+                .push(Mirror { is_paused: wanted.is_paused, revision: mirror.revision + 1, ..mirror.clone() }.into());
+        }
+        topics.extend(image.mirrors.topics_of(&mirror.name).filter(|_| !wanted.is_paused).map(AsRef::as_ref));
+    }
+
+    let (from, to) = if wanted.is_paused { (Phase::Copying, Phase::Paused) } else { (Phase::Paused, Phase::Copying) };
+    let changed = topics.into_iter().filter(|topic| topic.phase() == from);
+    changes.extend(changed.map(|topic| MirroredTopic { phase: to.into(), ..topic.clone() }.into()));
+    Ok(changes)
+}
+
+/// Finds a topic of a mirror.
+pub(super) fn own_topic<'a>(image: &'a Image, mirror: &Mirror, name: &str) -> Result<&'a MirroredTopic, Rejection> {
+    let topic = image.mirrors.topic(name).filter(|topic| topic.mirror == mirror.name);
+    topic.map(AsRef::as_ref).ok_or_else(|| {
+        let message = format!("mirror {0} has no topic {name:.255}: see `highwater mirror status {0}`", mirror.name);
+        (ErrorCode::UnknownTopicOrPartition, message)
+    })
+}

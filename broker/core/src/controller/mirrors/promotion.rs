@@ -1,0 +1,99 @@
+//! A promotion begins with one command, and ends when the leader of each partition has reported its end.
+
+use std::collections::BTreeMap;
+
+use prost::Message;
+
+use super::edit::own_topic;
+use super::{CONFLICT, Mirror, MirroredTopic, Phase};
+use crate::controller::Rejection;
+use crate::controller::change::Change;
+use crate::controller::image::{Image, uuid_of};
+use crate::controller::recovery::SKIPPED_IDS;
+
+/// What to promote.
+#[derive(Clone, PartialEq, Message)]
+pub struct Promotion {
+    /// The names of the topics, each with the number of partitions that were compared with the source.
+    #[prost(btree_map = "string, uint32", tag = "1")]
+    pub topics: BTreeMap<String, u32>,
+    /// Whether these are all topics that are left, and the mirror gets no more.
+    #[prost(bool, tag = "2")]
+    pub is_final: bool,
+    /// Whether copied records may name schemas that were not copied, so that new ones need higher ids.
+    #[prost(bool, tag = "3")]
+    pub skips_schema_ids: bool,
+}
+
+/// The report of one node.
+#[derive(Clone, PartialEq, Message)]
+pub struct Ends {
+    #[prost(message, repeated, tag = "1")]
+    pub(super) ends: Vec<PartitionEnd>,
+}
+
+/// A partition that has committed the end of its mirror.
+#[derive(Clone, PartialEq, Message)]
+pub struct PartitionEnd {
+    /// The id of the local topic.
+    #[prost(bytes = "vec", tag = "1")]
+    pub topic_id: Vec<u8>,
+    /// Partition number.
+    #[prost(int32, tag = "2")]
+    pub partition: i32,
+    /// The end of what was copied.
+    #[prost(int64, tag = "3")]
+    pub end: i64,
+}
+
+/// Begins a promotion, unless the mirror has got a topic or a partition that nobody has compared (mirror rule 8).
+pub(super) fn begin(image: &Image, mirror: &Mirror, wanted: &Promotion) -> Result<Vec<Change>, Rejection> {
+    let mut changes = Vec::new();
+    for (name, compared) in &wanted.topics {
+        let topic = own_topic(image, mirror, name)?;
+        let partitions = image.topic(name).expect("its entry goes with it").partitions.len();
+        let mut has_grown = usize::try_from(*compared) != Ok(partitions);
+        if planted!(NewPartitionPromoted) {
+            has_grown = false;
+        }
+        if topic.is_copied() && has_grown {
+            return Err((CONFLICT, format!("topic {name} has just got more partitions: try again")));
+        }
+        if topic.is_copied() {
+            let phase = Phase::Promoting.into();
+            changes.push(MirroredTopic { phase, ends: vec![-1; partitions], ..topic.clone() }.into());
+        }
+    }
+
+    if wanted.is_final && !mirror.is_promoted {
+        let mut left = image.mirrors.topics_of(&mirror.name).filter(|topic| topic.is_copied());
+        if let Some(topic) = left.find(|topic| !wanted.topics.contains_key(&topic.name)) {
+            return Err((CONFLICT, format!("mirror {} has just got topic {}: try again", mirror.name, topic.name)));
+        }
+        changes.push(Mirror { is_promoted: true, revision: mirror.revision + 1, ..mirror.clone() }.into());
+    }
+    if wanted.skips_schema_ids && !changes.is_empty() {
+        changes.push(image.registry.skip_ids(SKIPPED_IDS.cast_signed()));
+    }
+    Ok(changes)
+}
+
+pub(super) fn note_ends(image: &Image, report: Ends) -> Vec<Change> {
+    let mut changed: BTreeMap<&str, MirroredTopic> = BTreeMap::new();
+    for PartitionEnd { topic_id, partition, end } in report.ends {
+        let topic = image.topic_by_id(uuid_of(&topic_id)).and_then(|topic| image.mirrors.topic(&topic.name));
+        let Some(topic) = topic.filter(|topic| topic.phase() == Phase::Promoting && topic.end(partition).is_none())
+        else {
+            continue;
+        };
+        let ends = &mut changed.entry(&topic.name).or_insert_with(|| MirroredTopic::clone(topic)).ends;
+        if let Some(known) = usize::try_from(partition).ok().and_then(|partition| ends.get_mut(partition)) {
+            *known = end;
+        }
+    }
+
+    for topic in changed.values_mut().filter(|topic| topic.ends.iter().all(|end| *end >= 0)) {
+        topic.set_phase(Phase::Promoted);
+    }
+    changed.into_values().map(Change::from).collect()
+}

@@ -1,0 +1,158 @@
+//! Mirrors in the controller's log. Fields may be added, but never changed or removed.
+
+use std::fmt;
+
+use prost::{Enumeration, Message, Oneof};
+
+use crate::config::Settings;
+use crate::controller::change::{AclChange, Change, Kind, QuotaChange};
+
+/// A copy of another cluster, which is its source.
+#[derive(Clone, PartialEq, Eq, Message)]
+#[prost(skip_debug)]
+pub struct Mirror {
+    /// The name.
+    #[prost(string, tag = "1")]
+    pub name: String,
+    /// A random UUID. A mirror that is created again gets a new one.
+    #[prost(bytes = "vec", tag = "2")]
+    pub id: Vec<u8>,
+    /// Is 1 at creation, and rises by one with each change.
+    #[prost(uint64, tag = "3")]
+    pub revision: u64,
+    /// Whether it copies nothing for now.
+    #[prost(bool, tag = "4")]
+    pub is_paused: bool,
+    /// Whether it was promoted as a whole, so that it gets no more topics.
+    #[prost(bool, tag = "5")]
+    pub is_promoted: bool,
+    /// The cluster id of the source.
+    #[prost(string, tag = "6")]
+    pub source_cluster_id: String,
+    /// How to reach the source, and what to copy.
+    #[prost(btree_map = "string, string", tag = "7")]
+    pub settings: Settings,
+    /// The settings that are never shown.
+    #[prost(btree_map = "string, string", tag = "8")]
+    pub secrets: Settings,
+}
+
+/// Leaves out the settings.
+impl fmt::Debug for Mirror {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = to.debug_struct("Mirror");
+        fields.field("name", &self.name).field("revision", &self.revision).field("is_paused", &self.is_paused);
+        fields.field("is_promoted", &self.is_promoted).finish_non_exhaustive()
+    }
+}
+
+/// A topic that a mirror has created.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct MirroredTopic {
+    /// Its name, here and in the source.
+    #[prost(string, tag = "1")]
+    pub name: String,
+    /// The name of the mirror.
+    #[prost(string, tag = "2")]
+    pub mirror: String,
+    /// The id of the local topic.
+    #[prost(bytes = "vec", tag = "3")]
+    pub id: Vec<u8>,
+    /// The id of the source's topic.
+    #[prost(bytes = "vec", tag = "4")]
+    pub source_id: Vec<u8>,
+    /// Whether it is still copied.
+    #[prost(enumeration = "Phase", tag = "5")]
+    pub phase: i32,
+    /// The settings that the mirror has set. A local setting with another value is that of an operator.
+    #[prost(btree_map = "string, string", tag = "6")]
+    pub settings: Settings,
+    /// From the phase `Promoting` on: the end of what was copied in each partition, or -1 until the partition has reported it.
+    #[prost(sint64, repeated, tag = "7")]
+    pub ends: Vec<i64>,
+}
+
+/// The life of a mirrored topic.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
+pub enum Phase {
+    /// Its leaders fetch from the source, unless the whole mirror is paused.
+    Copying = 0,
+    /// They do not.
+    Paused = 1,
+    /// Its leaders end the mirror in their logs. There is no way back.
+    Promoting = 2,
+    /// It is an ordinary topic, but the offsets of groups are still copied.
+    Promoted = 3,
+}
+
+impl Phase {
+    /// Returns the name that operators see.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Copying => "copying",
+            Self::Paused => "paused",
+            Self::Promoting => "promoting",
+            Self::Promoted => "promoted",
+        }
+    }
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(in crate::controller) struct StoredMirrorChange {
+    #[prost(oneof = "MirrorChange", tags = "1, 2, 3, 4, 5")]
+    pub(in crate::controller) change: Option<MirrorChange>,
+}
+
+#[derive(Clone, PartialEq, Oneof)]
+pub(in crate::controller) enum MirrorChange {
+    /// A new or changed mirror.
+    #[prost(message, tag = "1")]
+    Mirror(Box<Mirror>),
+    #[prost(string, tag = "2")]
+    Deleted(String),
+    /// A new or changed topic.
+    #[prost(message, tag = "3")]
+    Topic(Box<MirroredTopic>),
+    #[prost(message, tag = "4")]
+    Added(Box<AddedChange>),
+    #[prost(int64, tag = "5")]
+    FirstProducerId(i64),
+}
+
+/// An ACL or a quota that belongs to a mirror from now on, or no longer does.
+#[derive(Clone, PartialEq, Message)]
+pub(in crate::controller) struct AddedChange {
+    #[prost(string, tag = "1")]
+    pub(super) mirror: String,
+    #[prost(message, optional, tag = "2")]
+    pub(super) acl: Option<AclChange>,
+    #[prost(message, optional, tag = "3")]
+    pub(super) removed_acl: Option<AclChange>,
+    /// Without a value, it is removed.
+    #[prost(message, optional, tag = "4")]
+    pub(super) quota: Option<QuotaChange>,
+}
+
+impl From<MirrorChange> for Change {
+    fn from(change: MirrorChange) -> Self {
+        Kind::Mirror(StoredMirrorChange { change: Some(change) }).into()
+    }
+}
+
+impl From<Mirror> for Change {
+    fn from(mirror: Mirror) -> Self {
+        MirrorChange::Mirror(Box::new(mirror)).into()
+    }
+}
+
+impl From<MirroredTopic> for Change {
+    fn from(topic: MirroredTopic) -> Self {
+        MirrorChange::Topic(Box::new(topic)).into()
+    }
+}
+
+impl From<AddedChange> for Change {
+    fn from(change: AddedChange) -> Self {
+        MirrorChange::Added(Box::new(change)).into()
+    }
+}

@@ -1,0 +1,183 @@
+//! Creates the topics of a source here, and gives them its partitions and settings.
+
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::CreateTopicsResponse;
+use highwater_protocol::message::create_partitions_request::CreatePartitionsTopic;
+use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use highwater_protocol::message::create_topics_response::CreatableTopicResult;
+use prost::Message;
+
+use super::{Mirror, MirroredTopic};
+use crate::config::Settings;
+use crate::controller::change::{Change, Kind};
+use crate::controller::image::{Image, ResourceType, uuid_of};
+use crate::controller::placement::Placement;
+use crate::controller::topics::{check_name, duplicates};
+use crate::controller::{Rejection, Reply, configs, create_partitions, creation, error_fields};
+
+/// Most topics in one edit.
+pub const TOPICS_PER_EDIT: usize = 1000;
+
+/// Some topics of a source.
+#[derive(Clone, PartialEq, Message)]
+pub struct SourceTopics {
+    /// The topics.
+    #[prost(message, repeated, tag = "1")]
+    pub topics: Vec<SourceTopic>,
+}
+
+/// A topic of a source.
+#[derive(Clone, PartialEq, Message)]
+pub struct SourceTopic {
+    /// Its name.
+    #[prost(string, tag = "1")]
+    pub name: String,
+    /// Its id in the source, if that has topic ids.
+    #[prost(bytes = "vec", tag = "2")]
+    pub source_id: Vec<u8>,
+    /// A new id, in case that the topic is created.
+    #[prost(bytes = "vec", tag = "3")]
+    pub new_id: Vec<u8>,
+    /// The number of its partitions.
+    #[prost(uint32, tag = "4")]
+    pub partitions: u32,
+    /// All settings that the mirror wants it to have here.
+    #[prost(btree_map = "string, string", tag = "5")]
+    pub settings: Settings,
+}
+
+/// The changes of one edit.
+struct Draft<'a> {
+    image: &'a Image,
+    mirror: &'a Mirror,
+    fixed: &'a Settings,
+    placement: Placement<'a>,
+    changes: Vec<Change>,
+}
+
+impl SourceTopic {
+    /// Whether the controller would neither change anything for this topic nor report an error.
+    pub fn is_copied(&self, image: &Image, mirror: &Mirror) -> bool {
+        let Some(known) = self.known(image, mirror) else { return mirror.is_promoted };
+        if !known.is_copied() {
+            return true;
+        }
+        let (all, updated) = self.updated(image, known);
+        !self.has_grown(image)
+            && !self.is_another(known)
+            && updated == *known
+            && all == *image.settings(ResourceType::Topic, &self.name)
+    }
+
+    /// Finds what the mirror knows of it, even if it was deleted after its promotion.
+    fn known<'a>(&self, image: &'a Image, mirror: &Mirror) -> Option<&'a MirroredTopic> {
+        image.mirrors.topics.get(&self.name).filter(|known| known.mirror == mirror.name).map(AsRef::as_ref)
+    }
+
+    fn has_grown(&self, image: &Image) -> bool {
+        image.topic(&self.name).is_some_and(|topic| topic.partitions.len() < self.partitions as usize)
+    }
+
+    fn is_another(&self, known: &MirroredTopic) -> bool {
+        let (was, is) = (known.source_uuid(), uuid_of(&self.source_id));
+        !was.is_nil() && !is.is_nil() && was != is
+    }
+
+    /// Returns the settings of the local topic, among which those of an operator stay, and its new entry.
+    fn updated(&self, image: &Image, known: &MirroredTopic) -> (Settings, MirroredTopic) {
+        let mut all = image.settings(ResourceType::Topic, &self.name).clone();
+        all.retain(|name, value| known.settings.get(name) != Some(value));
+        let mut settings = self.settings.clone();
+        settings.retain(|name, _| !all.contains_key(name));
+        all.extend(settings.clone());
+
+        // An upgrade of the source may give its topics ids.
+        let is_first_id = known.source_uuid().is_nil() && !uuid_of(&self.source_id).is_nil();
+        let source_id = if is_first_id { &self.source_id } else { &known.source_id }.clone();
+        (all, MirroredTopic { settings, source_id, ..known.clone() })
+    }
+}
+
+pub(super) fn copy(
+    image: &Image,
+    mirror: &Mirror,
+    wanted: &SourceTopics,
+    fixed: &Settings,
+    full_nodes: &[i32],
+) -> Result<(Vec<Change>, Reply), Rejection> {
+    image.check_not_restoring()?;
+    let names = || wanted.topics.iter().map(|topic| topic.name.as_str());
+    if wanted.topics.len() > TOPICS_PER_EDIT || !duplicates(names()).is_empty() {
+        let message = format!("a request can name at most {TOPICS_PER_EDIT} topics of a mirror, and each only once");
+        return Err((ErrorCode::InvalidRequest, message));
+    }
+
+    let placement = Placement::of(image).avoiding(full_nodes).for_any_number_of_partitions();
+    let mut draft = Draft { image, mirror, fixed, placement, changes: Vec::new() };
+    let mut results = Vec::new();
+    for topic in &wanted.topics {
+        let copied = match topic.known(image, mirror) {
+            None if mirror.is_promoted => Ok(()),
+            None => draft.create(topic),
+            Some(known) if known.is_copied() => draft.update(topic, known),
+            Some(_) => Ok(()),
+        };
+        let (error_code, error_message) = copied.map_or_else(error_fields, |()| (0, None));
+        let name = topic.name.clone();
+        results.push(CreatableTopicResult { name, error_code, error_message, ..CreatableTopicResult::default() });
+    }
+
+    if draft.placement.next_replica != image.next_replica {
+        draft.changes.push(Kind::NextReplica(draft.placement.next_replica).into());
+    }
+    Ok((
+        draft.changes,
+        Reply::CreateTopics(CreateTopicsResponse { topics: results, ..CreateTopicsResponse::default() }),
+    ))
+}
+
+impl Draft<'_> {
+    fn create(&mut self, topic: &SourceTopic) -> Result<(), Rejection> {
+        let (SourceTopic { name, source_id, settings, .. }, id) = (topic.clone(), uuid_of(&topic.new_id));
+        check_name(self.image, &name)?;
+        if id.is_nil() || self.image.topic_by_id(id).is_some() {
+            return Err((ErrorCode::InvalidRequest, format!("topic {name} cannot get the id {id}")));
+        }
+
+        let config = |(name, value)| CreatableTopicConfig { name, value: Some(value) };
+        let wanted = CreatableTopic {
+            name: name.clone(),
+            num_partitions: i32::try_from(topic.partitions).unwrap_or(i32::MAX),
+            replication_factor: -1,
+            configs: settings.clone().into_iter().map(config).collect(),
+            ..CreatableTopic::default()
+        };
+        self.changes.extend(creation::create_one(self.image, &wanted, id, self.fixed, &mut self.placement)?);
+        let (mirror, id) = (self.mirror.name.clone(), topic.new_id.clone());
+        self.changes.push(MirroredTopic { name, mirror, id, source_id, settings, ..MirroredTopic::default() }.into());
+        Ok(())
+    }
+
+    /// A setting that is rejected does not keep new partitions from being copied.
+    fn update(&mut self, topic: &SourceTopic, known: &MirroredTopic) -> Result<(), Rejection> {
+        let name = &topic.name;
+        if topic.is_another(known) {
+            let (was, is) = (known.source_uuid(), uuid_of(&topic.source_id));
+            let message = format!("topic {name} was created again in the source: its id was {was}, and is now {is}");
+            return Err((ErrorCode::InconsistentTopicId, message));
+        }
+        if topic.has_grown(self.image) {
+            let count = i32::try_from(topic.partitions).unwrap_or(i32::MAX);
+            let wanted = CreatePartitionsTopic { name: name.clone(), count, assignments: None };
+            let grown = create_partitions::with_new_partitions(self.image, &wanted, &mut self.placement)?;
+            self.changes.push(Kind::Topic(grown).into());
+        }
+
+        let (all, updated) = topic.updated(self.image, known);
+        self.changes.extend(configs::replace_of_topic(self.image, self.fixed, name, &all)?);
+        if updated != *known {
+            self.changes.push(updated.into());
+        }
+        Ok(())
+    }
+}

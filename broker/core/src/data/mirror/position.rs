@@ -1,0 +1,207 @@
+//! How far a partition is copied, and what follows from the answers of the source.
+
+use bytes::{Bytes, BytesMut};
+use highwater_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_last_offset_delta};
+
+use super::batches::{Converted, convert, next_batch};
+use super::stored::{LastBatch, Mirrored, Progress, Stop, StopReason};
+use crate::config::topic::TopicConfig;
+use crate::data::RemoteRequest;
+
+/// Shortest and longest time between two commands that only say that a compacted partition has everything. Each wakes it up.
+const NOTE_COMPLETE_MS: (i64, i64) = (60_000, 600_000);
+
+/// How far a partition is copied, once all requests that [`Self::copy`] has returned are committed. After one of them has
+/// failed, ask the machine for a new position.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Position {
+    /// The next offset to fetch. After a promotion, it stays the end of what was copied.
+    pub next_offset: Offset,
+    /// The local log start.
+    pub log_start: Offset,
+    /// The source's leader epoch to check before a fetch, or -1 if there is none.
+    pub source_epoch: i32,
+    /// The number of offsets that the source deleted before they were copied.
+    pub missed_offsets: i64,
+    /// Why the partition is no longer copied.
+    pub stop: Option<Stop>,
+    /// Whether the partition was promoted.
+    pub has_ended: bool,
+    /// What the log has.
+    noted: Progress,
+    last_batch: Option<LastBatch>,
+    /// When the partition last had everything, or else began.
+    complete_at: i64,
+    /// An end that the source has reported and the partition has not reached yet, with the time of that fetch.
+    target: Option<(Offset, Timestamp)>,
+}
+
+/// The source's answer for one partition, to a fetch with `read_committed`.
+#[derive(Clone, Debug, Default)]
+pub struct Fetched {
+    /// The batches. The last one may be incomplete.
+    pub records: Bytes,
+    /// The producer id and the first offset of each aborted transaction.
+    pub aborted: Vec<(i64, i64)>,
+    /// The source's log start, or a later offset from which on the mirror copies.
+    pub log_start: Offset,
+    /// The source's last stable offset.
+    pub last_stable_offset: Offset,
+    /// The source's high watermark.
+    pub high_watermark: Offset,
+    /// When the fetch was sent, by the local clock.
+    pub asked_at: Timestamp,
+}
+
+impl Position {
+    pub(super) fn of(mirror: Mirrored, log_start: Offset, next_offset: Offset) -> Self {
+        let Mirrored { progress, last_batch, stop, end } = mirror;
+        Self {
+            next_offset: end.map_or(next_offset, Offset),
+            log_start,
+            source_epoch: progress.source_epoch,
+            missed_offsets: progress.missed_offsets,
+            stop,
+            has_ended: end.is_some(),
+            noted: progress,
+            last_batch,
+            complete_at: progress.complete_at,
+            target: None,
+        }
+    }
+
+    /// Returns the requests that copy an answer, to be submitted in order, and moves behind it. Answers without records count, too.
+    pub fn copy(&mut self, fetched: Fetched, config: &TopicConfig) -> Result<Vec<RemoteRequest>, Stop> {
+        let converted = convert(&fetched, self.next_offset, self.last_batch)?;
+        if self.complete_at == 0 || self.next_offset <= self.log_start.max(fetched.log_start) {
+            // No record is left here that a tombstone would have to delete.
+            (self.complete_at, self.target) = (fetched.asked_at.0, None);
+        }
+        self.note_end(&fetched);
+        self.check_tombstones(&converted, fetched.asked_at, config)?;
+
+        let mut requests = Vec::with_capacity(converted.batches.len() + 1);
+        let progress = self.progress(&fetched, &converted);
+        if self.is_worth_a_command(&progress, &converted, config) {
+            requests.push(RemoteRequest::Progress(self.next_offset, progress));
+            (self.noted, self.source_epoch) = (progress, progress.source_epoch);
+            self.missed_offsets = progress.missed_offsets;
+        }
+        for mut batch in converted.batches {
+            let header = BatchHeader::decode(&batch).expect("it was checked or built here");
+            self.last_batch = LastBatch::of(&header).or(self.last_batch);
+            stamp(&mut batch, Offset(header.base_offset), LeaderEpoch(self.source_epoch));
+            requests.push(RemoteRequest::Copy(batch));
+        }
+
+        self.next_offset = converted.end;
+        self.log_start = self.log_start.max(Offset(self.noted.source_start).min(self.next_offset));
+        self.note_end(&fetched);
+        Ok(requests)
+    }
+
+    /// Checks the source's answer to the question where [`Self::source_epoch`] ends (mirror rule 5).
+    pub fn check_epoch(&self, epoch: i32, end: Offset) -> Result<(), Stop> {
+        if planted!(SourceEpochIgnored) {
+            return Ok(());
+        }
+        let (own, next) = (self.source_epoch, self.next_offset.0);
+        let difference = match end.0 {
+            _ if own < 0 => return Ok(()),
+            _ if epoch != own => format!("the source no longer has its leader epoch {own}"),
+            end if end < next => format!("the source's leader epoch {own} now ends at offset {end}"),
+            _ => return Ok(()),
+        };
+        Err(Stop::new(StopReason::Diverged, format!("{difference}, and was copied up to offset {next}")))
+    }
+
+    /// Returns the offset of the last batch with records, unless it was deleted.
+    pub fn last_batch_offset(&self) -> Option<Offset> {
+        self.last_batch.map(|batch| Offset(batch.base_offset)).filter(|offset| *offset >= self.log_start)
+    }
+
+    /// Compares that batch with what the source now has at its offset. For a source without topic ids, nothing else shows that a
+    /// topic was created again.
+    pub fn check_last_batch(&self, records: &Bytes, config: &TopicConfig) -> Result<(), Stop> {
+        let Some(own) = self.last_batch else { return Ok(()) };
+        let Some(batch) = next_batch(&mut records.clone(), Offset(own.base_offset))? else {
+            return if is_compacted(config) { Ok(()) } else { Err(replaced(own)) };
+        };
+        let BatchHeader { base_offset, count, .. } = batch.header;
+        let is_cleaned = base_offset > own.base_offset
+            || base_offset == own.base_offset && (count < own.count || batch.header.has_delete_horizon());
+        if is_compacted(config) && is_cleaned {
+            return Ok(());
+        }
+
+        // The local batch may have taken the offsets after it.
+        let mut bytes = BytesMut::from(&batch.bytes[..]);
+        stamp_last_offset_delta(&mut bytes, own.last_offset_delta);
+        let is_same = base_offset == own.base_offset && BatchHeader::decode(&bytes).is_ok_and(|now| now.crc == own.crc);
+        if is_same { Ok(()) } else { Err(replaced(own)) }
+    }
+
+    /// Notes how recent the partition is. Under load it may never have everything at once, but it reaches each earlier end.
+    fn note_end(&mut self, fetched: &Fetched) {
+        let newest = (fetched.last_stable_offset, fetched.asked_at);
+        for (end, at) in self.target.into_iter().chain([newest]) {
+            if end <= self.next_offset {
+                (self.complete_at, self.target) = (self.complete_at.max(at.0), None);
+            }
+        }
+        if self.target.is_none() && newest.0 > self.next_offset {
+            self.target = Some(newest);
+        }
+    }
+
+    /// Checks that none of the records that the source has removed can have been a tombstone (mirror rule 6).
+    fn check_tombstones(&self, converted: &Converted, now: Timestamp, config: &TopicConfig) -> Result<(), Stop> {
+        if planted!(MissedTombstonesCopied) {
+            return Ok(());
+        }
+        let (lag_ms, kept_ms) = (now.0.saturating_sub(self.complete_at), config.delete_retention_ms);
+        if !is_compacted(config) || !converted.has_holes || lag_ms <= kept_ms {
+            return Ok(());
+        }
+        let message = format!(
+            "the partition is {lag_ms} ms behind at offset {}, and delete.retention.ms is {kept_ms}: the source may have \
+             removed tombstones of keys that are still here",
+            self.next_offset.0
+        );
+        Err(Stop::new(StopReason::Stale, message))
+    }
+
+    fn progress(&self, fetched: &Fetched, converted: &Converted) -> Progress {
+        let known = self.noted.source_start.max(self.next_offset.0);
+        let missed = if self.next_offset.0 > 0 { fetched.log_start.0.saturating_sub(known).max(0) } else { 0 };
+        let is_passed = fetched.log_start > self.next_offset;
+        Progress {
+            // The epoch of deleted records may have ended below the log start.
+            source_epoch: converted.source_epoch.unwrap_or(if is_passed { -1 } else { self.source_epoch }),
+            source_start: self.noted.source_start.max(fetched.log_start.0),
+            missed_offsets: self.missed_offsets.saturating_add(missed),
+            complete_at: self.complete_at,
+        }
+    }
+
+    /// Commands must be rare, because a fetched range ends at each.
+    fn is_worth_a_command(&self, progress: &Progress, converted: &Converted, config: &TopicConfig) -> bool {
+        if self.noted.complete_at == 0 {
+            return !converted.batches.is_empty();
+        }
+        let pause_ms = (config.delete_retention_ms / 4).clamp(NOTE_COMPLETE_MS.0, NOTE_COMPLETE_MS.1);
+        let is_due = is_compacted(config) && progress.complete_at.saturating_sub(self.noted.complete_at) >= pause_ms;
+        is_due || Progress { complete_at: self.noted.complete_at, ..*progress } != self.noted
+    }
+}
+
+/// Whether the source compacts the topic, even if this cluster does not.
+fn is_compacted(config: &TopicConfig) -> bool {
+    config.cleanup_policy.contains("compact")
+}
+
+fn replaced(own: LastBatch) -> Stop {
+    let message = format!("the source no longer has the batch that was copied from offset {}", own.base_offset);
+    Stop::new(StopReason::Diverged, message)
+}
