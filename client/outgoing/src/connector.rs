@@ -51,6 +51,29 @@ pub trait AddressCheck: Send + Sync {
     -> Result<(), String>;
 }
 
+/// Returns the addresses of a host, which is in lower case, if the guard allows all of them.
+pub async fn allowed_addresses(
+    network: &dyn Network,
+    guard: Option<&dyn AddressCheck>,
+    host: &str,
+    port: u16,
+) -> Result<Vec<SocketAddr>, RequestError> {
+    if let Some(guard) = guard {
+        guard.check_name(host, port).map_err(RequestError::Forbidden)?;
+    }
+
+    let resolved = match host.parse::<IpAddr>() {
+        Ok(address) => Ok(vec![address]),
+        Err(_) => network.resolve(host).await,
+    };
+    let addresses: Vec<IpAddr> = resolved.iter().flatten().map(IpAddr::to_canonical).collect();
+    if let Some(guard) = guard {
+        guard.check_addresses(network, (host, port), &addresses).await.map_err(RequestError::Forbidden)?;
+    }
+    resolved.map_err(unconnected)?;
+    Ok(addresses.into_iter().take(OUTGOING_ADDRESSES).map(|address| SocketAddr::new(address, port)).collect())
+}
+
 /// Opens connections.
 pub(crate) struct Connector {
     network: Arc<dyn Network>,
@@ -72,20 +95,7 @@ impl Connector {
     /// Returns the addresses of a URL, if all of them are allowed.
     pub(crate) async fn addresses(&self, url: &Uri) -> Result<Vec<SocketAddr>, RequestError> {
         let (host, port) = host_and_port(url);
-        if let Some(guard) = &self.guard {
-            guard.check_name(&host, port).map_err(RequestError::Forbidden)?;
-        }
-
-        let resolved = match host.parse::<IpAddr>() {
-            Ok(address) => Ok(vec![address]),
-            Err(_) => self.network.resolve(&host).await,
-        };
-        let addresses: Vec<IpAddr> = resolved.iter().flatten().map(IpAddr::to_canonical).collect();
-        if let Some(guard) = &self.guard {
-            guard.check_addresses(&*self.network, (&host, port), &addresses).await.map_err(RequestError::Forbidden)?;
-        }
-        resolved.map_err(unconnected)?;
-        Ok(addresses.into_iter().take(OUTGOING_ADDRESSES).map(|address| SocketAddr::new(address, port)).collect())
+        allowed_addresses(&*self.network, self.guard.as_deref(), &host, port).await
     }
 
     async fn connect(&self, url: &Uri) -> Result<Box<dyn Duplex>, RequestError> {

@@ -12,5 +12,5 @@ pub mod s3;
 
 pub use crate::authorities::Authorities;
 pub use crate::client::{HttpClient, HttpResponse};
-pub use crate::connector::{AddressCheck, RequestError};
+pub use crate::connector::{AddressCheck, RequestError, allowed_addresses};
 pub use crate::network::{Network, SystemNetwork};
