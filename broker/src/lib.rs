@@ -12,6 +12,8 @@ pub mod events;
 mod http;
 mod letters;
 mod metrics;
+#[allow(dead_code, reason = "only the copying of groups, ACLs and schemas reads some settings")]
+mod mirror;
 mod outgoing;
 mod peer;
 mod push;

@@ -119,6 +119,9 @@ struct ServeArguments {
     /// Let subscriptions send records to these destinations, as in billing.example:443,10.20.0.0/16:8443,public:443.
     #[arg(long, value_name = "LIST")]
     push_allow: Option<String>,
+    /// Let mirrors copy from these brokers and registries, as in *.kafka.example:9092,10.20.0.0/16:*.
+    #[arg(long, value_name = "LIST")]
+    mirror_allow: Option<String>,
     /// Keep tiered records and backups in this bucket: s3://NAME/PREFIX or file:///PATH. `dev` has a folder by default.
     #[arg(long, value_name = "URL")]
     bucket: Option<String>,
@@ -209,6 +212,7 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
         }
         if trial.is_some() {
             given.allow_push_to_loopback();
+            given.allow_mirrors_of_loopback();
         }
         let nodes = match trial {
             Some(count) if count > 1 => given.dev_nodes(count)?,
@@ -281,6 +285,7 @@ fn raw_config(arguments: &ServeArguments) -> Result<RawConfig, CommandError> {
         ("node.peer", arguments.peer.clone()),
         ("tls.dir", arguments.tls.clone()),
         ("push.allow", arguments.push_allow.clone()),
+        ("mirror.allow", arguments.mirror_allow.clone()),
         ("node.id", arguments.id.map(|id| id.to_string())),
         ("log.format", arguments.json.then(|| "json".to_owned())),
     ];

@@ -29,6 +29,7 @@ use crate::base::notifiers::Notifiers;
 use crate::bucket::Buckets;
 use crate::config::Config;
 use crate::events::EventLog;
+use crate::mirror::Mirrors;
 use crate::queue::Queues;
 use crate::read::Reads;
 use crate::read::sessions::Sessions;
@@ -64,6 +65,7 @@ pub(crate) struct Shell {
     pub(crate) endpoints: HttpClient,
     pub(crate) deliveries: Deliveries,
     pub(crate) backups: Backups,
+    pub(crate) mirrors: Mirrors,
     /// Is set before the first client connects. It is weak, because the function holds the shell.
     pub(crate) own_clients: OnceLock<Weak<OwnClients>>,
 }

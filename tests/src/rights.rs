@@ -535,6 +535,8 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
             to.ask(&DescribeEventsRequest { max_events: 1, ..Default::default() });
         }),
         question(ApiKey::RestoreBackup, &[ALTER_CLUSTER], |to, _| to.ask(&RestoreBackupRequest::default())),
+        question(ApiKey::AlterMirrors, &[ALTER_CLUSTER], |to, _| to.ask(&AlterMirrorsRequest::default())),
+        question(ApiKey::DescribeMirrors, &[DESCRIBE_CLUSTER], |to, _| to.ask(&DescribeMirrorsRequest::default())),
         question(ApiKey::UpdateFeatures, &[ALTER_CLUSTER], |to, _| {
             let unknown = FeatureUpdateKey { feature: "none".to_owned(), max_version_level: 1, ..Default::default() };
             to.ask(&UpdateFeaturesRequest { timeout_ms: 5000, feature_updates: vec![unknown], ..Default::default() });

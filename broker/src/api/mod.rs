@@ -9,6 +9,7 @@ pub(crate) mod cluster;
 mod configs;
 pub(crate) mod groups;
 pub(crate) mod leaders;
+mod mirrors;
 mod queues;
 mod records;
 pub(crate) mod request;

@@ -4,7 +4,9 @@ use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::api::ApiKey;
 
 use super::request::route::{Route, audited, plain, unread};
-use super::{access, api_versions, cluster, configs, groups, queues, records, subscriptions, topics, transactions};
+use super::{
+    access, api_versions, cluster, configs, groups, mirrors, queues, records, subscriptions, topics, transactions,
+};
 
 /// Makes a route of each line: `key => way to call(handler) [rights that it may ask for];`
 macro_rules! routes {
@@ -91,6 +93,8 @@ const ROUTES: &[Route] = routes! {
     DescribeSubscriptions => plain(subscriptions::describe::handle) [Describe Group];
     DescribeRemoteStorage => plain(cluster::remote_storage::describe) [Describe Cluster, Describe Topic];
     RestoreBackup => audited(cluster::restore::handle) [Alter Cluster];
+    AlterMirrors => audited(mirrors::alter::handle) [Alter Cluster];
+    DescribeMirrors => plain(mirrors::describe::handle) [Describe Cluster];
 };
 
 /// Returns the keys that are served.

@@ -39,6 +39,7 @@ impl Actions {
             notifiers.reconciler.notify();
             notifiers.image.notify_one();
             notifiers.subscriptions.notify_one();
+            notifiers.mirrors.notify_one();
         }
         if std::mem::take(&mut self.upkeep) {
             notifiers.maintenance.notify();

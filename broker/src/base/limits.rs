@@ -308,6 +308,36 @@ pub(crate) const LISTED_DELETED_TOPICS: usize = 1000;
 /// Names in one DescribeSubscriptions request.
 pub(crate) const DESCRIBED_SUBSCRIPTIONS: usize = 1000;
 
+/// Bytes of mirrored records that a node has fetched and not yet committed, and the smallest and the largest fetch. One batch may be
+/// larger.
+pub(crate) const MIRROR_BYTES: usize = 64 << 20;
+pub(crate) const MIRROR_FETCH_BYTES: (usize, usize) = (16 << 10, 8 << 20);
+/// How long the source may wait for records, and the shortest time between two fetches that bring none.
+pub(crate) const MIRROR_FETCH_WAIT: Duration = Duration::from_millis(500);
+pub(crate) const MIRROR_IDLE_PAUSE: Duration = Duration::from_millis(10);
+/// How often the position of a partition without new records learns that it is complete.
+pub(crate) const MIRROR_IDLE_NOTICE: Duration = Duration::from_secs(1);
+/// How soon a node begins to copy a partition that it leads, and how often it looks for partitions to try again.
+pub(crate) const MIRROR_CHECK: Duration = Duration::from_millis(100);
+/// The longest pause after a failure, and the failures in a row after which the node warns.
+pub(crate) const MIRROR_LONGEST_PAUSE: Duration = Duration::from_secs(5);
+pub(crate) const MIRROR_QUIET_FAILURES: u32 = 7;
+/// A source without topic ids has deleted a topic once it has lacked it for this long.
+pub(crate) const MIRROR_GONE_TIME: Duration = Duration::from_secs(60);
+/// Last batches that are fetched again at once from such a source.
+pub(crate) const MIRROR_COMPARISONS: usize = 8;
+/// Ends of the source that a lagging partition remembers with their times.
+pub(crate) const MIRROR_LAG_SAMPLES: usize = 64;
+/// Characters of a partition's error.
+pub(crate) const MIRROR_ERROR_CHARACTERS: usize = 1000;
+/// Memory of the compiled patterns of one filter.
+pub(crate) const MIRROR_FILTER_BYTES: usize = 4 << 20;
+/// How long the source must stand still before a promotion, and how long a request waits for the partitions after it.
+pub(crate) const PROMOTION_QUIET: Duration = Duration::from_secs(5);
+pub(crate) const PROMOTION_WAIT: Duration = Duration::from_secs(20);
+/// How long a promotion waits for the report of a node.
+pub(crate) const PROMOTION_REPORT_WAIT: Duration = Duration::from_secs(3);
+
 /// Names in one DescribeRemoteStorage request.
 pub(crate) const REMOTE_TOPICS: usize = 1000;
 /// Characters of each failure in its response.

@@ -28,6 +28,8 @@ pub(crate) struct Notifiers {
     pub(crate) image: Notify,
     /// The same, for the task that starts the deliveries of subscriptions.
     pub(crate) subscriptions: Notify,
+    /// The same, for the task that starts to copy the records of mirrors.
+    pub(crate) mirrors: Notify,
     /// Number of changes of users and ACLs.
     pub(crate) security: watch::Sender<u64>,
     /// Requests to other nodes are queued.

@@ -53,7 +53,7 @@ use self::listeners::ThisHost;
 pub use self::nodes::PeerAddress;
 use self::of_listener::{find_setting, listener_of};
 pub use self::push::PushSettings;
-pub(crate) use self::push::{Destination, Hosts};
+pub(crate) use self::push::{ALLOW as PUSH_ALLOW, Destination, Hosts, MIRROR_ALLOW};
 use self::security::ENFORCE;
 pub(crate) use self::security::SaslMechanism;
 pub use self::security::{LoginSettings, Password, SecuritySettings};
@@ -87,6 +87,7 @@ const KEYS: &[&str] = &[
     "log.level",
     push::ALLOW,
     push::CA_FILE,
+    MIRROR_ALLOW,
     ADMIN,
     ADMIN_PASSWORD,
     // Variables of Bitnami's image are kept under their own names.
@@ -154,6 +155,8 @@ pub struct Config {
     pub http_access: HttpSettings,
     /// Where subscriptions may send records.
     pub push: PushSettings,
+    /// What mirrors may copy from.
+    pub(crate) mirror_sources: Vec<Destination>,
     /// The broker's rack.
     pub rack: Option<String>,
     /// Whether log lines are JSON.
@@ -371,6 +374,7 @@ impl Config {
             registry: own("node.registry").map(|address| with_port("node.registry", address, 8081)).transpose()?,
             http_access: HttpSettings::read(&given)?,
             push: PushSettings::read(&given)?,
+            mirror_sources: Destination::read(&given, MIRROR_ALLOW)?,
             rack: own("node.rack").or_else(|| given.kafka.get("broker.rack").cloned()),
             json_logs: own("log.format").map_or(Ok(false), |format| logging::is_json(&format))?,
             log_level: logging::checked_level(&own("log.level").unwrap_or_else(|| "info".to_owned()))?,

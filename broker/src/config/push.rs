@@ -1,15 +1,17 @@
-//! `push.allow` and `push.ca.file`: where subscriptions may send records, and whose certificates count there.
+//! `push.allow` and `push.ca.file`: where subscriptions may send records, and whose certificates count there. `mirror.allow` lists
+//! the sources of mirrors in the same form.
 
 use std::net::IpAddr;
 
 use super::{ConfigError, PemSource, RawConfig};
 
-pub(super) const ALLOW: &str = "push.allow";
+pub(crate) const ALLOW: &str = "push.allow";
+pub(crate) const MIRROR_ALLOW: &str = "mirror.allow";
 pub(super) const CA_FILE: &str = "push.ca.file";
 
-/// What `dev` adds to `push.allow`.
+/// What `dev` adds to both lists.
 const LOOPBACK: &str = "127.0.0.0/8:*,[::1]:*";
-/// Most entries of `push.allow`.
+/// Most entries of a list.
 const DESTINATIONS: usize = 1000;
 
 /// Settings of push subscriptions.
@@ -21,7 +23,7 @@ pub struct PushSettings {
     pub(crate) authorities: Option<PemSource>,
 }
 
-/// An entry of `push.allow`.
+/// An entry of `push.allow` or `mirror.allow`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Destination {
     pub(crate) hosts: Hosts,
@@ -45,7 +47,7 @@ impl PushSettings {
     pub(super) fn read(given: &RawConfig) -> Result<Self, ConfigError> {
         let authorities = given.own.get(CA_FILE).filter(|path| !path.is_empty());
         Ok(Self {
-            allowed: Destination::parse_list(given.own.get(ALLOW).map_or("", String::as_str))?,
+            allowed: Destination::read(given, ALLOW)?,
             authorities: authorities.map(|path| PemSource::File(path.into(), "ca.crt")),
         })
     }
@@ -54,28 +56,43 @@ impl PushSettings {
 impl RawConfig {
     /// Lets subscriptions send records to this host, too.
     pub fn allow_push_to_loopback(&mut self) {
-        let allowed = self.own.entry(ALLOW.to_owned()).or_default();
+        self.allow_loopback(ALLOW);
+    }
+
+    /// Lets mirrors copy from this host, too.
+    pub fn allow_mirrors_of_loopback(&mut self) {
+        self.allow_loopback(MIRROR_ALLOW);
+    }
+
+    fn allow_loopback(&mut self, setting: &str) {
+        let allowed = self.own.entry(setting.to_owned()).or_default();
         *allowed = format!("{allowed},{LOOPBACK}");
     }
 }
 
 impl Destination {
-    pub(crate) fn parse_list(list: &str) -> Result<Vec<Self>, ConfigError> {
+    pub(super) fn read(given: &RawConfig, setting: &str) -> Result<Vec<Self>, ConfigError> {
+        Self::parse_list(setting, given.own.get(setting).map_or("", String::as_str))
+    }
+
+    pub(crate) fn parse_list(setting: &str, list: &str) -> Result<Vec<Self>, ConfigError> {
         let entries: Vec<&str> = list.split([',', ' ', '\t', '\r', '\n']).filter(|entry| !entry.is_empty()).collect();
         if entries.len() > DESTINATIONS {
             let count = entries.len();
-            return Err(ConfigError::BadValue(format!("{ALLOW} has {count} entries, and the limit is {DESTINATIONS}")));
+            return Err(ConfigError::BadValue(format!(
+                "{setting} has {count} entries, and the limit is {DESTINATIONS}"
+            )));
         }
         let wrong = |entry: &str| {
             ConfigError::BadValue(format!(
-                "{ALLOW} {entry}: write HOSTS:PORT, as in billing.example:443, *.svc.cluster.local:80, 10.20.0.0/16:8443, \
+                "{setting} {entry}: write HOSTS:PORT, as in billing.example:443, *.svc.cluster.local:80, 10.20.0.0/16:8443, \
                  [fd00::/8]:* or public:443"
             ))
         };
         let checked = |entry: &str| {
             let destination = Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| wrong(entry))?;
             match destination.hosts.mistake() {
-                Some(why) => Err(ConfigError::BadValue(format!("{ALLOW} {entry}: {why}"))),
+                Some(why) => Err(ConfigError::BadValue(format!("{setting} {entry}: {why}"))),
                 None => Ok(destination),
             }
         };
@@ -144,7 +161,8 @@ mod tests {
     fn entries_are_read_as_people_write_them() {
         let range = |address: &str, bits| Hosts::Range(address.parse().expect("an address"), bits);
         let list = "Billing.Example.:443, *.svc:80\r\n10.20.0.0/16:*,,[fd00::/8]:1 [fd00::]/8:1 10.0.0.1:2 PUBLIC:443";
-        let found = Destination::parse_list(list).expect("good").into_iter().map(|entry| (entry.hosts, entry.port));
+        let found =
+            Destination::parse_list(ALLOW, list).expect("good").into_iter().map(|entry| (entry.hosts, entry.port));
         let expected = [
             (Hosts::Name("billing.example".to_owned()), Some(443)),
             (Hosts::Suffix(".svc".to_owned()), Some(80)),
@@ -162,7 +180,7 @@ mod tests {
         let entries =
             "public * *:* a a:0 a:65536 https://a:443 a*.b:1 *.:1 10.0.0.0/33:1 10.0.0:1 10.0.0.*:1 fd00::1:80 a/8:1";
         for entry in entries.split(' ') {
-            let error = Destination::parse_list(entry).expect_err(entry).to_string();
+            let error = Destination::parse_list(ALLOW, entry).expect_err(entry).to_string();
             assert!(error.starts_with(&format!("push.allow {entry}: write HOSTS:PORT")), "{error}");
         }
     }
@@ -173,7 +191,7 @@ mod tests {
         for (entry, why) in
             [("10.0.0.9/8:80", "first address"), ("[fd00::1/64]:80", "first address"), ("0.0.0.0:80", "no host")]
         {
-            assert!(Destination::parse_list(entry).expect_err(entry).to_string().contains(why), "{entry}");
+            assert!(Destination::parse_list(ALLOW, entry).expect_err(entry).to_string().contains(why), "{entry}");
         }
     }
 }

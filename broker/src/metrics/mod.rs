@@ -1,6 +1,7 @@
 //! The page for Prometheus: the counters of `base`, and what is computed when the page is asked for.
 
 pub(crate) mod lag;
+mod mirrors;
 mod process;
 mod queues;
 mod remote;
@@ -32,6 +33,7 @@ pub(crate) fn text(shell: &Shell, groups: &GroupLags, transactions: &[Descriptio
     lag::write(&mut page, shell, groups);
     queues::write(&mut page, shell);
     remote::write(&mut page, shell);
+    mirrors::write(&mut page, shell);
     transactions::write(&mut page, shell, transactions);
     shell.deliveries.write_metrics(&mut page);
     shell.buckets.write_metrics(&mut page);

@@ -1,4 +1,4 @@
-//! Decides where the requests of subscriptions may go. A node that calls any URL is a way into its network.
+//! Decides where subscriptions and mirrors may connect. A node that calls any URL is a way into its network.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -11,6 +11,8 @@ use crate::config::{Destination, Hosts};
 
 /// What the operator allows, less the cluster's own ports.
 pub(crate) struct Guard {
+    /// The name of the list.
+    pub(crate) setting: &'static str,
     pub(crate) allowed: Vec<Destination>,
     pub(crate) own: OwnPorts,
 }
@@ -31,7 +33,7 @@ impl AddressCheck for Guard {
         if self.lists_name(host, port) || self.hosts(port).any(goes_by_address) {
             Ok(())
         } else {
-            Err(unlisted(host, port))
+            Err(unlisted(self.setting, host, port))
         }
     }
 
@@ -44,7 +46,7 @@ impl AddressCheck for Guard {
     ) -> Result<(), String> {
         let is_named = self.lists_name(host, port);
         if addresses.is_empty() && !is_named {
-            return Err(unlisted(host, port));
+            return Err(unlisted(self.setting, host, port));
         }
         for address in addresses {
             let scope = scope(*address);
@@ -58,7 +60,8 @@ impl AddressCheck for Guard {
                 Hosts::Name(_) | Hosts::Suffix(_) => is_named && scope <= Scope::Private,
             };
             if !self.hosts(port).any(allows) {
-                return Err(if is_named { needs_range(host, port) } else { unlisted(host, port) });
+                let explain = if is_named { needs_range } else { unlisted };
+                return Err(explain(self.setting, host, port));
             }
         }
 
@@ -102,14 +105,14 @@ impl OwnPorts {
     }
 }
 
-fn unlisted(host: &str, port: u16) -> String {
+fn unlisted(setting: &str, host: &str, port: u16) -> String {
     let entry = joined(host, port);
-    format!("push.allow has no entry for {entry}: check the URL, or have an operator add {entry} on all nodes")
+    format!("{setting} has no entry for {entry}: check the address, or have an operator add {entry} on all nodes")
 }
 
-fn needs_range(host: &str, port: u16) -> String {
+fn needs_range(setting: &str, host: &str, port: u16) -> String {
     format!(
-        "{} has a loopback or link-local address, which a name in push.allow does not allow: have an operator add the address \
+        "{} has a loopback or link-local address, which a name in {setting} does not allow: have an operator add the address \
          itself on all nodes",
         joined(host, port)
     )

@@ -1,4 +1,4 @@
-//! What a node adds to the HTTP client of `highwater-outgoing`: where subscriptions may send, and the CAs of its settings.
+//! What a node adds to the HTTP client of `highwater-outgoing`: where subscriptions and mirrors may connect, and the CAs of its settings.
 
 mod addresses;
 mod guard;

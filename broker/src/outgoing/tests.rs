@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, DuplexStream};
 
 use super::*;
-use crate::config::Destination;
+use crate::config::{Destination, PUSH_ALLOW};
 
 const OK: &str = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
 const OK_AND_CLOSE: &str = "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
@@ -83,7 +83,8 @@ fn client(allow: &str, addresses: &'static str, answers: &[&'static str]) -> (Ht
         bound: ["0.0.0.0:9092", "127.0.0.1:8080"].map(|address| address.parse().expect("an address")).into(),
         advertised: Box::new(|| vec![("node2".to_owned(), 9093)]),
     };
-    let guard = Guard { allowed: Destination::parse_list(allow).expect("a list"), own };
+    let guard =
+        Guard { setting: PUSH_ALLOW, allowed: Destination::parse_list(PUSH_ALLOW, allow).expect("a list"), own };
     (HttpClient::new(network.clone(), Some(Box::new(guard)), Authorities::default()), network)
 }
 

@@ -1,4 +1,4 @@
-//! Makes the HTTP client for the endpoints of subscriptions.
+//! Makes the HTTP client for the endpoints of subscriptions, and the guard for the sources of mirrors.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use highwater_node::Node;
 use highwater_outgoing::{Authorities, HttpClient, SystemNetwork};
 
 use super::StartError;
-use crate::config::{Config, StorePasswords, address};
+use crate::config::{Config, MIRROR_ALLOW, PUSH_ALLOW, StorePasswords, address};
 use crate::outgoing::{self, Guard, OwnPorts};
 
 /// Returns the CAs for endpoints, once it has read those of `push.ca.file`.
@@ -22,18 +22,21 @@ pub(super) fn authorities(config: &Config) -> Result<Authorities, StartError> {
 }
 
 /// `bound` has the addresses of this node for clients and for HTTP.
-pub(super) fn client(
-    config: &Config,
-    authorities: Authorities,
-    node: &Arc<Node>,
-    mut bound: Vec<SocketAddr>,
-) -> HttpClient {
-    let peer = config.peer.iter().chain(config.future_peer.iter().map(|(_, bind)| bind));
-    bound.extend(peer.filter_map(|bind| bind.parse::<SocketAddr>().ok()));
-    let node = Arc::clone(node);
-    let own = OwnPorts { bound, advertised: Box::new(move || advertised(&node)) };
-    let guard = Guard { allowed: config.push.allowed.clone(), own };
+pub(super) fn client(config: &Config, authorities: Authorities, node: &Arc<Node>, bound: &[SocketAddr]) -> HttpClient {
+    let guard =
+        Guard { setting: PUSH_ALLOW, allowed: config.push.allowed.clone(), own: own_ports(config, node, bound) };
     HttpClient::new(Arc::new(SystemNetwork), Some(Box::new(guard)), authorities)
+}
+
+pub(super) fn mirror_guard(config: &Config, node: &Arc<Node>, bound: &[SocketAddr]) -> Guard {
+    Guard { setting: MIRROR_ALLOW, allowed: config.mirror_sources.clone(), own: own_ports(config, node, bound) }
+}
+
+fn own_ports(config: &Config, node: &Arc<Node>, bound: &[SocketAddr]) -> OwnPorts {
+    let peer = config.peer.iter().chain(config.future_peer.iter().map(|(_, bind)| bind));
+    let bound = bound.iter().copied().chain(peer.filter_map(|bind| bind.parse().ok())).collect();
+    let node = Arc::clone(node);
+    OwnPorts { bound, advertised: Box::new(move || advertised(&node)) }
 }
 
 /// No node knows the HTTP ports of the others. Those reject the requests of their own cluster.

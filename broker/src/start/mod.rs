@@ -42,6 +42,7 @@ use crate::base::notifiers::Notifiers;
 use crate::base::{limits, random};
 use crate::bucket::Buckets;
 use crate::config::Config;
+use crate::mirror::{self, Mirrors};
 use crate::peer::tls::PeerTls;
 use crate::peer::{PeerPort, ServingNode, connect_alone};
 use crate::queue::Queues;
@@ -94,10 +95,11 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     let metrics = Arc::new(Metrics::new(served_keys()));
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
     let kafka_addresses = kafka.sockets.iter().filter_map(|socket| socket.local_addr().ok());
-    let bound = kafka_addresses.chain([http_address, registry_address]).collect();
+    let bound: Vec<_> = kafka_addresses.chain([http_address, registry_address]).collect();
     let buckets = Buckets::new(Arc::clone(&node));
     let shell = Arc::new(Shell {
-        endpoints: endpoints::client(&config, authorities, &node, bound),
+        endpoints: endpoints::client(&config, authorities, &node, &bound),
+        mirrors: Mirrors::new(endpoints::mirror_guard(&config, &node, &bound)),
         deliveries: Deliveries::default(),
         backups: Backups::default(),
         own_clients: OnceLock::new(),
@@ -266,6 +268,7 @@ fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
     tasks.extend(shell.tokens.start());
     tasks.push(tokio::spawn(Arc::clone(&shell.buckets).watch()));
     tasks.push(tokio::spawn(push::supervise(Arc::clone(shell))));
+    tasks.push(tokio::spawn(mirror::copy_records(Arc::clone(shell))));
     tasks.push(tokio::spawn(backup::back_up(Arc::clone(shell))));
     tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(shell))));
     if shell.config.security.reports_only {

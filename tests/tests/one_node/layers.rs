@@ -18,13 +18,13 @@ pub(crate) fn sources(folder: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn folders_of_the_process_keep_their_order() {
-    let order = "base config events tls outgoing bucket security read shell+queue+registry+backup push api server peer letters metrics http start commands testing";
+    let order = "base config events tls outgoing bucket security read shell+queue+registry+backup+mirror push api server peer letters metrics http start commands testing";
     check("broker/src", "crate", order);
 }
 
 #[test]
 fn folders_of_the_api_keep_their_order() {
-    let order = "request leaders records topics configs groups queues subscriptions transactions access cluster routes+api_versions";
+    let order = "request leaders records topics configs groups queues subscriptions mirrors transactions access cluster routes+api_versions";
     check("broker/src", "crate::api", order);
 }
 

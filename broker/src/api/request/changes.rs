@@ -114,6 +114,7 @@ fn node_event(context: &RequestContext, change: &Change) -> Event {
         ApiKey::ElectLeaders => "asked for elections",
         ApiKey::AlterSubscriptions => "changed a subscription",
         ApiKey::RestoreBackup => "ran a restore",
+        ApiKey::AlterMirrors => "changed a mirror",
         ApiKey::CreateAcls => "created an ACL",
         ApiKey::DeleteAcls => "deleted an ACL",
         ApiKey::AlterUserScramCredentials => "changed a user",

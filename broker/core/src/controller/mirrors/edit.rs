@@ -203,7 +203,7 @@ fn pause(image: &Image, mirror: &Mirror, wanted: &Pause) -> Result<Vec<Change>, 
 }
 
 /// Finds a topic of a mirror.
-pub(super) fn own_topic<'a>(image: &'a Image, mirror: &Mirror, name: &str) -> Result<&'a MirroredTopic, Rejection> {
+pub fn own_topic<'a>(image: &'a Image, mirror: &Mirror, name: &str) -> Result<&'a MirroredTopic, Rejection> {
     let topic = image.mirrors.topic(name).filter(|topic| topic.mirror == mirror.name);
     topic.map(AsRef::as_ref).ok_or_else(|| {
         let message = format!("mirror {0} has no topic {name:.255}: see `highwater mirror status {0}`", mirror.name);

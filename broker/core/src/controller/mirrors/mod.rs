@@ -21,7 +21,7 @@ use uuid::Uuid;
 use self::access::Added;
 pub use self::access::check_quota;
 pub(super) use self::edit::decide;
-pub use self::edit::{Action, Edit, MIRRORS, Pause};
+pub use self::edit::{Action, Edit, MIRRORS, Pause, own_topic};
 pub use self::promotion::{PartitionEnd, Promotion};
 pub use self::stored::{Mirror, MirroredTopic, Phase};
 pub(super) use self::stored::{MirrorChange, StoredMirrorChange};
@@ -61,6 +61,11 @@ impl Mirrors {
     /// Finds a topic of any mirror by its name.
     pub fn topic(&self, name: &str) -> Option<&Arc<MirroredTopic>> {
         self.topics.get(name).filter(|topic| !topic.is_deleted())
+    }
+
+    /// Whether a mirror has a topic, or had it until it was promoted and deleted.
+    pub fn has_had(&self, mirror: &str, name: &str) -> bool {
+        self.topics.get(name).is_some_and(|topic| topic.mirror == mirror)
     }
 
     /// Returns the topics of all mirrors, promoted ones too, sorted by name.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::select;
+use highwater_core::controller::mirrors::Phase;
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_core::view::View;
 use highwater_node::{FetchWaiter, Leader, Partition};
@@ -363,6 +364,10 @@ fn find_records(
         // The record may exist on the leader, or not be committed yet: with acks=1, producers report offsets before
         // that. A consumer that sends no epoch may take a follower for the leader, and would reset for no reason.
         if from <= partition.reader().next_offset() || (!is_led && wanted.current_leader_epoch < 0) {
+            return Ok(None);
+        }
+        // A consumer that keeps its own offsets may have read further at the source of a mirror.
+        if rights.image.mirrors.topic(&partition.key().topic).is_some_and(|topic| topic.phase() != Phase::Promoted) {
             return Ok(None);
         }
         // This sends the consumer to the leader, which decides (KIP-392). The end of this follower's log proves

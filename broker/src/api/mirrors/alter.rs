@@ -1,0 +1,171 @@
+//! AlterMirrors (key 32011): creates, alters, pauses, resumes, promotes or deletes one mirror, or has it copy topics again.
+
+use std::sync::Arc;
+
+use highwater_core::controller::mirrors::{self, Action, CONFLICT, Edit, Mirror, Pause, not_found, own_topic};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
+use highwater_protocol::mirror::MirrorOperation;
+use tokio::time::Instant;
+
+use super::{require, settings};
+use crate::api::request::changes::{Change, ChangeRequest, change};
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
+use crate::mirror::promotion::Attempt;
+use crate::mirror::settings::without_secrets;
+use crate::mirror::{self, Rejection, Source};
+use crate::shell::Shell;
+
+pub(crate) fn handle(context: &RequestContext, request: AlterMirrorsRequest, _: &mut Actions) -> Answer {
+    if let Err(denial) = require(context, Operation::Alter) {
+        return context.respond(&failed(denial, AlterMirrorsResponse::default()));
+    }
+    let shell = Arc::clone(&context.shell);
+    context.respond_exclusively(async move {
+        let deadline = Instant::now() + CONTROLLER_WAIT;
+        loop {
+            let mut response = AlterMirrorsResponse::default();
+            match operate(&shell, &request, &mut response).await {
+                Ok(()) => return response,
+                // Another change came first. All checks begin again with its result.
+                Err((CONFLICT, _)) if Instant::now() < deadline => tokio::time::sleep(CONTROLLER_CHECK).await,
+                Err((CONFLICT, why)) => return failed((ErrorCode::OperationNotAttempted, why), response),
+                Err(rejection) => return failed(rejection, response),
+            }
+        }
+    })
+}
+
+fn failed((code, message): Rejection, response: AlterMirrorsResponse) -> AlterMirrorsResponse {
+    AlterMirrorsResponse { error_code: code.number(), error_message: Some(format!("{message:.4000}")), ..response }
+}
+
+async fn operate(
+    shell: &Arc<Shell>,
+    request: &AlterMirrorsRequest,
+    response: &mut AlterMirrorsResponse,
+) -> Result<(), Rejection> {
+    use MirrorOperation::{Alter, Create, Delete, Pause, Promote, Resume, Resync};
+
+    let operation = operation(request).map_err(|why| (ErrorCode::InvalidRequest, why))?;
+    // A controller of an older release could not decode the request.
+    mirrors::check_level(&shell.image())?;
+    if operation == Create {
+        return settings::create(shell, request, response).await;
+    }
+
+    let mirror = &stored(shell, &request.name)?;
+    response.source_cluster_id.clone_from(&mirror.source_cluster_id);
+    let (topics, is_dry_run) = (&request.topics[..], request.validate_only);
+    let mut attempt = Attempt { shell, mirror, topics, is_dry_run, ends: &mut response.ends };
+    match operation {
+        Create | Alter => settings::alter(shell, request, mirror, response).await,
+        Pause => pause(shell, request, mirror, true).await,
+        Resume => resume(shell, request, mirror).await,
+        Promote if request.force => attempt.forced().await,
+        Promote => attempt.planned().await,
+        Delete if request.force => {
+            attempt.forced().await?;
+            if is_dry_run { Ok(()) } else { apply(shell, request, mirror, Action::Delete(())).await }
+        }
+        Delete => apply(shell, request, mirror, Action::Delete(())).await,
+        Resync => resync(shell, request, mirror).await,
+    }
+}
+
+/// Returns the operation, if the request has only the fields that it takes.
+fn operation(request: &AlterMirrorsRequest) -> Result<MirrorOperation, String> {
+    use MirrorOperation::{Alter, Create, Delete, Resync};
+
+    let operation = MirrorOperation::from_number(request.operation);
+    match operation.ok_or_else(|| format!("unknown operation {}: upgrade the nodes", request.operation))? {
+        one @ (Create | Alter | Delete) if !request.topics.is_empty() => {
+            Err(format!("{} takes no list of topics", one.name()))
+        }
+        one @ (Create | Alter) => Ok(one),
+        one if !request.settings.is_empty() => Err(format!("{} takes no settings", one.name())),
+        Resync if request.topics.is_empty() => Err("name the topics to copy again".to_owned()),
+        one => Ok(one),
+    }
+}
+
+fn stored(shell: &Shell, name: &str) -> Result<Arc<Mirror>, Rejection> {
+    shell.image().mirrors.get(name).cloned().ok_or_else(|| not_found(name))
+}
+
+async fn apply(
+    shell: &Arc<Shell>,
+    request: &AlterMirrorsRequest,
+    mirror: &Mirror,
+    action: Action,
+) -> Result<(), Rejection> {
+    match request.validate_only {
+        true => Edit::new(mirror, action).check(&shell.image(), shell.node.static_config()),
+        false => mirror::edit(shell, mirror, action).await.map(drop),
+    }
+}
+
+async fn pause(
+    shell: &Arc<Shell>,
+    request: &AlterMirrorsRequest,
+    mirror: &Mirror,
+    is_paused: bool,
+) -> Result<(), Rejection> {
+    apply(shell, request, mirror, Action::Pause(Pause { topics: request.topics.clone(), is_paused })).await
+}
+
+async fn resume(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirror) -> Result<(), Rejection> {
+    if mirror.is_paused && !request.topics.is_empty() {
+        let message = format!("the whole mirror {} is paused: resume it without naming topics", mirror.name);
+        return Err((ErrorCode::InvalidRequest, message));
+    }
+    pause(shell, request, mirror, false).await?;
+    if mirror.is_paused {
+        return Ok(());
+    }
+    // With a new revision, the leaders try their failed partitions again.
+    apply(shell, request, mirror, Action::Put(Mirror { revision: mirror.revision + 1, ..mirror.clone() })).await
+}
+
+/// Deletes topics here. The mirror then creates them again, as it does any topic that it lacks.
+async fn resync(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirror) -> Result<(), Rejection> {
+    let kept = |why: String| (ErrorCode::PolicyViolation, format!("nothing was deleted, because {why}"));
+    let source = Source::new(shell, mirror).map_err(kept)?;
+    for name in &request.topics {
+        if !own_topic(&shell.image(), mirror, name)?.is_copied() {
+            return Err(kept(format!("topic {name} was promoted, and may have records of its own")));
+        }
+        if !source.settings.wants_topic(name) {
+            return Err(kept(format!("the mirror no longer selects topic {name}")));
+        }
+    }
+    // Otherwise the records here may be the only ones left.
+    let names: Vec<&str> = request.topics.iter().map(String::as_str).collect();
+    let described = source.client().await.map_err(kept)?.metadata(Some(&names)).await;
+    described.map_err(|error| kept(format!("the source cannot provide the records again: {error}")))?;
+    if request.validate_only {
+        return Ok(());
+    }
+
+    let rejected =
+        |error: highwater_client::Error| (error.code().unwrap_or(ErrorCode::NotController), error.to_string());
+    let admin = shell.own_client().await.map_err(kept)?.admin();
+    let results = admin.delete_topics(&request.topics).await.map_err(rejected)?;
+    results.into_iter().try_for_each(|result| result.map_err(rejected))
+}
+
+impl ChangeRequest for AlterMirrorsRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        let Some(operation) = MirrorOperation::from_number(self.operation).filter(|_| !self.validate_only) else {
+            return Vec::new();
+        };
+        let mut words = vec![operation.name().to_owned()];
+        words.extend(self.force.then(|| "--force".to_owned()));
+        words.extend(self.topics.iter().cloned());
+        words.extend(self.settings.iter().map(without_secrets));
+        vec![change(format!("mirror:{}", self.name), words.join(" "), response.map(|response| response.error_code))]
+    }
+}

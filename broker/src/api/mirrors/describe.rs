@@ -1,0 +1,57 @@
+//! DescribeMirrors (key 32012): returns mirrors without their secrets, and how far the partitions are that this node leads.
+
+use highwater_core::controller::image::Image;
+use highwater_core::controller::mirrors::{Mirror, MirroredTopic, Phase, not_found};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::message::describe_mirrors_response::{self as response, DescribedMirror};
+use highwater_protocol::message::{DescribeMirrorsRequest, DescribeMirrorsResponse};
+
+use super::require;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::mirror::{Rejection, settings};
+use crate::shell::Shell;
+
+pub(crate) fn handle(context: &RequestContext, request: DescribeMirrorsRequest, _: &mut Actions) -> Answer {
+    if let Err(denial) = require(context, Operation::Describe) {
+        return context.respond(&failed(denial));
+    }
+    context.respond_broad(move |context| {
+        let image = context.shell.image();
+        let describe = |mirror: &Mirror| described(&context.shell, &image, mirror, request.include_partitions);
+        let mirrors = match &request.name {
+            Some(name) => match image.mirrors.get(name) {
+                Some(mirror) => vec![describe(mirror)],
+                None => return failed(not_found(name)),
+            },
+            None => image.mirrors.iter().map(|mirror| describe(mirror)).collect(),
+        };
+        DescribeMirrorsResponse { mirrors, ..Default::default() }
+    })
+}
+
+fn failed((code, message): Rejection) -> DescribeMirrorsResponse {
+    DescribeMirrorsResponse { error_code: code.number(), error_message: Some(message), ..Default::default() }
+}
+
+fn described(shell: &Shell, image: &Image, mirror: &Mirror, has_partitions: bool) -> DescribedMirror {
+    let topic = |topic: &MirroredTopic| response::MirroredTopic {
+        name: topic.name.clone(),
+        state: if mirror.is_paused && topic.is_copied() { Phase::Paused } else { topic.phase() }.name().to_owned(),
+        partition_count: image.topic(&topic.name).map_or(0, |local| local.partitions.len() as i32),
+        copied_ends: topic.ends.clone(),
+        partitions: match has_partitions && topic.is_copied() {
+            true => shell.mirrors.progress.partitions(topic.uuid()),
+            false => Vec::new(),
+        },
+    };
+    DescribedMirror {
+        name: mirror.name.clone(),
+        id: mirror.uuid(),
+        source_cluster_id: mirror.source_cluster_id.clone(),
+        is_paused: mirror.is_paused,
+        settings: settings::describe(mirror),
+        topics: image.mirrors.topics_of(&mirror.name).map(|one| topic(one)).collect(),
+        findings: Vec::new(),
+    }
+}

@@ -1,0 +1,19 @@
+//! The requests that change and describe mirrors. Only Highwater has them.
+
+pub(super) mod alter;
+pub(super) mod describe;
+mod settings;
+
+use highwater_client::embedded::explain_denial;
+use highwater_protocol::acl::Operation;
+
+use crate::api::request::RequestContext;
+use crate::mirror::Rejection;
+use crate::security::access::Resource;
+
+/// Checks a right on the cluster. A mirror may create any topic and any ACL, so no smaller right will do.
+fn require(context: &RequestContext, operation: Operation) -> Result<(), Rejection> {
+    let cluster = Resource::Cluster;
+    let explained = |code| (code, explain_denial(context.session.user(), operation, cluster.kind(), cluster.name()));
+    context.require(operation, cluster).map_err(explained)
+}

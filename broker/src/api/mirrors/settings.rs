@@ -1,0 +1,78 @@
+//! Creates a mirror, or alters its settings, once the source has answered with them.
+
+use std::sync::Arc;
+
+use highwater_core::controller::mirrors::{Action, Edit, Mirror};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
+
+use crate::mirror::settings::{self, SOURCE, side_of};
+use crate::mirror::{self, Rejection, Source};
+use crate::shell::Shell;
+
+pub(super) async fn create(
+    shell: &Arc<Shell>,
+    request: &AlterMirrorsRequest,
+    response: &mut AlterMirrorsResponse,
+) -> Result<(), Rejection> {
+    let id = shell.node.random_id().as_bytes().to_vec();
+    let mut mirror = Mirror { name: request.name.clone(), id, revision: 1, ..Mirror::default() };
+    response.changed = settings::change(&mut mirror, &request.settings).map_err(invalid)?;
+    mirror.source_cluster_id = cluster_id(&checked(shell, &mirror)?).await?;
+    response.source_cluster_id.clone_from(&mirror.source_cluster_id);
+    if mirror.source_cluster_id == shell.image().cluster_id.to_string() {
+        return Err(invalid("the source is this cluster: name the brokers of the other one".to_owned()));
+    }
+
+    put(shell, request, mirror).await
+}
+
+pub(super) async fn alter(
+    shell: &Arc<Shell>,
+    request: &AlterMirrorsRequest,
+    old: &Mirror,
+    response: &mut AlterMirrorsResponse,
+) -> Result<(), Rejection> {
+    let mut mirror = Mirror { revision: old.revision + 1, ..old.clone() };
+    response.changed = settings::change(&mut mirror, &request.settings).map_err(invalid)?;
+    let source = checked(shell, &mirror)?;
+    if !request.force && response.changed.iter().any(|name| side_of(name) == SOURCE) {
+        cluster_id(&source).await?;
+    }
+    if response.changed.is_empty() { Ok(()) } else { put(shell, request, mirror).await }
+}
+
+/// Checks all that needs no connection.
+fn checked(shell: &Shell, mirror: &Mirror) -> Result<Source, Rejection> {
+    Edit::new(mirror, Action::Put(mirror.clone())).check(&shell.image(), shell.node.static_config())?;
+    let source = Source::new(shell, mirror).map_err(invalid)?;
+    match source.settings.from_ms.filter(|from_ms| *from_ms > shell.clock().wall.0) {
+        Some(from_ms) => {
+            Err(invalid(format!("from={from_ms} is in the future: name an earlier time, in ms since 1970")))
+        }
+        None => Ok(source),
+    }
+}
+
+/// Connects to the source, and returns its cluster id.
+async fn cluster_id(source: &Source) -> Result<String, Rejection> {
+    let metadata = source.client().await.map_err(unusable)?.metadata(Some(&[])).await;
+    let cluster_id = metadata.map_err(|error| unusable(error.to_string()))?.cluster_id;
+    let cluster_id = cluster_id.filter(|id| !id.is_empty());
+    cluster_id.ok_or_else(|| unusable("it has no cluster id, by which the mirror could know it again".to_owned()))
+}
+
+async fn put(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: Mirror) -> Result<(), Rejection> {
+    if !request.validate_only {
+        mirror::edit(shell, &mirror, Action::Put(mirror.clone())).await?;
+    }
+    Ok(())
+}
+
+fn invalid(why: String) -> Rejection {
+    (ErrorCode::InvalidConfig, why)
+}
+
+fn unusable(why: String) -> Rejection {
+    (ErrorCode::PolicyViolation, format!("cannot use the source: {why}"))
+}

@@ -1,0 +1,70 @@
+//! Reads where the partitions of a mirror end, here and at the source.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+use highwater_client::StartFrom;
+use highwater_client::embedded::{self, Target};
+use highwater_core::controller::image::Image;
+use highwater_core::controller::mirrors::Mirror;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::DescribeMirrorsRequest;
+use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
+
+use super::Source;
+use crate::base::limits::PROMOTION_REPORT_WAIT;
+use crate::shell::Shell;
+
+/// Something for each topic and partition.
+pub(super) type ByPartition<T> = BTreeMap<(String, i32), T>;
+
+/// Returns what the leaders report. The partitions of a node that does not answer are missing.
+pub(super) async fn local_reports(shell: &Shell, mirror: &Mirror) -> Result<ByPartition<MirroredPartition>, String> {
+    let client = shell.own_client().await?;
+    let request = |_| DescribeMirrorsRequest { name: Some(mirror.name.clone()), include_partitions: true };
+    let ask = |node: i32| {
+        tokio::time::timeout(PROMOTION_REPORT_WAIT, embedded::call(&client, Target::Broker(node), 0, request))
+    };
+    let nodes: Vec<i32> = shell.image().brokers.keys().copied().filter(|node| shell.node.is_alive(*node)).collect();
+    let responses = join_all(nodes.into_iter().map(ask).collect::<Vec<_>>()).await;
+
+    let mut reports = ByPartition::new();
+    let mirrors = responses.into_iter().flatten().flatten().flat_map(|response| response.mirrors);
+    for topic in mirrors.flat_map(|mirror| mirror.topics) {
+        reports.extend(topic.partitions.into_iter().map(|report| ((topic.name.clone(), report.partition), report)));
+    }
+    Ok(reports)
+}
+
+/// Returns the high watermarks of all partitions that these topics have at the source now, or why one is unknown. A topic that
+/// was deleted there has none.
+pub(super) async fn source_ends(
+    source: &Source,
+    topics: &[String],
+) -> Result<ByPartition<Result<i64, String>>, String> {
+    let client = source.client().await?;
+    let names: Vec<&str> = topics.iter().map(String::as_str).collect();
+    let (metadata, errors) = embedded::metadata(&client, Some(&names)).await.map_err(|error| error.to_string())?;
+    if let Some((topic, code)) = errors.iter().find(|(_, code)| *code != ErrorCode::UnknownTopicOrPartition) {
+        return Err(format!("the source answers {code} for topic {topic}"));
+    }
+
+    let mut wanted = Vec::new();
+    for topic in metadata.topics.values() {
+        wanted
+            .extend(topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, StartFrom::Latest)));
+    }
+    let listed = client.admin().list_offsets_each(&wanted).await.map_err(|error| error.to_string())?;
+    let ends = listed.into_iter().map(|listed| listed.map(|listed| listed.offset).map_err(|error| error.to_string()));
+    Ok(wanted.into_iter().map(|(topic, partition, _)| (topic, partition)).zip(ends).collect())
+}
+
+/// Returns the topics of the source that the mirror selects, and has not created.
+pub(super) async fn uncopied_topics(shell: &Shell, source: &Source, mirror: &Mirror) -> Result<Vec<String>, String> {
+    let (metadata, _) = embedded::metadata(&source.client().await?, None).await.map_err(|error| error.to_string())?;
+    let image: &Image = &shell.image();
+    let is_missing = |name: &String| source.settings.wants_topic(name) && !image.mirrors.has_had(&mirror.name, name);
+    let mut names: Vec<String> = metadata.topics.into_keys().filter(is_missing).collect();
+    names.sort();
+    Ok(names)
+}

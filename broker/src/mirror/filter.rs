@@ -1,0 +1,94 @@
+//! Selects topics or groups by their names.
+
+use regex::{Regex, RegexSet, RegexSetBuilder};
+
+use crate::base::limits::MIRROR_FILTER_BYTES;
+
+/// Regular expressions for whole names, separated by commas. One that begins with `!` excludes names.
+pub(super) struct Filter {
+    included: RegexSet,
+    excluded: RegexSet,
+}
+
+impl Filter {
+    pub(super) fn parse(list: &str) -> Result<Self, String> {
+        let (mut included, mut excluded) = (Vec::new(), Vec::new());
+        for pattern in split(list) {
+            match pattern.strip_prefix('!') {
+                Some(pattern) => excluded.push(pattern.trim()),
+                None => included.push(pattern),
+            }
+        }
+        if included.is_empty() && !excluded.is_empty() {
+            included.push(".*");
+        }
+        Ok(Self { included: compile(&included)?, excluded: compile(&excluded)? })
+    }
+
+    pub(super) fn matches(&self, name: &str) -> bool {
+        self.included.is_match(name) && !self.excluded.is_match(name)
+    }
+}
+
+/// Splits at each comma that is not part of a pattern, as those in `a{1,3}`, `[,;]` and `\,` are.
+fn split(list: &str) -> impl Iterator<Item = &str> {
+    let (mut depth, mut is_escaped) = (0_usize, false);
+    let separates = move |letter: char| {
+        if std::mem::take(&mut is_escaped) {
+            return false;
+        }
+        match letter {
+            '\\' => is_escaped = true,
+            '{' | '[' => depth += 1,
+            '}' | ']' => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        matches!(letter, ',' | '\n') && depth == 0
+    };
+    list.split(separates).map(str::trim).filter(|pattern| !pattern.is_empty())
+}
+
+fn compile(patterns: &[&str]) -> Result<RegexSet, String> {
+    // Each is checked alone, because `a)|(b` would be valid between the parentheses below.
+    if let Some(wrong) = patterns.iter().find(|pattern| Regex::new(pattern).is_err()) {
+        return Err(format!("{wrong:.200} is not a regular expression: write it like orders.* or (eu|us)-orders"));
+    }
+    let whole = patterns.iter().map(|pattern| format!("^(?s:{pattern})$"));
+    let built = RegexSetBuilder::new(whole).size_limit(MIRROR_FILTER_BYTES).build();
+    built.map_err(|_| {
+        format!("the patterns need more than {} MiB: write fewer or simpler ones", MIRROR_FILTER_BYTES >> 20)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patterns_match_whole_names() {
+        for (list, expected) in [
+            ("", ""),
+            (".*", "a aa a,b b ba"),
+            (" a , b.*\r\n", "a b ba"),
+            ("a|b", "a b"),
+            ("a{1,2},ba", "a aa ba"),
+            (r"a\,b", "a,b"),
+            ("a[,]b,b", "a,b b"),
+            ("!a.*", "b ba"),
+            ("a.*, ! aa", "a a,b"),
+        ] {
+            let filter = Filter::parse(list).expect(list);
+            let found: Vec<&str> =
+                ["a", "aa", "a,b", "b", "ba"].into_iter().filter(|name| filter.matches(name)).collect();
+            assert_eq!(found.join(" "), expected, "{list}");
+        }
+    }
+
+    #[test]
+    fn a_wrong_pattern_is_named() {
+        for (list, wrong) in [("a,*", "*"), ("a)|(b", "a)|(b"), ("![", "[")] {
+            let error = Filter::parse(list).err().expect(list);
+            assert!(error.starts_with(&format!("{wrong} is not a regular expression")), "{error}");
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Copies another cluster into this one, with the same offsets. It only ever reads from the source.
+//!
+//! The controller stores each mirror, and the data machine decides what a log takes. Code here has the connections: the leader
+//! of each partition fetches its records, and the node that a client asks runs a promotion.
+//!
+//! Invariant: each connection goes to an address that `mirror.allow` lists, and each broker has named the source's cluster id.
+
+mod ends;
+mod filter;
+mod progress;
+pub(crate) mod promotion;
+mod records;
+pub(crate) mod settings;
+mod source;
+
+use std::sync::Arc;
+
+use highwater_core::controller::mirrors::{Action, Edit, Mirror};
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::error_code::ErrorCode;
+
+use self::progress::ProgressTable;
+pub(crate) use self::records::copy_records;
+pub(crate) use self::source::Source;
+use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
+use crate::outgoing::Guard;
+use crate::shell::Shell;
+
+/// An error code, and a message for the operator.
+pub(crate) type Rejection = (ErrorCode, String);
+
+/// What a node keeps in memory for all mirrors.
+pub(crate) struct Mirrors {
+    guard: Arc<Guard>,
+    pub(crate) progress: ProgressTable,
+    /// Each connection that fetches records holds this, so it counts them.
+    links: Arc<()>,
+}
+
+impl Mirrors {
+    pub(crate) fn new(guard: Guard) -> Self {
+        Self { guard: Arc::new(guard), progress: ProgressTable::default(), links: Arc::new(()) }
+    }
+}
+
+/// Has the controller change a mirror. Completes once this node's image includes the result.
+pub(crate) async fn edit(shell: &Arc<Shell>, mirror: &Mirror, action: Action) -> Result<Reply, Rejection> {
+    let request = Request::EditMirror(Box::new(Edit::new(mirror, action)), Arc::clone(shell.node.static_config()));
+    let mut actions = Actions::default();
+    let reply = shell.ask_controller(request, CONTROLLER_WAIT, &mut actions);
+    actions.run(&shell.notifiers);
+    match reply.await {
+        Ok(Reply::Rejected { code, message }) => Err((code, message)),
+        Ok(reply) => Ok(reply),
+        Err(why) => Err((
+            ErrorCode::NotController,
+            format!("the controller does not answer ({why}): see `highwater cluster health`"),
+        )),
+    }
+}

@@ -1,0 +1,263 @@
+//! One attempt to promote topics. The client repeats it until nothing stands in the way.
+//!
+//! The node that is asked checks that the source stands still and that everything is copied. Once the controller has stored
+//! the promotion, the leaders finish it without this node.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use highwater_core::controller::image::Image;
+use highwater_core::controller::mirrors::{Action, Edit, Mirror, MirroredTopic, Phase, Promotion, own_topic};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_mirrors_response::PartitionEnd;
+use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
+use highwater_protocol::mirror::CopyState;
+use tokio::time::{Instant, sleep};
+
+use super::ends::{ByPartition, local_reports, source_ends, uncopied_topics};
+use super::settings::REGISTRY;
+use super::{Rejection, Source, edit};
+use crate::base::limits::{CONTROLLER_CHECK, MIRROR_ERROR_CHARACTERS, PROMOTION_QUIET, PROMOTION_WAIT};
+use crate::shell::Shell;
+
+/// The error that says that a later attempt may succeed.
+const NOT_YET: ErrorCode = ErrorCode::OperationNotAttempted;
+
+/// What to promote.
+pub(crate) struct Attempt<'a> {
+    pub(crate) shell: &'a Arc<Shell>,
+    pub(crate) mirror: &'a Mirror,
+    /// None stands for the whole mirror.
+    pub(crate) topics: &'a [String],
+    pub(crate) is_dry_run: bool,
+    /// The partitions that stand in the way, or all once they are promoted.
+    pub(crate) ends: &'a mut Vec<PartitionEnd>,
+}
+
+impl Attempt<'_> {
+    /// Promotes the topics once they have everything, and then reads the source again.
+    pub(crate) async fn planned(&mut self) -> Result<(), Rejection> {
+        let source = Source::new(self.shell, self.mirror).map_err(|why| (ErrorCode::InvalidConfig, why))?;
+        let is_begun =
+            self.copied_topics(&self.shell.image())?.is_empty() && (self.mirror.is_promoted || !self.topics.is_empty());
+        if !is_begun {
+            let promotion = self.wait_for_standstill(&source).await?;
+            self.begin(promotion).await?;
+        }
+        if self.is_dry_run {
+            return Ok(());
+        }
+
+        let mut ends = self.wait_until_promoted().await?;
+        if let Err(why) = self.add_source_ends(&source, &mut ends).await {
+            ends.values_mut().for_each(|end| end.obstacle = Some(why.clone()));
+        }
+        self.ends.extend(ends.into_values());
+        Ok(())
+    }
+
+    /// Promotes the topics as they are. It needs no source, and returns the last ends that the leaders have heard of.
+    pub(crate) async fn forced(&mut self) -> Result<(), Rejection> {
+        let reports = local_reports(self.shell, self.mirror).await.unwrap_or_default();
+        self.begin(self.promotion(&self.shell.image())?).await?;
+        let mut ends = match self.is_dry_run {
+            true => self.partitions(&self.shell.image(), |_| true)?,
+            false => self.wait_until_promoted().await?,
+        };
+        for (key, end) in &mut ends {
+            let Some(report) = reports.get(key) else { continue };
+            end.copied_end = end.copied_end.max(report.copied_end);
+            end.source_end = report.source_end;
+        }
+        self.ends.extend(ends.into_values());
+        Ok(())
+    }
+
+    /// Returns the promotion of what it has checked. The controller rejects it if the mirror has got more since.
+    async fn wait_for_standstill(&mut self, source: &Source) -> Result<Promotion, Rejection> {
+        let image = self.shell.image();
+        if let Some(topic) =
+            self.copied_topics(&image)?.iter().find(|topic| self.mirror.is_paused || topic.phase() == Phase::Paused)
+        {
+            let advice =
+                format!("run `highwater mirror resume {}`, or promote what it has with --force", self.mirror.name);
+            return Err((ErrorCode::PolicyViolation, format!("topic {} is paused: {advice}", topic.name)));
+        }
+        let before = self.check_complete(source, &self.shell.image(), None).await?;
+
+        sleep(PROMOTION_QUIET).await;
+        let image = self.shell.image();
+        self.check_complete(source, &image, Some(&before)).await?;
+        self.promotion(&image)
+    }
+
+    /// Checks that each partition has the source's end, and that this is still the one of `before`. Returns the ends.
+    async fn check_complete(
+        &mut self,
+        source: &Source,
+        image: &Image,
+        before: Option<&ByPartition<PartitionEnd>>,
+    ) -> Result<ByPartition<PartitionEnd>, Rejection> {
+        let reports = local_reports(self.shell, self.mirror).await.map_err(|why| (NOT_YET, why))?;
+        let mut ends = self.partitions(image, MirroredTopic::is_copied)?;
+        self.add_source_ends(source, &mut ends).await.map_err(|why| (NOT_YET, why))?;
+
+        let mut code = NOT_YET;
+        for (key, end) in &mut ends {
+            let report = reports.get(key);
+            end.copied_end = report.map_or(end.copied_end, |report| report.copied_end);
+            let has_grown =
+                before.is_some_and(|before| before.get(key).is_none_or(|old| old.source_end != end.source_end));
+            end.obstacle = obstacle(end, report, has_grown);
+            if report.is_some_and(|report| state_of(report).is_stopped()) {
+                code = ErrorCode::PolicyViolation;
+            }
+        }
+        self.ends.extend(ends.values().filter(|end| end.obstacle.is_some()).cloned());
+        if self.ends.is_empty() { Ok(ends) } else { Err(self.blocked(code)) }
+    }
+
+    /// Adds the source's ends, also those of the partitions and the topics that it has and the mirror lacks.
+    async fn add_source_ends(&self, source: &Source, ends: &mut ByPartition<PartitionEnd>) -> Result<(), String> {
+        let mut topics: Vec<String> =
+            ends.keys().filter(|(_, partition)| *partition == 0).map(|(topic, _)| topic.clone()).collect();
+        let unreadable = |why: String| format!("cannot read the source: {why:.MIRROR_ERROR_CHARACTERS$}");
+        if self.is_final(&self.shell.image()) {
+            topics.extend(uncopied_topics(self.shell, source, self.mirror).await.map_err(unreadable)?);
+        }
+        for (key, source_end) in source_ends(source, &topics).await.map_err(unreadable)? {
+            let end = ends.entry(key).or_insert_with_key(|(topic, partition)| partition_end(topic, *partition, 0));
+            match source_end {
+                Ok(offset) => end.source_end = offset,
+                Err(why) => end.obstacle = Some(unreadable(why)),
+            }
+        }
+        Ok(())
+    }
+
+    async fn begin(&self, promotion: Promotion) -> Result<(), Rejection> {
+        if !self.is_dry_run {
+            return edit(self.shell, self.mirror, Action::Promote(promotion)).await.map(drop);
+        }
+        Edit::new(self.mirror, Action::Promote(promotion)).check(&self.shell.image(), self.shell.node.static_config())
+    }
+
+    /// Returns all partitions with their copied ends.
+    async fn wait_until_promoted(&mut self) -> Result<ByPartition<PartitionEnd>, Rejection> {
+        let deadline = Instant::now() + PROMOTION_WAIT;
+        loop {
+            let image = self.shell.image();
+            let unfinished = self.partitions(&image, |topic| topic.phase() != Phase::Promoted)?;
+            if unfinished.is_empty() {
+                return self.partitions(&image, |_| true);
+            }
+            if Instant::now() >= deadline {
+                let obstacle = Some(
+                    "the promotion has begun, and waits for a leader here: see `highwater cluster health`".to_owned(),
+                );
+                let waiting = unfinished.into_values().filter(|end| end.copied_end < 0);
+                self.ends.extend(waiting.map(|end| PartitionEnd { obstacle: obstacle.clone(), ..end }));
+                return Err(self.blocked(NOT_YET));
+            }
+            sleep(CONTROLLER_CHECK).await;
+        }
+    }
+
+    fn blocked(&self, code: ErrorCode) -> Rejection {
+        let Some(PartitionEnd { topic, partition, obstacle, .. }) = self.ends.first() else {
+            return (code, "the promotion has not finished: try again".to_owned());
+        };
+        let others = match self.ends.len() - 1 {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+        (code, format!("cannot promote {topic}-{partition}{others}: {}", obstacle.as_deref().unwrap_or_default()))
+    }
+
+    fn promotion(&self, image: &Image) -> Result<Promotion, Rejection> {
+        let count = |topic: &MirroredTopic| image.topic(&topic.name).map_or(0, |local| local.partitions.len() as u32);
+        let topics = self.copied_topics(image)?.into_iter().map(|topic| (topic.name.clone(), count(topic)));
+        let is_final = self.is_final(image);
+        // Copied records may name schemas that could not be copied.
+        let skips_schema_ids = is_final && self.mirror.settings.contains_key(REGISTRY);
+        Ok(Promotion { topics: topics.collect(), is_final, skips_schema_ids })
+    }
+
+    /// Whether the promotion leaves no topic to copy. The mirror then takes no new ones either.
+    fn is_final(&self, image: &Image) -> bool {
+        let named: BTreeSet<&String> = self.topics.iter().collect();
+        let mut copied = image.mirrors.topics_of(&self.mirror.name).filter(|topic| topic.is_copied());
+        named.is_empty() || copied.all(|topic| named.contains(&topic.name))
+    }
+
+    fn named_topics<'i>(&'i self, image: &'i Image) -> Result<Vec<&'i MirroredTopic>, Rejection> {
+        match self.topics {
+            [] => Ok(image.mirrors.topics_of(&self.mirror.name).map(AsRef::as_ref).collect()),
+            names => names.iter().map(|name| own_topic(image, self.mirror, name)).collect(),
+        }
+    }
+
+    /// Returns the named topics whose promotion has not begun.
+    fn copied_topics<'i>(&'i self, image: &'i Image) -> Result<Vec<&'i MirroredTopic>, Rejection> {
+        Ok(self.named_topics(image)?.into_iter().filter(|topic| topic.is_copied()).collect())
+    }
+
+    /// Returns the copied partitions of some of the named topics, with the ends that the controller has.
+    fn partitions(
+        &self,
+        image: &Image,
+        is_meant: fn(&MirroredTopic) -> bool,
+    ) -> Result<ByPartition<PartitionEnd>, Rejection> {
+        let mut ends = ByPartition::new();
+        for topic in self.named_topics(image)?.into_iter().filter(|topic| is_meant(topic)) {
+            let local = image.topic(&topic.name).map_or(0, |local| local.partitions.len());
+            for partition in (0..).take(if topic.is_copied() { local } else { topic.ends.len() }) {
+                let end = partition_end(&topic.name, partition, topic.end(partition).unwrap_or(-1));
+                ends.insert((topic.name.clone(), partition), end);
+            }
+        }
+        Ok(ends)
+    }
+}
+
+fn partition_end(topic: &str, partition: i32, copied_end: i64) -> PartitionEnd {
+    PartitionEnd { topic: topic.to_owned(), partition, copied_end, ..PartitionEnd::default() }
+}
+
+fn state_of(report: &MirroredPartition) -> CopyState {
+    CopyState::from_name(&report.state).unwrap_or(CopyState::Unknown)
+}
+
+/// Says why a partition cannot be promoted now.
+fn obstacle(end: &PartitionEnd, report: Option<&MirroredPartition>, has_grown: bool) -> Option<String> {
+    let Some(report) = report else {
+        // Only a partition that was found at the source alone has an end without a report.
+        let why = match end.copied_end {
+            0 => {
+                "the mirror has not created it: see `highwater mirror status`, or leave the topic out with `mirror alter --topics`"
+            }
+            _ => "no leader reports it: see `highwater cluster health`",
+        };
+        return Some(why.to_owned());
+    };
+    let PartitionEnd { copied_end, source_end, .. } = *end;
+    let (state, error) = (state_of(report), report.error.as_deref().unwrap_or("its leader has just begun"));
+    Some(match state {
+        _ if state.is_stopped() => {
+            format!(
+                "it is {}, because {error}: copy it again with `mirror resync`, or keep it with --force",
+                state.name()
+            )
+        }
+        CopyState::Copying if end.obstacle.is_some() => return end.obstacle.clone(),
+        CopyState::Copying if has_grown => {
+            format!("it has grown to offset {source_end}: stop its producers at the source")
+        }
+        CopyState::Copying if copied_end == source_end => return None,
+        CopyState::Copying if report.source_stable_end == copied_end && report.source_end > copied_end => {
+            format!("a transaction is open at offset {copied_end}: end it at the source")
+        }
+        CopyState::Copying => format!("it is copied up to offset {copied_end}, and the source ends at {source_end}"),
+        _ => format!("it is {}: {error}", state.name()),
+    })
+}

@@ -1,0 +1,88 @@
+//! Appends what a link has fetched, and keeps track of it until it is committed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt as _, StreamExt as _};
+use highwater_core::data::RemoteRequest;
+
+use super::partition::{LedPartition, Setback};
+use crate::shell::Shell;
+
+/// How often a congested node is asked again, as for a producer.
+const CONGESTION_CHECK: Duration = Duration::from_millis(1);
+
+/// A topic's name, and a partition.
+type Key = (Arc<str>, i32);
+
+/// The partition of an answer, its bytes, and whether they are committed.
+type Ended = (Key, usize, Result<(), Setback>);
+
+/// The requests that are not committed yet.
+#[derive(Default)]
+pub(super) struct Appends {
+    pending: FuturesUnordered<BoxFuture<'static, Ended>>,
+    bytes: usize,
+    failures: BTreeMap<Key, Setback>,
+}
+
+impl Appends {
+    /// Submits the requests for one answer of `bytes` bytes. Waits only while too much is unflushed.
+    pub(super) async fn submit(
+        &mut self,
+        shell: &Shell,
+        partition: &LedPartition,
+        requests: Vec<RemoteRequest>,
+        bytes: usize,
+    ) {
+        let mut replies = Vec::with_capacity(requests.len());
+        for request in requests {
+            while shell.node.is_congested() {
+                tokio::time::sleep(CONGESTION_CHECK).await;
+            }
+            replies.push(partition.submit(shell, request));
+            // An answer may have many thousands of batches.
+            tokio::task::coop::consume_budget().await;
+        }
+
+        let (key, progress) = (key(partition), Arc::clone(&partition.progress));
+        self.bytes += bytes;
+        self.pending.push(Box::pin(async move {
+            for reply in replies {
+                if let Err(setback) = reply.await {
+                    return (key, bytes, Err(setback));
+                }
+            }
+            progress.add_copied_bytes(bytes);
+            (key, bytes, Ok(()))
+        }));
+    }
+
+    /// Notes what has ended, and waits until at most `bytes` are left.
+    pub(super) async fn settle(&mut self, bytes: usize) {
+        loop {
+            let next = if self.bytes > bytes {
+                self.pending.next().await
+            } else {
+                self.pending.next().now_or_never().flatten()
+            };
+            let Some((key, ended, outcome)) = next else { return };
+            self.bytes -= ended;
+            if let Err(setback) = outcome {
+                self.failures.entry(key).or_insert(setback);
+            }
+        }
+    }
+
+    /// Fails once if a request of the partition has failed. Its position is then ahead of its log.
+    pub(super) fn check(&mut self, partition: &LedPartition) -> Result<(), Setback> {
+        self.failures.remove(&key(partition)).map_or(Ok(()), Err)
+    }
+}
+
+fn key(partition: &LedPartition) -> Key {
+    (Arc::clone(&partition.topic), partition.index)
+}

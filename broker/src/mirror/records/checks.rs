@@ -1,0 +1,240 @@
+//! Checks that the source's logs continue ours, and finds where to fetch.
+
+use std::collections::HashMap;
+
+use futures_util::future::join_all;
+use highwater_client::embedded::BrokerConnection;
+use highwater_core::data::mirror::{Position, Stop, StopReason};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::ids::Offset;
+use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use highwater_protocol::message::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
+use highwater_protocol::message::{ListOffsetsRequest, OffsetForLeaderEpochRequest};
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::fetch::{self, Following, READ_COMMITTED};
+use super::partition::{LedPartition, Setback, check_code};
+use crate::base::by_topic::{ByTopic, by_topic};
+use crate::base::limits::MIRROR_COMPARISONS;
+use crate::shell::Shell;
+
+/// The special timestamps of ListOffsets, and the isolation with which the latest offset is the high watermark.
+const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+const READ_UNCOMMITTED: i8 = 0;
+/// How long the source may search its remote storage for a time.
+const SEARCH_MS: i32 = 20_000;
+
+/// Returns each partition ready to be fetched, or with its setback.
+pub(super) async fn check(
+    shell: &Shell,
+    connection: &BrokerConnection,
+    partitions: Vec<LedPartition>,
+    from_ms: Option<i64>,
+) -> (Vec<Following>, Vec<(LedPartition, Setback)>) {
+    let positions = join_all(partitions.iter().map(|partition| position(shell, partition)).collect::<Vec<_>>()).await;
+    let mut checks = Checks { connection, passed: Vec::new(), failed: Vec::new() };
+    for (partition, position) in partitions.into_iter().zip(positions) {
+        match position {
+            Ok(position) => checks.passed.push(Following::new(partition, position)),
+            Err(setback) => checks.failed.push((partition, setback)),
+        }
+    }
+    if let Err(error) = checks.run(from_ms).await {
+        checks.keep(|_| Err(Setback::Retry(error.to_string())));
+    }
+    (checks.passed, checks.failed)
+}
+
+async fn position(shell: &Shell, partition: &LedPartition) -> Result<Position, Setback> {
+    partition.check_room(shell)?;
+    let position = partition.position(shell).await?;
+    if position.has_ended {
+        return Err(Setback::Retry("the topic is being promoted".to_owned()));
+    }
+    position.stop.clone().map_or(Ok(position), |stop| Err(stop.into()))
+}
+
+struct Checks<'a> {
+    connection: &'a BrokerConnection,
+    passed: Vec<Following>,
+    failed: Vec<(LedPartition, Setback)>,
+}
+
+/// The error code, the leader epoch and the offset of each partition in a response.
+#[derive(Default)]
+struct Answers(HashMap<(String, i32), (i16, i32, i64)>);
+
+impl Answers {
+    fn epoch_and_offset(&self, partition: &LedPartition) -> Result<(i32, Offset), Setback> {
+        let answer = self.0.get(&(partition.topic.to_string(), partition.index));
+        let (code, epoch, offset) =
+            answer.ok_or_else(|| Setback::Retry("the source's answer lacks the partition".into()))?;
+        check_code(*code)?;
+        Ok((*epoch, Offset(*offset)))
+    }
+
+    fn offset(&self, partition: &LedPartition) -> Result<Offset, Setback> {
+        self.epoch_and_offset(partition).map(|(_, offset)| offset)
+    }
+}
+
+impl Checks<'_> {
+    async fn run(&mut self, from_ms: Option<i64>) -> highwater_client::Result<()> {
+        let epoch_ends = self.epoch_ends().await?;
+        let ends = self.list_offsets(LATEST, READ_UNCOMMITTED, |_| true).await?;
+        // The log start comes last: if it has passed our end, the source may have forgotten our epoch before.
+        let starts = self.list_offsets(EARLIEST, READ_UNCOMMITTED, |_| true).await?;
+        self.keep(|following| check_offsets(following, &epoch_ends, &ends, &starts));
+
+        if let Some(from_ms) = from_ms {
+            self.skip_to(from_ms).await?;
+        }
+        self.compare_last_batches().await
+    }
+
+    /// Keeps the partitions that pass a check.
+    fn keep(&mut self, mut check: impl FnMut(&mut Following) -> Result<(), Setback>) {
+        for mut following in std::mem::take(&mut self.passed) {
+            match check(&mut following) {
+                Ok(()) => self.passed.push(following),
+                Err(setback) => self.failed.push((following.partition, setback)),
+            }
+        }
+    }
+
+    /// Lets partitions without records begin at a time, or at their end if they have nothing that late.
+    async fn skip_to(&mut self, from_ms: i64) -> highwater_client::Result<()> {
+        let is_new = |following: &Following| following.position.next_offset == Offset(0);
+        // The end comes first, or a record that arrives in between would be skipped.
+        let ends = self.list_offsets(LATEST, READ_COMMITTED, is_new).await?;
+        let firsts = self.list_offsets(from_ms, READ_COMMITTED, is_new).await?;
+        self.keep(|following| {
+            if is_new(following) {
+                let (end, first) = (ends.offset(&following.partition)?, firsts.offset(&following.partition)?);
+                following.start = following.start.max(if first.0 < 0 { end } else { first });
+            }
+            Ok(())
+        });
+        Ok(())
+    }
+
+    /// A fetch by name may reach another topic of that name, so the last batch must still be there.
+    async fn compare_last_batches(&mut self) -> highwater_client::Result<()> {
+        let version = fetch::version(self.connection, self.passed.iter().map(|following| &following.partition))?;
+        if version >= fetch::BY_ID {
+            return Ok(());
+        }
+        let mut outcomes = Vec::new();
+        for some in self.passed.chunks(MIRROR_COMPARISONS) {
+            let comparisons: Vec<_> =
+                some.iter().map(|one| compare_last_batch(self.connection, version, one)).collect();
+            outcomes.extend(join_all(comparisons).await);
+        }
+        let mut outcomes = outcomes.into_iter();
+        self.keep(|_| outcomes.next().expect("each partition has an outcome"));
+        Ok(())
+    }
+
+    /// Groups the partitions by topic, each with its part of a request, if it has one.
+    fn by_topic<T>(&self, part: impl Fn(&Following) -> Option<T>) -> ByTopic<T> {
+        let named =
+            |one: &Following| Some((one.partition.topic.to_string(), Uuid::nil(), one.partition.index, part(one)?));
+        by_topic(self.passed.iter().filter_map(named))
+    }
+
+    async fn epoch_ends(&self) -> highwater_client::Result<Answers> {
+        let topics = self.by_topic(|Following { partition, position, .. }| {
+            (position.source_epoch >= 0).then_some(OffsetForLeaderPartition {
+                partition: partition.index,
+                current_leader_epoch: partition.source_epoch,
+                leader_epoch: position.source_epoch,
+            })
+        });
+        let mut answers = Answers::default();
+        if topics.is_empty() {
+            return Ok(answers);
+        }
+        let topics =
+            topics.into_iter().map(|(topic, _, parts)| OffsetForLeaderTopic { topic, partitions: values(parts) });
+        let request = OffsetForLeaderEpochRequest { replica_id: -1, topics: topics.collect() };
+        for topic in
+            self.connection.call(&request, self.connection.version(ApiKey::OffsetForLeaderEpoch)?).await?.topics
+        {
+            for one in topic.partitions {
+                answers
+                    .0
+                    .insert((topic.topic.clone(), one.partition), (one.error_code, one.leader_epoch, one.end_offset));
+            }
+        }
+        Ok(answers)
+    }
+
+    async fn list_offsets(
+        &self,
+        timestamp: i64,
+        isolation_level: i8,
+        is_asked: fn(&Following) -> bool,
+    ) -> highwater_client::Result<Answers> {
+        let topics = self.by_topic(|following| {
+            is_asked(following).then(|| ListOffsetsPartition {
+                partition_index: following.partition.index,
+                current_leader_epoch: following.partition.source_epoch,
+                timestamp,
+                ..ListOffsetsPartition::default()
+            })
+        });
+        let mut answers = Answers::default();
+        if topics.is_empty() {
+            return Ok(answers);
+        }
+        let topics = topics.into_iter().map(|(name, _, parts)| ListOffsetsTopic { name, partitions: values(parts) });
+        let request =
+            ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.collect(), timeout_ms: SEARCH_MS };
+        for topic in self.connection.call(&request, self.connection.version(ApiKey::ListOffsets)?).await?.topics {
+            for one in topic.partitions {
+                answers
+                    .0
+                    .insert((topic.name.clone(), one.partition_index), (one.error_code, one.leader_epoch, one.offset));
+            }
+        }
+        Ok(answers)
+    }
+}
+
+fn values<T>(parts: Vec<(i32, T)>) -> Vec<T> {
+    parts.into_iter().map(|(_, part)| part).collect()
+}
+
+fn check_offsets(
+    following: &mut Following,
+    epoch_ends: &Answers,
+    ends: &Answers,
+    starts: &Answers,
+) -> Result<(), Setback> {
+    let Following { partition, position, start, .. } = following;
+    let end = ends.offset(partition)?;
+    *start = starts.offset(partition)?;
+    if *start <= position.next_offset && position.source_epoch >= 0 {
+        let (epoch, epoch_end) = epoch_ends.epoch_and_offset(partition)?;
+        position.check_epoch(epoch, epoch_end)?;
+    }
+    if end.0 < 0 {
+        return Err(Setback::Retry("the source does not know the end of the partition".to_owned()));
+    }
+    if end < position.next_offset {
+        let why =
+            format!("the source ends at offset {}, and was copied up to offset {}", end.0, position.next_offset.0);
+        return Err(Stop::new(StopReason::Diverged, why).into());
+    }
+    partition.progress.note_source(end.0, -1, Instant::now());
+    Ok(())
+}
+
+async fn compare_last_batch(connection: &BrokerConnection, version: i16, following: &Following) -> Result<(), Setback> {
+    let Following { partition, position, start, .. } = following;
+    let Some(offset) = position.last_batch_offset().filter(|offset| offset >= start) else { return Ok(()) };
+    let records = fetch::one_batch(connection, version, partition, offset).await?;
+    Ok(position.check_last_batch(&records, &partition.progress.replica.config())?)
+}

@@ -1,0 +1,184 @@
+//! Fetches from one broker of the source, in a session (KIP-227) if it grants one: idle partitions then cost no bytes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use highwater_client::embedded::BrokerConnection;
+use highwater_core::data::mirror::{Fetched, Position};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::Offset;
+use highwater_protocol::message::FetchRequest;
+use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
+use highwater_protocol::message::fetch_response::{FetchableTopicResponse, PartitionData};
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::partition::{LedPartition, Setback, check_code};
+use crate::base::limits::{MIRROR_FETCH_BYTES, MIRROR_FETCH_WAIT};
+
+pub(super) const READ_COMMITTED: i8 = 1;
+/// First version with topic ids instead of names.
+pub(super) const BY_ID: i16 = 13;
+
+/// A partition that is being fetched.
+pub(super) struct Following {
+    pub(super) partition: LedPartition,
+    pub(super) position: Position,
+    /// The source's log start at the checks, or the later offset at which the mirror begins.
+    pub(super) start: Offset,
+    /// The offset that the session has.
+    sent: Option<Offset>,
+    /// The last answer without its records, and when the position was told of it.
+    pub(super) last: Option<(Fetched, Instant)>,
+}
+
+impl Following {
+    pub(super) fn new(partition: LedPartition, position: Position) -> Self {
+        Self { partition, position, start: Offset(0), sent: None, last: None }
+    }
+}
+
+/// The source's session. With epoch 0, the next request lists all partitions, and replaces the session.
+#[derive(Default)]
+pub(super) struct Session {
+    id: i32,
+    epoch: i32,
+}
+
+/// A response, by partition.
+#[derive(Default)]
+pub(super) struct Answers {
+    /// Either the id is nil, or the name is empty.
+    partitions: BTreeMap<(Uuid, Arc<str>, i32), PartitionData>,
+    is_by_id: bool,
+    /// Whether the partitions that it leaves out have not changed. A throttled response leaves out all.
+    pub(super) is_complete: bool,
+}
+
+impl Session {
+    /// Call this when a partition comes or goes.
+    pub(super) fn restart(&mut self) {
+        self.epoch = 0;
+    }
+
+    pub(super) async fn fetch(
+        &mut self,
+        connection: &BrokerConnection,
+        partitions: &mut [Following],
+        max_bytes: usize,
+    ) -> Result<Answers, String> {
+        let version = version(connection, partitions.iter().map(|following| &following.partition));
+        let version = version.map_err(|error| error.to_string())?;
+        let mut request = request(max_bytes as i32);
+        (request.session_id, request.session_epoch) = (self.id, self.epoch);
+        request.max_wait_ms = MIRROR_FETCH_WAIT.as_millis() as i32;
+        for following in partitions {
+            let offset = following.position.next_offset.max(following.start);
+            if following.sent.replace(offset) != Some(offset) || self.epoch == 0 {
+                add(&mut request, &following.partition, offset);
+            }
+        }
+
+        let response = connection.call(&request, version).await.map_err(|error| error.to_string())?;
+        match ErrorCode::from_number(response.error_code) {
+            ErrorCode::None => {}
+            // The source has evicted the session, most likely. If not, the full request fails as well.
+            _ if self.epoch != 0 => {
+                self.restart();
+                return Ok(Answers::default());
+            }
+            code => return Err(format!("the source answers a fetch with {code}")),
+        }
+        let is_complete = self.epoch != 0 && response.session_id != 0 && response.throttle_time_ms == 0;
+        self.id = response.session_id;
+        self.epoch = if self.id == 0 { 0 } else { self.epoch.checked_add(1).unwrap_or(1) };
+        Ok(Answers { is_complete, ..Answers::of(response.responses, version) })
+    }
+}
+
+impl Answers {
+    fn of(topics: Vec<FetchableTopicResponse>, version: i16) -> Self {
+        let mut answers = Self { is_by_id: version >= BY_ID, ..Self::default() };
+        for FetchableTopicResponse { topic, topic_id, partitions } in topics {
+            let name: Arc<str> = topic.into();
+            let keyed = |data: PartitionData| ((topic_id, Arc::clone(&name), data.partition_index), data);
+            answers.partitions.extend(partitions.into_iter().map(keyed));
+        }
+        answers
+    }
+
+    /// Takes the answer for a partition, if there is one.
+    pub(super) fn take(&mut self, partition: &LedPartition) -> Result<Option<Fetched>, Setback> {
+        let key = match self.is_by_id {
+            true => (partition.source_id, Arc::default(), partition.index),
+            false => (Uuid::nil(), Arc::clone(&partition.topic), partition.index),
+        };
+        let Some(data) = self.partitions.remove(&key) else { return Ok(None) };
+        check_code(data.error_code)?;
+        if data.preferred_read_replica >= 0 {
+            let why = "the source sends the mirror to a follower: let its replica.selector.class choose the leader";
+            return Err(Setback::Retry(why.to_owned()));
+        }
+        let aborted = data.aborted_transactions.into_iter().flatten();
+        Ok(Some(Fetched {
+            records: data.records.and_then(|records| records.bytes().cloned()).unwrap_or_default(),
+            aborted: aborted.map(|aborted| (aborted.producer_id, aborted.first_offset)).collect(),
+            log_start: Offset(data.log_start_offset),
+            last_stable_offset: Offset(data.last_stable_offset),
+            high_watermark: Offset(data.high_watermark),
+            ..Fetched::default()
+        }))
+    }
+}
+
+/// Returns the version in which to fetch these partitions. It names topics by id if the source and all of them can.
+pub(super) fn version<'a>(
+    connection: &BrokerConnection,
+    mut partitions: impl Iterator<Item = &'a LedPartition>,
+) -> highwater_client::Result<i16> {
+    let has_ids = partitions.all(|partition| !partition.source_id.is_nil());
+    Ok(connection.version(ApiKey::Fetch)?.min(if has_ids { i16::MAX } else { BY_ID - 1 }))
+}
+
+/// Fetches the batch at an offset, or the next one.
+pub(super) async fn one_batch(
+    connection: &BrokerConnection,
+    version: i16,
+    partition: &LedPartition,
+    offset: Offset,
+) -> Result<Bytes, Setback> {
+    // The first batch comes whole, however large it is.
+    let mut request = request(1);
+    add(&mut request, partition, offset);
+    let response = connection.call(&request, version).await.map_err(|error| Setback::Retry(error.to_string()))?;
+    check_code(response.error_code)?;
+    match Answers::of(response.responses, version).take(partition)? {
+        // A new leader, or a read from remote storage, may need a moment. That shows nothing about the batch.
+        Some(fetched) if !fetched.records.is_empty() => Ok(fetched.records),
+        _ => Err(Setback::Retry(format!("the source sends no records at offset {}", offset.0))),
+    }
+}
+
+fn request(max_bytes: i32) -> FetchRequest {
+    FetchRequest { min_bytes: 1, max_bytes, isolation_level: READ_COMMITTED, ..FetchRequest::default() }
+}
+
+/// Adds a partition at the end. The source serves them in this order, so a topic may appear more than once.
+fn add(request: &mut FetchRequest, partition: &LedPartition, offset: Offset) {
+    let part = FetchPartition {
+        partition: partition.index,
+        current_leader_epoch: partition.source_epoch,
+        fetch_offset: offset.0,
+        partition_max_bytes: MIRROR_FETCH_BYTES.1 as i32,
+        ..FetchPartition::default()
+    };
+    match request.topics.last_mut().filter(|topic| *topic.topic == *partition.topic) {
+        Some(topic) => topic.partitions.push(part),
+        None => {
+            let (topic, topic_id) = (partition.topic.to_string(), partition.source_id);
+            request.topics.push(FetchTopic { topic, topic_id, partitions: vec![part] });
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! Copies the partitions that one broker of the source leads, over one connection.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_client::Client;
+use highwater_client::embedded::BrokerConnection;
+use highwater_core::data::mirror::Fetched;
+use highwater_protocol::ids::Timestamp;
+use highwater_protocol::mirror::CopyState;
+use parking_lot::Mutex;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
+use tokio::time::{Instant, sleep_until};
+
+use super::appends::Appends;
+use super::checks::check;
+use super::fetch::{Answers, Following, Session};
+use super::partition::{LedPartition, Setback};
+use crate::base::limits::{MIRROR_BYTES, MIRROR_FETCH_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE};
+use crate::mirror::Source;
+use crate::shell::Shell;
+
+/// The fetches whose records a link's part of the memory has room for, and that a second of the mirror's rate has.
+const FETCHES: usize = 4;
+
+/// What the links of a mirror share.
+pub(super) struct Shared {
+    shell: Arc<Shell>,
+    pub(super) source: Source,
+    router: UnboundedSender<(LedPartition, Setback)>,
+    /// Until when the bytes so far use up the mirror's rate.
+    paid_until: Mutex<Instant>,
+}
+
+impl Shared {
+    pub(super) fn new(shell: &Arc<Shell>, source: Source, router: UnboundedSender<(LedPartition, Setback)>) -> Self {
+        Self { shell: Arc::clone(shell), source, router, paid_until: Mutex::new(Instant::now()) }
+    }
+
+    fn set_back(&self, partition: LedPartition, setback: Setback) {
+        // The router may be waiting for the source.
+        partition.show(&setback);
+        // It ends before its links do.
+        drop(self.router.send((partition, setback)));
+    }
+
+    /// Counts bytes that were asked for at some time against the rate, and returns when the link may fetch again.
+    fn charge(&self, bytes: usize, asked_at: Instant) -> Instant {
+        let Some(rate) = self.source.settings.rate.filter(|_| bytes > 0) else { return asked_at };
+        let mut paid_until = self.paid_until.lock();
+        *paid_until = asked_at.max(*paid_until) + Duration::from_secs_f64(bytes as f64 / rate as f64);
+        *paid_until
+    }
+}
+
+/// Copies the partitions that arrive. It is connected only while it has any.
+pub(super) async fn run(
+    shared: Arc<Shared>,
+    client: Client,
+    broker: i32,
+    mut arrivals: UnboundedReceiver<Vec<LedPartition>>,
+) {
+    while let Some(arrived) = arrivals.recv().await {
+        let (left, why) = match BrokerConnection::open(&client, broker).await {
+            Ok(connection) => {
+                let mut link = Link::new(&shared, connection);
+                let why = link.copy(arrived, &mut arrivals).await.err().unwrap_or_default();
+                (link.partitions.into_iter().map(|following| following.partition).collect(), why)
+            }
+            Err(error) => (arrived, error.to_string()),
+        };
+        for partition in left {
+            shared.set_back(partition, Setback::Retry(why.clone()));
+        }
+    }
+}
+
+struct Link<'a> {
+    shared: &'a Shared,
+    connection: BrokerConnection,
+    /// Those that have got records last are at the end, so that none starves.
+    partitions: Vec<Following>,
+    session: Session,
+    appends: Appends,
+    /// The connected links of the node hold this, and share its memory equally.
+    links: Arc<()>,
+}
+
+/// One fetch.
+struct Round {
+    answers: Answers,
+    asked_at: Timestamp,
+    answered_at: Instant,
+    /// The bytes of records that were taken from the answers.
+    bytes: usize,
+}
+
+impl<'a> Link<'a> {
+    fn new(shared: &'a Shared, connection: BrokerConnection) -> Self {
+        let links = Arc::clone(&shared.shell.mirrors.links);
+        Self {
+            shared,
+            connection,
+            partitions: Vec::new(),
+            session: Session::default(),
+            appends: Appends::default(),
+            links,
+        }
+    }
+
+    /// Copies until no partition is left, or the connection fails.
+    async fn copy(
+        &mut self,
+        mut arrived: Vec<LedPartition>,
+        arrivals: &mut UnboundedReceiver<Vec<LedPartition>>,
+    ) -> Result<(), String> {
+        loop {
+            arrived.extend(std::iter::from_fn(|| arrivals.try_recv().ok()).flatten());
+            arrived.retain(LedPartition::is_wanted);
+            if !arrived.is_empty() {
+                self.admit(std::mem::take(&mut arrived)).await;
+            }
+            if self.partitions.is_empty() {
+                return Ok(());
+            }
+            self.copy_once().await?;
+        }
+    }
+
+    async fn admit(&mut self, partitions: Vec<LedPartition>) {
+        let Shared { shell, source, .. } = self.shared;
+        let (passed, failed) = check(shell, &self.connection, partitions, source.settings.from_ms).await;
+        for (partition, setback) in failed {
+            self.shared.set_back(partition, setback);
+        }
+        if !passed.is_empty() {
+            // One of them may be here from before a pause.
+            self.partitions.retain(|following| following.partition.is_wanted());
+            self.partitions.extend(passed);
+            self.session.restart();
+        }
+    }
+
+    async fn copy_once(&mut self) -> Result<(), String> {
+        let memory = MIRROR_BYTES / (Arc::strong_count(&self.links) - 1);
+        let rate = self.shared.source.settings.rate.map_or(usize::MAX, |rate| rate as usize);
+        let max_bytes = (memory.min(rate) / FETCHES).clamp(MIRROR_FETCH_BYTES.0, MIRROR_FETCH_BYTES.1);
+        // A response is in memory twice while it is appended.
+        self.appends.settle(memory.saturating_sub(2 * max_bytes)).await;
+
+        let (started, asked_at) = (Instant::now(), self.shared.shell.clock().wall);
+        let answers = self.session.fetch(&self.connection, &mut self.partitions, max_bytes).await?;
+        let mut round = Round { answers, asked_at, answered_at: Instant::now(), bytes: 0 };
+        let has_advanced = self.append_all(&mut round).await;
+
+        let earliest = if has_advanced { started } else { started + MIRROR_IDLE_PAUSE };
+        let next_at = self.shared.charge(round.bytes, started).max(earliest);
+        drop(round);
+        if next_at > Instant::now() {
+            sleep_until(next_at).await;
+        }
+        Ok(())
+    }
+
+    /// Returns whether any partition has got further.
+    async fn append_all(&mut self, round: &mut Round) -> bool {
+        self.appends.settle(usize::MAX).await;
+        let (count, mut advanced) = (self.partitions.len(), Vec::new());
+        for mut following in std::mem::replace(&mut self.partitions, Vec::with_capacity(count)) {
+            if !following.partition.is_wanted() {
+                continue;
+            }
+            let before = following.position.next_offset;
+            match self.append(&mut following, round).await {
+                Ok(()) if following.position.next_offset > before => advanced.push(following),
+                Ok(()) => self.partitions.push(following),
+                Err(setback) => self.shared.set_back(following.partition, setback),
+            }
+        }
+
+        let has_advanced = !advanced.is_empty();
+        self.partitions.append(&mut advanced);
+        if self.partitions.len() < count {
+            self.session.restart();
+        }
+        has_advanced
+    }
+
+    async fn append(&mut self, following: &mut Following, round: &mut Round) -> Result<(), Setback> {
+        let (shell, Following { partition, position, start, last, .. }) = (&self.shared.shell, following);
+        self.appends.check(partition)?;
+        let (fetched, is_unchanged) = match (round.answers.take(partition)?, &*last) {
+            (Some(fetched), _) => (fetched, false),
+            (None, Some((fetched, at))) if round.answers.is_complete => {
+                (fetched.clone(), round.answered_at < *at + MIRROR_IDLE_NOTICE)
+            }
+            (None, _) => return Ok(()),
+        };
+        partition.progress.note_source(fetched.high_watermark.0, fetched.last_stable_offset.0, round.answered_at);
+        if is_unchanged {
+            return Ok(());
+        }
+
+        let Fetched { log_start, last_stable_offset, high_watermark, .. } = fetched;
+        let without_records = Fetched { log_start, last_stable_offset, high_watermark, ..Fetched::default() };
+        let is_first = last.replace((without_records, round.answered_at)).is_none();
+        let (bytes, missed) = (fetched.records.len(), position.missed_offsets);
+        round.bytes += bytes;
+        if bytes > 0 {
+            partition.check_room(shell)?;
+        }
+        let fetched = Fetched { log_start: log_start.max(*start), asked_at: round.asked_at, ..fetched };
+        let requests = position.copy(fetched, &partition.progress.replica.config())?;
+        if !requests.is_empty() {
+            self.appends.submit(shell, partition, requests, bytes).await;
+        }
+
+        if position.missed_offsets > missed {
+            partition.progress.set_missed_offsets(position.missed_offsets);
+            let (topic, offsets) = (&partition.topic, position.missed_offsets - missed);
+            tracing::warn!(%topic, partition = partition.index, offsets, "the source has deleted records before the mirror copied them");
+        }
+        match is_first {
+            true => partition.set_state(CopyState::Copying, None),
+            false => partition.failures = 0,
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,118 @@
+//! A mirrored partition that this node leads, and what can interrupt its copying.
+
+use std::sync::{Arc, Weak};
+
+use highwater_core::data::mirror::{Position, Stop};
+use highwater_core::data::{self, RemoteRequest, Reply};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::ids::LeaderEpoch;
+use highwater_protocol::mirror::CopyState;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use crate::base::actions::Actions;
+use crate::mirror::progress::Progress;
+use crate::shell::Shell;
+
+/// A partition, for one term of this node and one revision of its mirror.
+pub(super) struct LedPartition {
+    pub(super) topic: Arc<str>,
+    pub(super) index: i32,
+    /// The id of the source's topic, or nil if the source has no ids.
+    pub(super) source_id: Uuid,
+    /// The leader epoch that the source has last named.
+    pub(super) source_epoch: i32,
+    pub(super) term: LeaderEpoch,
+    pub(super) progress: Arc<Progress>,
+    /// The supervisor holds the other end for as long as it wants the partition copied.
+    pub(super) wanted: Weak<()>,
+    /// The setbacks since the last fetch that worked.
+    pub(super) failures: u32,
+    /// Since when the source lacks the topic.
+    pub(super) gone_since: Option<Instant>,
+}
+
+/// Why a partition goes back to its router.
+#[derive(Clone, Debug)]
+pub(super) enum Setback {
+    /// It may pass.
+    Retry(String),
+    /// The source does not have the topic. A broker with old metadata says that, too.
+    Gone(String),
+    /// It is final.
+    Stop(Stop),
+}
+
+impl From<Stop> for Setback {
+    fn from(stop: Stop) -> Self {
+        Self::Stop(stop)
+    }
+}
+
+impl LedPartition {
+    pub(super) fn is_wanted(&self) -> bool {
+        self.wanted.strong_count() > 0
+    }
+
+    /// Does nothing once the partition has begun again elsewhere.
+    pub(super) fn set_state(&self, state: CopyState, error: Option<&str>) {
+        if self.is_wanted() {
+            self.progress.set_state(state, error);
+        }
+    }
+
+    pub(super) fn show(&self, setback: &Setback) {
+        let (state, why) = match setback {
+            Setback::Retry(why) => (CopyState::Retrying, why),
+            Setback::Gone(why) => (CopyState::SourceDeleted, why),
+            Setback::Stop(stop) => {
+                (CopyState::from_name(stop.reason().name()).unwrap_or(CopyState::Failed), &stop.message)
+            }
+        };
+        self.set_state(state, Some(why));
+    }
+
+    /// Submits a request at once. The future waits until it is committed.
+    pub(super) fn submit(
+        &self,
+        shell: &Shell,
+        request: RemoteRequest,
+    ) -> impl Future<Output = Result<Reply, Setback>> + use<> {
+        let mut actions = Actions::default();
+        let reply =
+            self.progress.replica.submit(data::Request::Remote(self.term, request), shell.clock(), &mut actions);
+        actions.run(&shell.notifiers);
+        async move {
+            match reply.await {
+                Ok(Reply::Rejected { message, .. }) => Err(Setback::Retry(format!("cannot append here: {message}"))),
+                Ok(reply) => Ok(reply),
+                Err(rejection) => Err(Setback::Retry(format!("cannot append here: {rejection}"))),
+            }
+        }
+    }
+
+    /// Returns how far the log is, with all requests that were submitted before.
+    pub(super) async fn position(&self, shell: &Shell) -> Result<Position, Setback> {
+        let Reply::Position(position) = self.submit(shell, RemoteRequest::Position).await? else {
+            unreachable!("the machine answers with its position");
+        };
+        self.progress.set_missed_offsets(position.missed_offsets);
+        Ok(*position)
+    }
+
+    /// Checks that this node and the others have room for records.
+    pub(super) fn check_room(&self, shell: &Shell) -> Result<(), Setback> {
+        shell.node.why_no_room(self.progress.replica.key()).map_or(Ok(()), |why| Err(Setback::Retry(why)))
+    }
+}
+
+/// Checks the error code in an answer of the source.
+pub(super) fn check_code(code: i16) -> Result<(), Setback> {
+    match ErrorCode::from_number(code) {
+        ErrorCode::None => Ok(()),
+        ErrorCode::TopicAuthorizationFailed => {
+            Err(Setback::Retry("the source denies access: allow the mirror's user to read the topic there".to_owned()))
+        }
+        code => Err(Setback::Retry(format!("the source answers {code}"))),
+    }
+}

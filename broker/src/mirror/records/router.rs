@@ -1,0 +1,262 @@
+//! Holds the partitions of a mirror that are not being fetched, and passes each to the link for its leader at the source.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use highwater_client::{Client, Metadata, embedded};
+use highwater_core::controller::mirrors::Mirror;
+use highwater_core::data::RemoteRequest;
+use highwater_core::data::mirror::{Stop, StopReason};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::mirror::CopyState;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::Instant;
+
+use super::link::{self, Shared};
+use super::partition::{LedPartition, Setback, check_code};
+use crate::base::limits::{MIRROR_CHECK, MIRROR_GONE_TIME, MIRROR_LONGEST_PAUSE, MIRROR_QUIET_FAILURES};
+use crate::mirror::Source;
+use crate::shell::Shell;
+
+/// The task for one revision of a mirror. Dropping it ends that task and its links.
+///
+/// Its channels need no limits, because each partition is in one place.
+pub(super) struct Router {
+    inbox: UnboundedSender<(LedPartition, Step)>,
+    task: AbortHandle,
+}
+
+/// What a partition needs next.
+pub(super) enum Step {
+    /// Find out whether it is stopped.
+    Begin { is_paused: bool, forgets_failure: bool },
+    /// Find its leader at the source.
+    Route,
+    /// Store why it is stopped.
+    Stop(Stop),
+}
+
+impl Router {
+    pub(super) fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> Self {
+        let (inbox, arrivals) = unbounded_channel();
+        let task = Task {
+            shell: Arc::clone(shell),
+            mirror: Arc::clone(mirror),
+            source: None,
+            waiting: Vec::new(),
+            links: BTreeMap::new(),
+            running: JoinSet::new(),
+        };
+        Self { inbox, task: tokio::spawn(task.run(arrivals)).abort_handle() }
+    }
+
+    pub(super) fn add(&self, partition: LedPartition, step: Step) {
+        // If the task has panicked, the supervisor notices that the partition is gone.
+        drop(self.inbox.send((partition, step)));
+    }
+}
+
+impl Drop for Router {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+struct Task {
+    shell: Arc<Shell>,
+    mirror: Arc<Mirror>,
+    /// Is set once the settings have passed their check.
+    source: Option<Arc<Shared>>,
+    /// The partitions, each with the time of its next step.
+    waiting: Vec<(Instant, LedPartition, Step)>,
+    /// By the id of the source's broker.
+    links: BTreeMap<i32, UnboundedSender<Vec<LedPartition>>>,
+    running: JoinSet<()>,
+}
+
+impl Task {
+    async fn run(mut self, mut arrivals: UnboundedReceiver<(LedPartition, Step)>) {
+        let (back, mut returns) = unbounded_channel();
+        loop {
+            let (mut arrived, mut setbacks) = (Vec::new(), Vec::new());
+            tokio::select! {
+                1.. = arrivals.recv_many(&mut arrived, usize::MAX) => {}
+                1.. = returns.recv_many(&mut setbacks, usize::MAX) => {}
+                () = tokio::time::sleep(MIRROR_CHECK), if !self.waiting.is_empty() => {}
+            }
+            self.set_back(setbacks);
+
+            let now = Instant::now();
+            let due = self.waiting.extract_if(.., |(due, partition, _)| *due <= now || !partition.is_wanted());
+            arrived.extend(due.map(|(_, partition, step)| (partition, step)));
+            arrived.retain(|(partition, _)| partition.is_wanted());
+            let ready = self.take_local_steps(arrived).await;
+            if !ready.is_empty() {
+                self.route(ready, &back).await;
+            }
+        }
+    }
+
+    /// Takes the steps that need no source, and returns the partitions to route.
+    async fn take_local_steps(&mut self, partitions: Vec<(LedPartition, Step)>) -> Vec<LedPartition> {
+        let steps =
+            partitions.iter().map(|(partition, step)| local_step(&self.shell, &self.mirror.name, partition, step));
+        let outcomes = join_all(steps.collect::<Vec<_>>()).await;
+        let mut ready = Vec::new();
+        for ((mut partition, step), outcome) in partitions.into_iter().zip(outcomes) {
+            match outcome {
+                Ok(true) => ready.push(partition),
+                Ok(false) => {}
+                Err(_) => self.waiting.push((next_try(&mut partition), partition, step)),
+            }
+        }
+        ready
+    }
+
+    async fn route(&mut self, partitions: Vec<LedPartition>, back: &UnboundedSender<(LedPartition, Setback)>) {
+        let (shared, client) = match self.connect(back).await {
+            Ok(connected) => connected,
+            Err(why) => return self.retry_all(partitions, &why),
+        };
+        let mut names: Vec<&str> = partitions.iter().map(|partition| &*partition.topic).collect();
+        names.sort_unstable();
+        names.dedup();
+        let (metadata, errors) = match embedded::metadata(&client, Some(&names)).await {
+            Ok((metadata, errors)) => (metadata, errors.into_iter().collect()),
+            Err(error) => return self.retry_all(partitions, &error.to_string()),
+        };
+
+        let (mut by_leader, mut setbacks) = (BTreeMap::<i32, Vec<LedPartition>>::new(), Vec::new());
+        for partition in partitions {
+            match leader(&metadata, &errors, &partition) {
+                Ok((leader, source_epoch)) => {
+                    by_leader.entry(leader).or_default().push(LedPartition {
+                        source_epoch,
+                        gone_since: None,
+                        ..partition
+                    });
+                }
+                Err(setback) => setbacks.push((partition, setback)),
+            }
+        }
+        self.set_back(setbacks);
+        for (leader, partitions) in by_leader {
+            let link = self.links.entry(leader).or_insert_with(|| {
+                let (link, arrivals) = unbounded_channel();
+                self.running.spawn(link::run(Arc::clone(&shared), client.clone(), leader, arrivals));
+                link
+            });
+            // If the link has panicked, the supervisor notices that the partitions are gone.
+            drop(link.send(partitions));
+        }
+    }
+
+    async fn connect(
+        &mut self,
+        back: &UnboundedSender<(LedPartition, Setback)>,
+    ) -> Result<(Arc<Shared>, Client), String> {
+        let shared = match &self.source {
+            Some(shared) => Arc::clone(shared),
+            None => Arc::new(Shared::new(&self.shell, Source::new(&self.shell, &self.mirror)?, back.clone())),
+        };
+        self.source = Some(Arc::clone(&shared));
+        let client = shared.source.client().await?;
+        Ok((shared, client))
+    }
+
+    fn retry_all(&mut self, partitions: Vec<LedPartition>, why: &str) {
+        self.set_back(partitions.into_iter().map(|partition| (partition, Setback::Retry(why.to_owned()))).collect());
+    }
+
+    /// Shows why partitions are not copied, and lets them wait.
+    fn set_back(&mut self, setbacks: Vec<(LedPartition, Setback)>) {
+        let mut lasting = Vec::new();
+        for (mut partition, setback) in setbacks.into_iter().filter(|(partition, _)| partition.is_wanted()) {
+            partition.show(&setback);
+            let step = match setback {
+                Setback::Stop(stop) => Step::Stop(stop),
+                Setback::Gone(why) if is_gone_for_good(&mut partition) => {
+                    Step::Stop(Stop::new(StopReason::SourceDeleted, why))
+                }
+                Setback::Retry(why) | Setback::Gone(why) => {
+                    if partition.failures == MIRROR_QUIET_FAILURES {
+                        lasting.push((Arc::clone(&partition.topic), why));
+                    }
+                    Step::Route
+                }
+            };
+            let due = if matches!(step, Step::Route) { next_try(&mut partition) } else { Instant::now() };
+            self.waiting.push((due, partition, step));
+        }
+        if let Some((topic, error)) = lasting.first() {
+            let (mirror, partitions) = (&self.mirror.name, lasting.len());
+            tracing::warn!(mirror, partitions, %topic, error, "a mirror cannot copy some partitions; retrying");
+        }
+    }
+}
+
+/// Returns whether the partition is to be copied.
+async fn local_step(shell: &Shell, mirror: &str, partition: &LedPartition, step: &Step) -> Result<bool, Setback> {
+    match step {
+        Step::Route => Ok(true),
+        Step::Stop(stop) => {
+            partition.submit(shell, RemoteRequest::Stop(Some(stop.clone()))).await?;
+            let (topic, reason, error) = (&partition.topic, stop.reason().name(), &stop.message);
+            tracing::warn!(mirror, %topic, partition = partition.index, reason, error, "a mirror has stopped copying a partition");
+            Ok(false)
+        }
+        Step::Begin { is_paused, forgets_failure } => {
+            match partition.position(shell).await?.stop {
+                Some(stop) if *forgets_failure && stop.reason() == StopReason::Failed => {
+                    partition.submit(shell, RemoteRequest::Stop(None)).await?;
+                }
+                Some(stop) => {
+                    partition.show(&stop.into());
+                    return Ok(false);
+                }
+                None => {}
+            }
+            match is_paused {
+                true => partition.set_state(CopyState::Paused, None),
+                false => partition.set_state(CopyState::Retrying, Some("connecting to the source")),
+            }
+            Ok(!is_paused)
+        }
+    }
+}
+
+/// Counts a failure, and returns when to try again.
+fn next_try(partition: &mut LedPartition) -> Instant {
+    let pause = (MIRROR_CHECK / 2).saturating_mul(2_u32.saturating_pow(partition.failures));
+    partition.failures = partition.failures.saturating_add(1);
+    Instant::now() + pause.min(MIRROR_LONGEST_PAUSE)
+}
+
+/// Only without ids does the log have to remember that a topic was deleted. With them, each look at the source shows it again.
+fn is_gone_for_good(partition: &mut LedPartition) -> bool {
+    partition.source_id.is_nil() && partition.gone_since.get_or_insert_with(Instant::now).elapsed() >= MIRROR_GONE_TIME
+}
+
+/// Returns the broker that leads a partition at the source, and its epoch.
+fn leader(
+    metadata: &Metadata,
+    errors: &HashMap<String, ErrorCode>,
+    partition: &LedPartition,
+) -> Result<(i32, i32), Setback> {
+    let Some(topic) = metadata.topics.get(&*partition.topic) else {
+        if let Some(code) = errors.get(&*partition.topic).filter(|code| **code != ErrorCode::UnknownTopicOrPartition) {
+            check_code(code.number())?;
+        }
+        return Err(Setback::Gone("the source no longer has the topic".to_owned()));
+    };
+    if !topic.id.is_nil() && !partition.source_id.is_nil() && topic.id != partition.source_id {
+        return Err(Setback::Gone("the source has deleted the topic, and created another of that name".to_owned()));
+    }
+    match topic.partitions.binary_search_by_key(&partition.index, |known| known.index).map(|at| &topic.partitions[at]) {
+        Ok(known) if known.leader >= 0 => Ok((known.leader, known.leader_epoch)),
+        Ok(_) => Err(Setback::Retry("the partition has no leader at the source".to_owned())),
+        Err(_) => Err(Setback::Gone(format!("the source's topic has only {} partitions", topic.partitions.len()))),
+    }
+}

@@ -1,0 +1,263 @@
+//! The settings of a mirror: their names and defaults, which of them are secret, and how a request changes them.
+
+use highwater_core::config::Settings;
+use highwater_core::controller::mirrors::Mirror;
+use highwater_protocol::message::alter_mirrors_request::AlteredMirrorSetting;
+use highwater_protocol::message::describe_mirrors_response::MirrorSetting;
+
+use super::filter::Filter;
+
+/// The addresses of the source's brokers and of its registry. Each is also the prefix of its client's properties.
+pub(crate) const SOURCE: &str = "source";
+pub(crate) const REGISTRY: &str = "registry";
+
+/// The settings that are no properties of a client, with their defaults.
+const OWN: [(&str, Option<&str>); 9] = [
+    (SOURCE, None),
+    (REGISTRY, None),
+    ("topics", Some(".*")),
+    ("groups", Some(".*")),
+    ("from", None),
+    ("rate", None),
+    ("tier", Some("false")),
+    ("acls", Some("true")),
+    ("quotas", Some("true")),
+];
+
+/// The properties of the clients. None names a file, because a node reads no file for a client.
+const PUBLIC_PROPERTIES: [&str; 9] = [
+    "source.security.protocol",
+    "source.sasl.mechanism",
+    "source.sasl.username",
+    "source.ssl.ca.pem",
+    "source.ssl.certificate.pem",
+    "source.ssl.endpoint.identification.algorithm",
+    "registry.ssl.ca.pem",
+    "registry.ssl.certificate.pem",
+    "registry.ssl.endpoint.identification.algorithm",
+];
+const SECRET_PROPERTIES: [&str; 8] = [
+    "source.sasl.password",
+    "source.sasl.jaas.config",
+    "source.ssl.key.pem",
+    "source.ssl.key.password",
+    "registry.basic.auth.user.info",
+    "registry.bearer.auth.token",
+    "registry.ssl.key.pem",
+    "registry.ssl.key.password",
+];
+
+/// What a mirror copies.
+pub(crate) struct MirrorSettings {
+    topics: Filter,
+    groups: Filter,
+    /// A partition begins at its first record of this time or later, in ms since 1970.
+    pub(crate) from_ms: Option<i64>,
+    /// The bytes that one node may fetch in a second.
+    pub(crate) rate: Option<i64>,
+    pub(crate) is_tiered: bool,
+    pub(crate) copies_acls: bool,
+    pub(crate) copies_quotas: bool,
+}
+
+impl MirrorSettings {
+    pub(super) fn parse(given: &Settings) -> Result<Self, String> {
+        let value = |name: &str| given.get(name).map(String::as_str).or_else(|| default_of(name));
+        let wrong = |name: &str, form: &str| format!("{name}={:.100}: write {form}", value(name).unwrap_or_default());
+        let filter =
+            |name: &str| Filter::parse(value(name).unwrap_or_default()).map_err(|why| format!("{name}: {why}"));
+        let switch = |name: &str| {
+            let parsed = value(name).and_then(|text| text.to_ascii_lowercase().parse::<bool>().ok());
+            parsed.ok_or_else(|| wrong(name, "true or false"))
+        };
+        let number = |name: &str, least: i64, form: &str| {
+            let parse = |text: &str| text.parse::<i64>().ok().filter(|number| *number >= least);
+            value(name).map(|text| parse(text).ok_or_else(|| wrong(name, form))).transpose()
+        };
+        Ok(Self {
+            topics: filter("topics")?,
+            groups: filter("groups")?,
+            from_ms: number("from", 0, "a time in ms since 1970")?,
+            rate: number("rate", 1024, "bytes per second, at least 1024")?,
+            is_tiered: switch("tier")?,
+            copies_acls: switch("acls")?,
+            copies_quotas: switch("quotas")?,
+        })
+    }
+
+    pub(crate) fn wants_topic(&self, name: &str) -> bool {
+        !name.starts_with("__") && name != "_schemas" && self.topics.matches(name)
+    }
+
+    pub(crate) fn wants_group(&self, id: &str) -> bool {
+        self.groups.matches(id)
+    }
+}
+
+fn default_of(name: &str) -> Option<&'static str> {
+    OWN.iter().find(|(own, _)| *own == name)?.1
+}
+
+/// Returns the properties for [`SOURCE`] or [`REGISTRY`], without their prefix.
+pub(super) fn properties<'a>(mirror: &'a Mirror, side: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    let all = mirror.settings.iter().chain(&mirror.secrets);
+    all.filter_map(move |(name, value)| Some((name.strip_prefix(side)?.strip_prefix('.')?, value.as_str())))
+}
+
+/// Returns the part of a name before its first dot, such as [`SOURCE`].
+pub(crate) fn side_of(name: &str) -> &str {
+    name.split_once('.').map_or(name, |(side, _)| side)
+}
+
+/// Changes the settings of a mirror, and returns the names of those that differ now. [`super::Source::new`] checks the values.
+pub(crate) fn change(mirror: &mut Mirror, changes: &[AlteredMirrorSetting]) -> Result<Vec<String>, String> {
+    let (mut named, mut changed) = (Vec::new(), Vec::new());
+    for AlteredMirrorSetting { name, value } in changes {
+        let name = known_name(name).ok_or_else(|| unknown(name))?;
+        if named.contains(&name) {
+            return Err(format!("{name} is given twice: name it once"));
+        }
+        named.push(name);
+
+        let old = mirror.settings.remove(name).or(mirror.secrets.remove(name));
+        let new = value.as_deref().map(|value| store(mirror, name, value)).transpose()?;
+        // A request must not show whether it has guessed a secret.
+        if new != old.as_deref() || mirror.secrets.contains_key(name) {
+            changed.push(name.to_owned());
+        }
+    }
+
+    // Otherwise a client could have the nodes send a secret, which it may not read, to a host of its own.
+    let is_affected = |secret: &str| changed.iter().any(|name| side_of(name) == side_of(secret) && !is_secret(name));
+    match mirror.secrets.keys().find(|secret| is_affected(secret) && !named.contains(&secret.as_str())) {
+        Some(secret) => Err(format!("a change of the way to the {} needs {secret} again: add it", side_of(secret))),
+        None => Ok(changed),
+    }
+}
+
+/// Stores a value, and returns it as it was stored.
+fn store<'a>(mirror: &mut Mirror, name: &str, value: &'a str) -> Result<&'a str, String> {
+    // The file of a certificate may have its key, too.
+    if is_secret(name) || value.contains("PRIVATE KEY") && name.ends_with(".pem") {
+        mirror.secrets.insert(name.to_owned(), value.to_owned());
+        return Ok(value);
+    }
+    if [SOURCE, REGISTRY].contains(&name) && value.contains('@') {
+        return Err(format!(
+            "the address of the {name} is shown to others, so it must have no login: give that separately"
+        ));
+    }
+    let value = value.trim_start_matches('\u{feff}').trim();
+    mirror.settings.insert(name.to_owned(), value.to_owned());
+    Ok(value)
+}
+
+fn is_secret(name: &str) -> bool {
+    SECRET_PROPERTIES.contains(&name)
+}
+
+fn known_name(given: &str) -> Option<&'static str> {
+    let mut names = OWN.into_iter().map(|(name, _)| name).chain(PUBLIC_PROPERTIES).chain(SECRET_PROPERTIES);
+    names.find(|name| name.eq_ignore_ascii_case(given.trim()))
+}
+
+/// A whole line with its value may have been given as a name.
+fn unknown(name: &str) -> String {
+    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
+    let shown = name.trim().split(|letter| !is_in_name(letter)).next().unwrap_or_default();
+    let advice = match shown.ends_with(".location") {
+        true => "nodes read no files for a client, so give the text as ssl.ca.pem, ssl.certificate.pem or ssl.key.pem",
+        false => "see `highwater mirror create --help`",
+    };
+    format!("a mirror has no setting {shown:.100}: {advice}")
+}
+
+/// Returns a change as the audit log shows it.
+pub(crate) fn without_secrets(AlteredMirrorSetting { name, value }: &AlteredMirrorSetting) -> String {
+    let Some(name) = known_name(name) else { return "(unknown)".to_owned() };
+    match value {
+        Some(value) if is_secret(name) || name.ends_with(".pem") || value.contains('@') => format!("{name}=(hidden)"),
+        Some(value) => format!("{name}={value:.1000}"),
+        None => name.to_owned(),
+    }
+}
+
+/// Returns all settings in force, without the values of secret ones.
+pub(crate) fn describe(mirror: &Mirror) -> Vec<MirrorSetting> {
+    let setting = |name: &str, value: Option<&str>, is_default| MirrorSetting {
+        name: name.to_owned(),
+        value: value.map(str::to_owned),
+        is_default,
+        is_secret: value.is_none(),
+    };
+    let given = mirror.settings.iter().map(|(name, value)| setting(name, Some(value), false));
+    let secrets = mirror.secrets.keys().map(|name| setting(name, None, false));
+    let defaults = OWN.into_iter().filter(|(name, default)| default.is_some() && !mirror.settings.contains_key(*name));
+    let mut all: Vec<_> =
+        given.chain(secrets).chain(defaults.map(|(name, default)| setting(name, default, true))).collect();
+    all.sort_by(|one, other| one.name.cmp(&other.name));
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn changes(pairs: &[(&str, &str)]) -> Vec<AlteredMirrorSetting> {
+        let value = |value: &str| Some(value.to_owned()).filter(|value| value != "null");
+        pairs.iter().map(|(name, text)| AlteredMirrorSetting { name: (*name).to_owned(), value: value(text) }).collect()
+    }
+
+    fn mirror() -> Mirror {
+        let mut mirror = Mirror::default();
+        let given = [(" Source", " a:1\r\n"), ("source.sasl.password", " hidden "), ("registry", "http://a")];
+        change(&mut mirror, &changes(&given)).expect("good settings");
+        mirror
+    }
+
+    #[test]
+    fn a_secret_does_not_follow_a_change_of_its_address() {
+        for name in ["source", "source.sasl.mechanism", "source.ssl.ca.pem"] {
+            let error = change(&mut mirror(), &changes(&[(name, "b")])).expect_err(name);
+            assert!(error.contains("needs source.sasl.password again"), "{error}");
+            for password in ["new", "null"] {
+                assert!(change(&mut mirror(), &changes(&[(name, "b"), ("source.sasl.password", password)])).is_ok());
+            }
+        }
+        let others = changes(&[("source", "a:1"), ("registry", "http://b"), ("rate", "2048")]);
+        assert_eq!(change(&mut mirror(), &others), Ok(vec!["registry".to_owned(), "rate".to_owned()]));
+    }
+
+    #[test]
+    fn secrets_are_never_shown() {
+        assert_eq!(mirror().secrets["source.sasl.password"], " hidden ");
+        for pair in [
+            ("source", "kafka://a:hidden@b"),
+            ("registry", "http://a:hidden@b"),
+            ("registry.ssl.certificate.pem", "-----BEGIN PRIVATE KEY-----\nhidden"),
+            ("source.sasl.password=hidden", ""),
+            ("source.sasl.pasword", "hidden"),
+        ] {
+            let (mut mirror, changes) = (mirror(), changes(&[pair]));
+            let outcome = change(&mut mirror, &changes);
+            let logged = without_secrets(&changes[0]).replace("(hidden)", "");
+            let shown = format!("{outcome:?} {:?} {logged}", describe(&mirror));
+            assert!(!shown.contains("hidden"), "{shown}");
+        }
+    }
+
+    #[test]
+    fn a_wrong_value_is_named() {
+        for (name, value, expected) in [
+            ("rate", "10MB", "rate=10MB: write bytes per second"),
+            ("rate", "0", "rate=0: write bytes per second"),
+            ("from", "-1", "from=-1: write a time"),
+            ("acls", "no", "acls=no: write true or false"),
+            ("groups", "*", "groups: * is not a regular expression"),
+        ] {
+            let error =
+                MirrorSettings::parse(&Settings::from([(name.to_owned(), value.to_owned())])).err().expect(value);
+            assert!(error.starts_with(expected), "{error}");
+        }
+    }
+}

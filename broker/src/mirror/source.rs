@@ -1,0 +1,90 @@
+//! The clients of a mirror's source cluster and of its schema registry.
+
+use std::sync::Arc;
+
+use highwater_client::embedded::{Gate, Resolving};
+use highwater_client::registry::{Registry, RegistryError};
+use highwater_client::{Client, ClientBuilder};
+use highwater_core::controller::mirrors::Mirror;
+use highwater_outgoing::{SystemNetwork, allowed_addresses};
+use tokio::sync::OnceCell;
+
+use super::settings::{MirrorSettings, REGISTRY, SOURCE, properties};
+use crate::config::address;
+use crate::outgoing::Guard;
+use crate::shell::Shell;
+
+/// The way to the source, for one revision of a mirror.
+pub(crate) struct Source {
+    pub(crate) settings: MirrorSettings,
+    builder: ClientBuilder,
+    client: OnceCell<Client>,
+    registry: Option<Registry>,
+}
+
+impl Source {
+    /// Checks the settings, and connects to nothing yet. A mirror without a cluster id accepts any cluster.
+    pub(crate) fn new(shell: &Shell, mirror: &Mirror) -> Result<Self, String> {
+        let gate = gate(&shell.mirrors.guard, mirror);
+        let registry = mirror.settings.get(REGISTRY).map(|urls| registry(mirror, urls, &gate));
+        Ok(Self {
+            settings: MirrorSettings::parse(&mirror.settings)?,
+            builder: builder(mirror)?.gate(gate),
+            client: OnceCell::new(),
+            registry: registry.transpose().map_err(|why| format!("{REGISTRY}: {why}"))?,
+        })
+    }
+
+    /// Returns the client. The first call that succeeds connects it.
+    pub(crate) async fn client(&self) -> Result<Client, String> {
+        let client = self.client.get_or_try_init(|| self.builder.clone().connect()).await;
+        client.cloned().map_err(|error| error.to_string())
+    }
+
+    pub(crate) fn registry(&self) -> Option<&Registry> {
+        self.registry.as_ref()
+    }
+}
+
+fn builder(mirror: &Mirror) -> Result<ClientBuilder, String> {
+    let bootstrap = mirror.settings.get(SOURCE).ok_or("a mirror needs a source: name its brokers as HOST:PORT")?;
+    let mut builder = Client::builder(bootstrap).client_id(format!("highwater-mirror-{}", mirror.name));
+    for (key, value) in properties(mirror, SOURCE) {
+        builder = builder.set(key, value).map_err(|error| format!("{SOURCE}: {error}"))?;
+    }
+
+    // The client would ignore these, and connect without.
+    let has_any = |prefix| properties(mirror, SOURCE).any(|(key, _)| key.starts_with(prefix));
+    if has_any("ssl.") && !builder.has_tls() {
+        return Err(
+            "the source has settings for TLS, but no TLS: set source.security.protocol to ssl or sasl_ssl".into()
+        );
+    }
+    if has_any("sasl.") && !builder.has_login() {
+        return Err("the source has settings for a login, but no login: set source.security.protocol to sasl_ssl or \
+                    sasl_plaintext"
+            .into());
+    }
+    Ok(builder)
+}
+
+fn registry(mirror: &Mirror, urls: &str, gate: &Arc<Gate>) -> Result<Registry, RegistryError> {
+    let mut builder = Registry::builder(urls)?.retries(1).gate(Arc::clone(gate));
+    for (key, value) in properties(mirror, REGISTRY) {
+        builder = builder.set(key, value)?;
+    }
+    builder.build()
+}
+
+fn gate(guard: &Arc<Guard>, mirror: &Mirror) -> Arc<Gate> {
+    let guard = Arc::clone(guard);
+    let resolve = move |text: &str| -> Resolving {
+        let (guard, parts) = (Arc::clone(&guard), address::split(&text.to_ascii_lowercase()));
+        Box::pin(async move {
+            let Some((host, Some(port))) = parts else { return Err("it is not HOST:PORT".to_owned()) };
+            allowed_addresses(&SystemNetwork, Some(&*guard), &host, port).await.map_err(|error| error.to_string())
+        })
+    };
+    let cluster_id = Some(mirror.source_cluster_id.clone()).filter(|id| !id.is_empty());
+    Arc::new(Gate { resolve: Box::new(resolve), cluster_id })
+}
