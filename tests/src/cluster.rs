@@ -130,7 +130,8 @@ impl Cluster {
         addresses.join(",")
     }
 
-    fn kafka(&self, node: usize) -> SocketAddr {
+    /// Returns the address of a node for clients.
+    pub fn kafka(&self, node: usize) -> SocketAddr {
         SocketAddr::new(self.addresses[node], KAFKA_PORT)
     }
 

@@ -13,6 +13,7 @@ pub mod load;
 pub mod login_node;
 pub mod loop_disk;
 pub mod lossy_proxy;
+pub mod mirror;
 pub mod network;
 pub mod process;
 pub mod recorder;

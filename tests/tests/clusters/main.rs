@@ -6,6 +6,7 @@ mod http_workers;
 mod joining;
 mod logins_in_a_cluster;
 mod migration;
+mod mirror;
 mod new_certificates;
 mod old_directories;
 mod operating;

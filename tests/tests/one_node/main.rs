@@ -29,6 +29,7 @@ mod listeners;
 mod live_settings;
 mod login;
 mod made_for_kafka;
+mod mirror;
 mod openapi;
 mod push;
 mod queues;
