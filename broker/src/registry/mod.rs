@@ -6,6 +6,8 @@
 mod cache;
 mod candidate;
 mod compatibility;
+pub(crate) mod config;
+pub(crate) mod contract;
 pub(crate) mod decode;
 mod finder;
 pub(crate) mod register;

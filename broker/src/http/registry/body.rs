@@ -6,15 +6,14 @@ use highwater_schema::Format;
 use highwater_schema::limits::{SCHEMA_BYTES, SOURCES};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};
-use serde_json::Value;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
-use super::{Call, Failure, contract};
+use super::{Call, Failure};
 use crate::base::limits::{REGISTRY_BODY_BYTES, SCHEMA_EXTRA_BYTES};
 use crate::http::error::HttpError;
 use crate::http::extract::{Charset, whole_body};
-use crate::registry::Submission;
+use crate::registry::{Submission, contract};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -134,15 +133,6 @@ fn stored(field: &str, json: &RawValue, rewrite: fn(&str) -> Result<String, Stri
         return Err(too_large(format!("{field} has {bytes} bytes, and the limit is {SCHEMA_EXTRA_BYTES}")));
     }
     rewrite(json.get()).map_err(|reason| invalid(format!("{field} is wrong: {reason}")))
-}
-
-pub(super) fn is_empty(value: &Value) -> bool {
-    match value {
-        Value::Null => true,
-        Value::Array(items) => items.is_empty(),
-        Value::Object(fields) => fields.is_empty(),
-        _ => false,
-    }
 }
 
 fn invalid(message: impl Into<String>) -> RegistryError {

@@ -3,7 +3,6 @@
 //! Its paths are matched here and not by the router, because each may have the prefix `/contexts/NAME` and extra slashes.
 
 mod body;
-mod contract;
 mod objects;
 mod schemas;
 mod settings;

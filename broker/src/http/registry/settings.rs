@@ -1,29 +1,12 @@
 //! The routes under `/config` and `/mode`. Without a subject, they belong to a context.
 
-use highwater_core::controller::registry::{
-    Code, Compatibility, Config, Mode, Registry, RegistryError, SubjectName, SubjectSettings,
-};
+use highwater_core::controller::registry::{Code, Config, Mode, Registry, RegistryError, SubjectName, SubjectSettings};
 use highwater_protocol::acl::Operation;
 use serde_json::{Map, Value, json};
 
-use super::body::is_empty;
 use super::{Answer, Call, reply};
 use crate::base::limits::SCHEMA_EXTRA_BYTES;
-
-/// Fields of a config in Confluent's registry. Accepting one without its effect could let unchecked or unencrypted data through.
-const UNSUPPORTED: [&str; 10] = [
-    "alias",
-    "aliasForDeks",
-    "compatibilityGroup",
-    "defaultMetadata",
-    "defaultRuleSet",
-    "overrideMetadata",
-    "overrideRuleSet",
-    "validateFields",
-    "validateNewSchemas",
-    "validateRules",
-];
-const POLICIES: [(&str, bool); 2] = [("STRICT", false), ("LENIENT", true)];
+use crate::registry::config::{POLICIES, choose, supported_fields, unsupported_field};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Setting {
@@ -123,20 +106,12 @@ fn in_force(registry: &Registry, name: &SubjectName) -> SubjectSettings {
 
 fn read_config(body: &Map<String, Value>) -> Result<Config, RegistryError> {
     let invalid = |message: String| RegistryError::new(Code::InvalidConfig, message);
-    let field = |name: &str| body.get(name).filter(|value| !is_empty(value) && **value != "");
-    if let Some(name) = UNSUPPORTED.iter().find(|name| field(name).is_some_and(|value| *value != false)) {
+    if let Some(name) = unsupported_field(body) {
         return Err(invalid(format!(
             "{name} is not supported: a config has compatibility, normalize and compatibilityPolicy"
         )));
     }
-
-    let levels = Compatibility::ALL.map(|level| (level.name(), i32::from(level)));
-    let level = field("compatibility").or(field("compatibilityLevel"));
-    let config = Config {
-        compatibility: choose("compatibility", level, &levels).map_err(invalid)?,
-        normalize: choose("normalize", field("normalize"), &[("true", true), ("false", false)]).map_err(invalid)?,
-        is_lenient: choose("compatibilityPolicy", field("compatibilityPolicy"), &POLICIES).map_err(invalid)?,
-    };
+    let config = supported_fields(body).map_err(invalid)?;
     if config == Config::default() {
         return Err(invalid(r#"the body sets nothing: send one such as {"compatibility":"FULL"}"#.to_owned()));
     }
@@ -147,17 +122,4 @@ fn read_mode(body: &Map<String, Value>, name: &SubjectName) -> Result<Mode, Regi
     let invalid = |message: String| RegistryError::new(Code::InvalidMode, message);
     let mode = choose("mode", body.get("mode"), &Mode::ALL.map(|mode| (mode.name(), mode))).map_err(invalid)?;
     mode.ok_or_else(|| invalid(format!(r#"the body has no mode for {name}: send one such as {{"mode":"READONLY"}}"#)))
-}
-
-/// Returns what a word stands for, in any letter case.
-fn choose<T: Copy>(field: &str, given: Option<&Value>, words: &[(&str, T)]) -> Result<Option<T>, String> {
-    let Some(given) = given else { return Ok(None) };
-    let text = given.as_str().map_or_else(|| given.to_string(), str::to_owned);
-    match words.iter().find(|(word, _)| word.eq_ignore_ascii_case(text.trim())) {
-        Some((_, meaning)) => Ok(Some(*meaning)),
-        None => {
-            let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
-            Err(format!("{field} is {text:.40}: write one of {}", words.join(", ")))
-        }
-    }
 }

@@ -7,8 +7,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::body::is_empty;
-
 #[derive(Serialize, Deserialize, Default)]
 #[serde(default, deny_unknown_fields)]
 struct Metadata {
@@ -60,12 +58,12 @@ impl TryFrom<Value> for Text {
 }
 
 /// Returns metadata as it is stored, or nothing if it says nothing.
-pub(super) fn metadata(json: &str) -> Result<String, String> {
+pub(crate) fn metadata(json: &str) -> Result<String, String> {
     read::<Metadata>(json).map(|metadata| write(&metadata))
 }
 
 /// Returns a rule set as it is stored, or nothing if it says nothing.
-pub(super) fn rule_set(json: &str) -> Result<String, String> {
+pub(crate) fn rule_set(json: &str) -> Result<String, String> {
     let rules: RuleSet = read(json)?;
     check(&rules.migration_rules, &["UPGRADE", "DOWNGRADE", "UPDOWN"])?;
     for list in [&rules.domain_rules, &rules.encoding_rules] {
@@ -103,6 +101,15 @@ fn write(typed: &impl Serialize) -> String {
     let mut value = serde_json::to_value(typed).expect("all keys are text");
     prune(&mut value);
     if is_empty(&value) { String::new() } else { value.to_string() }
+}
+
+pub(super) fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+        _ => false,
+    }
 }
 
 /// Removes the fields that say nothing. Properties and parameters are the user's, and stay as they are.

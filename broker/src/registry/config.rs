@@ -1,0 +1,53 @@
+//! Reads the config of a subject or a context from the fields of the REST API.
+
+use highwater_core::controller::registry::{Compatibility, Config};
+use serde_json::{Map, Value};
+
+use super::contract::is_empty;
+
+/// Fields of a config in Confluent's registry. Accepting one without its effect could let unchecked or unencrypted data through.
+const UNSUPPORTED: [&str; 10] = [
+    "alias",
+    "aliasForDeks",
+    "compatibilityGroup",
+    "defaultMetadata",
+    "defaultRuleSet",
+    "overrideMetadata",
+    "overrideRuleSet",
+    "validateFields",
+    "validateNewSchemas",
+    "validateRules",
+];
+pub(crate) const POLICIES: [(&str, bool); 2] = [("STRICT", false), ("LENIENT", true)];
+
+/// Returns a field that is set, and has no effect here.
+pub(crate) fn unsupported_field(fields: &Map<String, Value>) -> Option<&'static str> {
+    UNSUPPORTED.into_iter().find(|name| given(fields, name).is_some_and(|value| *value != false))
+}
+
+pub(crate) fn supported_fields(fields: &Map<String, Value>) -> Result<Config, String> {
+    let field = |name| given(fields, name);
+    let levels = Compatibility::ALL.map(|level| (level.name(), i32::from(level)));
+    Ok(Config {
+        compatibility: choose("compatibility", field("compatibility").or(field("compatibilityLevel")), &levels)?,
+        normalize: choose("normalize", field("normalize"), &[("true", true), ("false", false)])?,
+        is_lenient: choose("compatibilityPolicy", field("compatibilityPolicy"), &POLICIES)?,
+    })
+}
+
+/// Returns what a word stands for, in any letter case.
+pub(crate) fn choose<T: Copy>(field: &str, given: Option<&Value>, words: &[(&str, T)]) -> Result<Option<T>, String> {
+    let Some(given) = given else { return Ok(None) };
+    let text = given.as_str().map_or_else(|| given.to_string(), str::to_owned);
+    match words.iter().find(|(word, _)| word.eq_ignore_ascii_case(text.trim())) {
+        Some((_, meaning)) => Ok(Some(*meaning)),
+        None => {
+            let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
+            Err(format!("{field} is {text:.40}: write one of {}", words.join(", ")))
+        }
+    }
+}
+
+fn given<'a>(fields: &'a Map<String, Value>, name: &str) -> Option<&'a Value> {
+    fields.get(name).filter(|value| !is_empty(value) && **value != "")
+}
