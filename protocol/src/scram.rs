@@ -1,4 +1,4 @@
-//! Salts of SCRAM credentials, in the form that Java's tool gives them.
+//! SCRAM credentials: their salts, in the form that Java's tool gives them, and the outcomes of an import.
 
 /// Random bytes of a salt.
 pub const SALT_BYTES: usize = 17;
@@ -22,6 +22,42 @@ pub fn salt(mut bits: [u8; SALT_BYTES]) -> String {
         digits.push(char::from_digit(rest, 36).expect("the rest is below 36"));
     }
     digits.iter().rev().collect()
+}
+
+/// What ImportUsers did with a user.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum ImportOutcome {
+    /// The user is new.
+    Created = 1,
+    /// The user had these keys already.
+    Unchanged = 2,
+    /// The user had other keys, and has the imported ones now.
+    Replaced = 3,
+    /// The user has other keys, and keeps them.
+    Kept = 4,
+}
+
+impl ImportOutcome {
+    /// Returns its number in the response.
+    pub fn number(self) -> i8 {
+        self as i8
+    }
+
+    /// Finds an outcome by its number.
+    pub fn from_number(number: i8) -> Option<Self> {
+        [Self::Created, Self::Unchanged, Self::Replaced, Self::Kept].into_iter().find(|one| one.number() == number)
+    }
+
+    /// Returns its name, as the command line prints it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Created => "created",
+            Self::Unchanged => "unchanged",
+            Self::Replaced => "replaced",
+            Self::Kept => "kept",
+        }
+    }
 }
 
 #[cfg(test)]

@@ -551,6 +551,7 @@ fn cluster<A: Ask>() -> Vec<Question<A>> {
             let deletions = vec![ScramCredentialDeletion { name: "nobody".to_owned(), mechanism: 1 }];
             to.ask(&AlterUserScramCredentialsRequest { deletions, ..Default::default() });
         }),
+        question(ApiKey::ImportUsers, &[ALTER_CLUSTER], |to, _| to.ask(&ImportUsersRequest::default())),
         question(ApiKey::DescribeClientQuotas, &[need!(CLUSTER_WIDE, DescribeConfigs Cluster)], |to, _| {
             to.ask(&DescribeClientQuotasRequest::default());
         }),

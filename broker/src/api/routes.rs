@@ -95,6 +95,7 @@ const ROUTES: &[Route] = routes! {
     RestoreBackup => audited(cluster::restore::handle) [Alter Cluster];
     AlterMirrors => audited(mirrors::alter::handle) [Alter Cluster];
     DescribeMirrors => plain(mirrors::describe::handle) [Describe Cluster];
+    ImportUsers => audited(access::import::handle) [Alter Cluster];
 };
 
 /// Returns the keys that are served.

@@ -94,6 +94,7 @@ const KEYS: &[Row] = &[
     (32007, "DescribeSubscriptions", 0, 0, Some(0)),
     (32008, "DescribeRemoteStorage", 0, 0, Some(0)),
     (32009, "RestoreBackup", 0, 0, Some(0)),
+    (32010, "ImportUsers", 0, 0, Some(0)),
     (32011, "AlterMirrors", 0, 0, Some(0)),
     (32012, "DescribeMirrors", 0, 0, Some(0)),
 ];

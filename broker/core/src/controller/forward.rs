@@ -48,7 +48,7 @@ pub enum ForwardError {
 struct ForwardedRequest {
     #[prost(
         oneof = "RequestKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 31"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31"
     )]
     kind: Option<RequestKind>,
 }
@@ -113,6 +113,8 @@ enum RequestKind {
     EditBucket(ForwardedBucketEdit),
     #[prost(message, tag = "29")]
     Restore(Box<Step>),
+    #[prost(bytes, tag = "30")]
+    ImportUsers(Vec<u8>),
     #[prost(message, tag = "31")]
     EditMirror(Box<mirrors::Edit>),
 }
@@ -214,7 +216,7 @@ struct FeatureUpdates {
 
 #[derive(Clone, PartialEq, Message)]
 struct ForwardedReply {
-    #[prost(oneof = "ReplyKind", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17")]
+    #[prost(oneof = "ReplyKind", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18")]
     kind: Option<ReplyKind>,
 }
 
@@ -254,6 +256,8 @@ enum ReplyKind {
     AlterCredentials(Vec<u8>),
     #[prost(bytes, tag = "17")]
     AlterQuotas(Vec<u8>),
+    #[prost(bytes, tag = "18")]
+    ImportUsers(Vec<u8>),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -331,6 +335,7 @@ pub fn encode(request: &Request) -> Vec<u8> {
         Request::AlterCredentials(edits) => {
             RequestKind::AlterCredentials(CredentialEdits { edits: edits.iter().map(forwarded_edit).collect() })
         }
+        Request::ImportUsers(request) => RequestKind::ImportUsers(written(request)),
         Request::AlterQuotas(request) => RequestKind::AlterQuotas(written(request)),
         Request::CreateSecret(secret) => RequestKind::CreateSecret(secret.as_change()),
         Request::PutSubscription(subscription) => RequestKind::PutSubscription(Box::new(subscription.as_change())),
@@ -421,6 +426,7 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
         RequestKind::AlterCredentials(CredentialEdits { edits }) => {
             Request::AlterCredentials(edits.into_iter().map(received_edit).collect())
         }
+        RequestKind::ImportUsers(bytes) => Request::ImportUsers(read(&bytes)?),
         RequestKind::AlterQuotas(bytes) => Request::AlterQuotas(read(&bytes)?),
         RequestKind::Operate(forwarded) => Request::Operate(forwarded.operation.ok_or(ForwardError::Unknown)?),
         RequestKind::PutSubscription(change) => Request::PutSubscription(Box::new(Subscription::from_change(*change))),
@@ -485,6 +491,7 @@ pub fn encode_reply(reply: &Reply) -> Vec<u8> {
         Reply::CreateAcls(response) => ReplyKind::CreateAcls(written(response)),
         Reply::DeleteAcls(response) => ReplyKind::DeleteAcls(written(response)),
         Reply::AlterCredentials(response) => ReplyKind::AlterCredentials(written(response)),
+        Reply::ImportUsers(response) => ReplyKind::ImportUsers(written(response)),
         Reply::AlterQuotas(response) => ReplyKind::AlterQuotas(written(response)),
     };
     ForwardedReply { kind: Some(kind) }.encode_to_vec()
@@ -515,6 +522,7 @@ pub fn decode_reply(bytes: &[u8]) -> Result<Reply, ForwardError> {
         ReplyKind::CreateAcls(bytes) => Reply::CreateAcls(read(&bytes)?),
         ReplyKind::DeleteAcls(bytes) => Reply::DeleteAcls(read(&bytes)?),
         ReplyKind::AlterCredentials(bytes) => Reply::AlterCredentials(read(&bytes)?),
+        ReplyKind::ImportUsers(bytes) => Reply::ImportUsers(read(&bytes)?),
         ReplyKind::AlterQuotas(bytes) => Reply::AlterQuotas(read(&bytes)?),
     })
 }
@@ -542,7 +550,7 @@ fn version(key: ApiKey) -> i16 {
         ApiKey::UnregisterBroker => 0,
         ApiKey::UpdateFeatures => 1,
         ApiKey::CreateAcls | ApiKey::DeleteAcls => 3,
-        ApiKey::AlterUserScramCredentials => 0,
+        ApiKey::AlterUserScramCredentials | ApiKey::ImportUsers => 0,
         ApiKey::AlterClientQuotas => 1,
         other => unreachable!("{} is not forwarded to the controller", other.name()),
     }
@@ -656,6 +664,7 @@ mod tests {
             Request::CreateAcls(sample(chance)),
             Request::DeleteAcls(sample(chance)),
             Request::AlterCredentials((0..chance.below(3)).map(|_| edit(chance)).collect()),
+            Request::ImportUsers(sample(chance)),
             Request::AlterQuotas(sample(chance)),
             Request::CreateSecret(ClusterSecret([7; SECRET_BYTES])),
             Request::Operate(Operation::Drain(node(chance))),
@@ -702,6 +711,7 @@ mod tests {
             Reply::CreateAcls(sample(chance)),
             Reply::DeleteAcls(sample(chance)),
             Reply::AlterCredentials(sample(chance)),
+            Reply::ImportUsers(sample(chance)),
             Reply::AlterQuotas(sample(chance)),
         ]
     }

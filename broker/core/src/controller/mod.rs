@@ -45,8 +45,8 @@ use highwater_protocol::message::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, AlterUserScramCredentialsResponse,
     CreateAclsRequest, CreateAclsResponse, CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest,
     CreateTopicsResponse, DeleteAclsRequest, DeleteAclsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
-    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, UnregisterBrokerRequest, UnregisterBrokerResponse,
-    UpdateFeaturesRequest, UpdateFeaturesResponse,
+    ImportUsersRequest, ImportUsersResponse, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
+    UnregisterBrokerRequest, UnregisterBrokerResponse, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 use prost::Message;
 use uuid::Uuid;
@@ -177,6 +177,8 @@ pub enum Request {
     DeleteAcls(DeleteAclsRequest),
     /// AlterUserScramCredentials, without anything that a client could log in with.
     AlterCredentials(Vec<CredentialEdit>),
+    /// ImportUsers.
+    ImportUsers(ImportUsersRequest),
     /// AlterClientQuotas.
     AlterQuotas(AlterClientQuotasRequest),
     /// Keep this as the cluster's secret, unless it has one.
@@ -255,6 +257,8 @@ pub enum Reply {
     DeleteAcls(DeleteAclsResponse),
     /// To AlterUserScramCredentials.
     AlterCredentials(AlterUserScramCredentialsResponse),
+    /// To ImportUsers.
+    ImportUsers(ImportUsersResponse),
     /// To AlterClientQuotas.
     AlterQuotas(AlterClientQuotasResponse),
 }
@@ -319,6 +323,7 @@ impl Machine for ControllerMachine {
             Request::CreateAcls(request) => security::acls::create(image, &request),
             Request::DeleteAcls(request) => security::acls::delete(image, &request),
             Request::AlterCredentials(edits) => security::credentials::alter(image, &edits),
+            Request::ImportUsers(request) => security::import::import(image, &request),
             Request::AlterQuotas(request) => security::quotas::alter(image, &request),
             Request::CreateSecret(secret) => security::create_secret(image, &secret),
             Request::Operate(operation) => match operation.changes(image) {

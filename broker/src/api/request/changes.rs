@@ -117,7 +117,7 @@ fn node_event(context: &RequestContext, change: &Change) -> Event {
         ApiKey::AlterMirrors => "changed a mirror",
         ApiKey::CreateAcls => "created an ACL",
         ApiKey::DeleteAcls => "deleted an ACL",
-        ApiKey::AlterUserScramCredentials => "changed a user",
+        ApiKey::AlterUserScramCredentials | ApiKey::ImportUsers => "changed a user",
         ApiKey::AlterClientQuotas => "changed a quota",
         ApiKey::WriteTxnMarkers => "ended a transaction",
         ApiKey::InitProducerId => "fenced the producer of an open transaction",

@@ -77,6 +77,7 @@ pub enum ApiKey {
     DescribeSubscriptions = 32007,
     DescribeRemoteStorage = 32008,
     RestoreBackup = 32009,
+    ImportUsers = 32010,
     AlterMirrors = 32011,
     DescribeMirrors = 32012,
 }
@@ -156,6 +157,7 @@ impl ApiKey {
         Self::DescribeSubscriptions,
         Self::DescribeRemoteStorage,
         Self::RestoreBackup,
+        Self::ImportUsers,
         Self::AlterMirrors,
         Self::DescribeMirrors,
     ];
@@ -235,6 +237,7 @@ impl ApiKey {
             32007 => Some(Self::DescribeSubscriptions),
             32008 => Some(Self::DescribeRemoteStorage),
             32009 => Some(Self::RestoreBackup),
+            32010 => Some(Self::ImportUsers),
             32011 => Some(Self::AlterMirrors),
             32012 => Some(Self::DescribeMirrors),
             _ => None,
@@ -316,6 +319,7 @@ impl ApiKey {
             Self::DescribeSubscriptions => "DescribeSubscriptions",
             Self::DescribeRemoteStorage => "DescribeRemoteStorage",
             Self::RestoreBackup => "RestoreBackup",
+            Self::ImportUsers => "ImportUsers",
             Self::AlterMirrors => "AlterMirrors",
             Self::DescribeMirrors => "DescribeMirrors",
         }
@@ -396,6 +400,7 @@ impl ApiKey {
             Self::DescribeSubscriptions => (0, 0),
             Self::DescribeRemoteStorage => (0, 0),
             Self::RestoreBackup => (0, 0),
+            Self::ImportUsers => (0, 0),
             Self::AlterMirrors => (0, 0),
             Self::DescribeMirrors => (0, 0),
         }
@@ -476,6 +481,7 @@ impl ApiKey {
             Self::DescribeSubscriptions => Some(0),
             Self::DescribeRemoteStorage => Some(0),
             Self::RestoreBackup => Some(0),
+            Self::ImportUsers => Some(0),
             Self::AlterMirrors => Some(0),
             Self::DescribeMirrors => Some(0),
         }
@@ -561,6 +567,7 @@ macro_rules! with_all_messages {
             DescribeSubscriptionsRequest, DescribeSubscriptionsResponse, highwater;
             DescribeRemoteStorageRequest, DescribeRemoteStorageResponse, highwater;
             RestoreBackupRequest, RestoreBackupResponse, highwater;
+            ImportUsersRequest, ImportUsersResponse, highwater;
             AlterMirrorsRequest, AlterMirrorsResponse, highwater;
             DescribeMirrorsRequest, DescribeMirrorsResponse, highwater;
         }

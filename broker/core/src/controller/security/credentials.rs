@@ -53,6 +53,14 @@ impl ScramMechanism {
             Self::Sha512 => "SCRAM-SHA-512",
         }
     }
+
+    /// Returns the length of its stored key and of its server key.
+    pub(super) fn key_bytes(self) -> usize {
+        match self {
+            Self::Sha256 => 32,
+            Self::Sha512 => 64,
+        }
+    }
 }
 
 /// What a broker stores of a password.
@@ -112,6 +120,11 @@ impl Credentials {
         self.0.iter().map(|(user, credentials)| (user.as_str(), credentials))
     }
 
+    /// Returns the number of users.
+    pub(super) fn count(&self) -> usize {
+        self.0.size()
+    }
+
     /// Returns a user's credentials.
     pub fn of_user(&self, user: &str) -> Option<&BTreeMap<ScramMechanism, Credential>> {
         self.0.get(user)
@@ -169,7 +182,7 @@ pub(in super::super) fn alter(image: &Image, edits: &[CredentialEdit]) -> (Vec<C
         results.insert(&edit.user, (edit, result));
     }
     let mut changes = Vec::new();
-    let mut room = Room::new(image.security.credentials.0.size(), MAX_USERS, "users");
+    let mut room = Room::new(image.security.credentials.count(), MAX_USERS, "users");
     let result = |(user, (edit, result)): (&str, (&CredentialEdit, Result<Vec<Change>, Rejection>))| {
         // A user from a node's configuration is the way back into a cluster that nobody can administer.
         let needs_room = image.security.credentials.of_user(user).is_none() && !edit.only_if_new;
@@ -188,7 +201,7 @@ pub(in super::super) fn alter(image: &Image, edits: &[CredentialEdit]) -> (Vec<C
     (changes, Reply::AlterCredentials(response))
 }
 
-fn checked(image: &Image, edit: &CredentialEdit) -> Result<Option<Change>, Rejection> {
+pub(super) fn checked(image: &Image, edit: &CredentialEdit) -> Result<Option<Change>, Rejection> {
     let unacceptable = |message: &str| Err((ErrorCode::UnacceptableCredential, message.to_owned()));
     if edit.user.is_empty() {
         return unacceptable("Username must not be empty");

@@ -2,6 +2,7 @@
 
 pub mod acls;
 pub mod credentials;
+pub(super) mod import;
 pub mod quotas;
 
 use std::fmt;

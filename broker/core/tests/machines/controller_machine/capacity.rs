@@ -1,6 +1,6 @@
 //! Limits of what clients can pile up in the controller. There were none.
 
-use highwater_protocol::capacity::{MAX_ACLS, MAX_QUOTAS, MAX_USERS, NAME_BYTES};
+use highwater_protocol::capacity::{MAX_ACLS, MAX_IMPORTED_USERS, MAX_QUOTAS, MAX_USERS, NAME_BYTES};
 
 use super::TestController;
 use crate::transcript::{Command, Script};
@@ -14,6 +14,7 @@ fn names_have_a_limit() {
         ("acl allow User:a read group:NAME", NAME_BYTES),
         ("credential NAME 256", NAME_BYTES),
         ("credential a 256 salt=NAME", NAME_BYTES),
+        ("import iNAME 256", NAME_BYTES - 1),
         ("quota user=NAME producer_byte_rate=1", NAME_BYTES),
         ("quota client-id=NAME producer_byte_rate=1", NAME_BYTES),
     ] {
@@ -47,4 +48,16 @@ fn counts_have_a_limit_and_deleting_makes_room() {
         bench.run_for_each(delete, old, 0..1);
         assert_eq!(rejected(bench.run_for_each(create, new, limit + 2..limit + 4)), 1, "{new}");
     }
+}
+
+#[test]
+fn an_import_has_a_limit() {
+    let mut bench = TestController::new();
+    bench.run(&Command::parse("register 1"));
+    let mut import = |count| {
+        let users: Vec<String> = (0..count).map(|number| format!("u{number} 256")).collect();
+        bench.run(&Command::parse(&format!("import {}", users.join(" + "))))
+    };
+    assert!(import(MAX_IMPORTED_USERS + 1).contains("1001 users, and the limit is 1000"));
+    assert_eq!(import(MAX_IMPORTED_USERS).matches("created").count(), MAX_IMPORTED_USERS);
 }

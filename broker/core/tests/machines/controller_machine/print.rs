@@ -7,6 +7,8 @@ use highwater_core::controller::image::{Partition, ReplicaId};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::ListPartitionReassignmentsResponse;
 use highwater_protocol::message::delete_acls_response::DeleteAclsFilterResult;
+use highwater_protocol::message::import_users_response::ImportUsersResult;
+use highwater_protocol::scram::ImportOutcome;
 
 /// `[node/number ...]`, followed by the replicas that join and leave.
 pub(crate) fn replicas_text(partition: &Partition) -> String {
@@ -124,6 +126,16 @@ pub(crate) fn reply_text(reply: &Reply) -> String {
         }
         Reply::AlterQuotas(response) => {
             response.entries.iter().map(|one| line("quota", one.error_code, one.error_message.as_deref())).collect()
+        }
+        Reply::ImportUsers(response) if response.error_code != 0 => {
+            line("users", response.error_code, response.error_message.as_deref())
+        }
+        Reply::ImportUsers(response) => {
+            let result = |one: &ImportUsersResult| match ImportOutcome::from_number(one.outcome) {
+                Some(outcome) => format!("{} {}\n", one.name, outcome.name()),
+                None => line(&one.name, one.error_code, one.error_message.as_deref()),
+            };
+            response.results.iter().map(result).collect()
         }
         Reply::AlterCredentials(response) => {
             response.results.iter().map(|one| line(&one.user, one.error_code, one.error_message.as_deref())).collect()

@@ -10,7 +10,8 @@ use highwater_protocol::acl::{Acl, Operation, PatternType, Permission, ResourceT
 use highwater_protocol::message::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use highwater_protocol::message::create_acls_request::AclCreation;
 use highwater_protocol::message::delete_acls_request::DeleteAclsFilter;
-use highwater_protocol::message::{AlterClientQuotasRequest, CreateAclsRequest, DeleteAclsRequest};
+use highwater_protocol::message::import_users_request::{ImportedCredential, ImportedUser};
+use highwater_protocol::message::{AlterClientQuotasRequest, CreateAclsRequest, DeleteAclsRequest, ImportUsersRequest};
 
 use super::TestController;
 use super::parse::name_of;
@@ -28,6 +29,11 @@ pub(super) fn run(bench: &mut TestController, command: &Command<'_>, parts: &[Co
             bench.decide(Request::DeleteAcls(DeleteAclsRequest { filters }))
         }
         "credential" => bench.decide(Request::AlterCredentials(parts.iter().map(edit).collect())),
+        "import" => {
+            let (replace, validate_only) = (command.has("replace"), command.has("validate-only"));
+            let users = parts.iter().map(imported_user).collect();
+            bench.decide(Request::ImportUsers(ImportUsersRequest { replace, validate_only, users }))
+        }
         "quota" => {
             let entries = parts.iter().map(quota).collect();
             let validate_only = command.has("validate-only");
@@ -158,4 +164,21 @@ fn edit(part: &Command<'_>) -> CredentialEdit {
         credential: (!part.has("gone")).then(credential),
         only_if_new: part.has("if-new"),
     }
+}
+
+/// `USER [256|512|1024]... [salt=TEXT] [iterations=NUMBER] [key-bytes=NUMBER]`
+fn imported_user(part: &Command<'_>) -> ImportedUser {
+    let credential = |mechanism: i32| {
+        let key_bytes = part.number("key-bytes").unwrap_or((mechanism / 8).into());
+        let key = vec![7; usize::try_from(key_bytes).expect("a length")];
+        ImportedCredential {
+            mechanism: i8::try_from(mechanism / 256).expect("a mechanism"),
+            iterations: i32::try_from(part.number("iterations").unwrap_or(4096)).expect("a number"),
+            salt: part.value("salt").unwrap_or("salt").to_owned().into(),
+            stored_key: key.clone().into(),
+            server_key: key.into(),
+        }
+    };
+    let mechanisms = part.words.iter().filter_map(|word| word.parse().ok());
+    ImportedUser { name: name_of(part.name), credentials: mechanisms.map(credential).collect() }
 }

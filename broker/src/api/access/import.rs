@@ -1,0 +1,52 @@
+//! ImportUsers (key 32010, only Highwater has it), version 0: creates users from the keys that another cluster has stored.
+//! AlterUserScramCredentials cannot do that: it takes a salted password, which no cluster keeps.
+
+use highwater_core::controller::{Reply, Request};
+use highwater_protocol::acl::Operation;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::{ImportUsersRequest, ImportUsersResponse};
+use highwater_protocol::scram::ImportOutcome;
+
+use crate::api::request::changes::{Change, ChangeRequest, change};
+use crate::api::request::errors::controller_code;
+use crate::api::request::rights::missing_right;
+use crate::api::request::{Answer, RequestContext};
+use crate::base::actions::Actions;
+use crate::base::limits::CONTROLLER_WAIT;
+use crate::security::access::Resource;
+
+/// A leader of an older release cannot decode the request, and answers as if it did not lead.
+const NO_ANSWER: &str = "the controller did not confirm the import: repeat it, once all nodes have this release";
+
+pub(crate) fn handle(context: &RequestContext, request: ImportUsersRequest, actions: &mut Actions) -> Answer {
+    if let Err(code) = context.require(Operation::Alter, Resource::Cluster) {
+        return context.respond(&failed(code, missing_right(Operation::Alter)));
+    }
+    let reply = context.shell.ask_controller(Request::ImportUsers(request), CONTROLLER_WAIT, actions);
+    context.respond_later(async move {
+        match reply.await {
+            Ok(Reply::ImportUsers(response)) => response,
+            other => failed(controller_code(other), NO_ANSWER.to_owned()),
+        }
+    })
+}
+
+fn failed(code: ErrorCode, message: String) -> ImportUsersResponse {
+    ImportUsersResponse { error_code: code.number(), error_message: Some(message), ..ImportUsersResponse::default() }
+}
+
+impl ChangeRequest for ImportUsersRequest {
+    fn changes(&self, response: Option<&Self::Response>) -> Vec<Change> {
+        if self.validate_only {
+            return Vec::new();
+        }
+        let imported = |name: &str, code| change(format!("user:{name}"), "import the password", code);
+        let Some(response) = response.filter(|response| response.error_code == 0) else {
+            let code = response.map(|response| response.error_code);
+            return self.users.iter().map(|user| imported(&user.name, code)).collect();
+        };
+        let unchanged = [ImportOutcome::Unchanged, ImportOutcome::Kept].map(ImportOutcome::number);
+        let changed = response.results.iter().filter(|result| !unchanged.contains(&result.outcome));
+        changed.map(|result| imported(&result.name, Some(result.error_code))).collect()
+    }
+}

@@ -1,0 +1,9 @@
+message ImportUsersResponse key=32010 response versions=0-0 flexible=0+
+  throttle_time_ms i32 0+
+  error_code i16 0+
+  error_message string 0+ nullable=0+ default=null
+  results []ImportUsersResult 0+
+    name string 0+
+    error_code i16 0+
+    error_message string 0+ nullable=0+ default=null
+    outcome i8 0+
