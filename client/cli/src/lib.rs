@@ -102,7 +102,7 @@ pub enum Verb {
     /// List, show and abort transactions.
     #[command(subcommand, aliases = ["transaction", "transactions"])]
     Txn(txn::Txn),
-    /// List, create and delete users, and change their passwords.
+    /// List, create, import and delete users, and change their passwords.
     #[command(subcommand)]
     User(user::User),
     /// List, add, remove and check ACLs.

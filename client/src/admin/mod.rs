@@ -25,6 +25,7 @@ mod topics;
 mod transaction_groups;
 mod transactions;
 mod unusable;
+mod user_import;
 mod users;
 mod warnings;
 
@@ -33,6 +34,7 @@ pub use highwater_protocol::acl::{
 };
 
 pub use highwater_protocol::acl_host::AclHost;
+pub use highwater_protocol::scram::ImportOutcome;
 pub use highwater_protocol::subscription::DeliveryState;
 
 pub use cluster::{ClusterDescription, FORMATS, Feature, Quorum, QuorumMember, TRANSACTION_VERSION};
@@ -52,6 +54,7 @@ pub use subscriptions::{AlteredSubscription, PartitionDelivery, Subscription, Su
 pub use topics::NewTopic;
 pub use transactions::{ActiveProducer, TransactionDescription, TransactionListing};
 pub use unusable::{NodeRefusal, ReplicaFault, UnusableReplica};
+pub use user_import::{StoredPassword, StoredUser};
 pub use users::User;
 
 use crate::cluster::Client;

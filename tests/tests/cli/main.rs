@@ -22,6 +22,7 @@ mod test_broker;
 mod text_files;
 mod topics;
 mod transactions;
+mod user_import;
 mod warnings;
 
 use std::io::{BufRead, BufReader};

@@ -79,21 +79,27 @@ pub(crate) fn check_exists(path: &Path) -> Result<(), Failure> {
     path.metadata().map(drop).map_err(|error| missing(&path.display().to_string(), &error))
 }
 
+/// Opens a file, and returns it with its name; `-` is standard input. Text is decoded by its byte-order mark.
+pub(crate) fn open(path: &Path, is_text: bool) -> Result<(String, Box<dyn BufRead>), Failure> {
+    let (name, source): (String, Box<dyn BufRead>) = if path.as_os_str() == "-" {
+        ("stdin".to_owned(), Box::new(std::io::stdin().lock()))
+    } else {
+        let name = path.display().to_string();
+        let file = File::open(path).map_err(|error| missing(&name, &error))?;
+        (name, Box::new(BufReader::new(file)))
+    };
+    let source = if is_text {
+        text::decoded(source).map_err(|error| Failure::Error(format!("{name}: {error}")))?
+    } else {
+        source
+    };
+    Ok((name, source))
+}
+
 impl Input {
     /// Opens a file; `-` is standard input.
     pub(crate) fn open(path: &Path, layout: &Layout) -> Result<Self, Failure> {
-        let (name, source): (String, Box<dyn BufRead>) = if path.as_os_str() == "-" {
-            ("stdin".to_owned(), Box::new(std::io::stdin().lock()))
-        } else {
-            let name = path.display().to_string();
-            let file = File::open(path).map_err(|error| missing(&name, &error))?;
-            (name, Box::new(BufReader::new(file)))
-        };
-        let source = if layout.is_text() {
-            text::decoded(source).map_err(|error| Failure::Error(format!("{name}: {error}")))?
-        } else {
-            source
-        };
+        let (name, source) = open(path, layout.is_text())?;
         Ok(Self { name, layout: layout.clone(), source, count: 0, is_in_array: false, has_empty_lines: false })
     }
 

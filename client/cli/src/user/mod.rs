@@ -2,6 +2,8 @@
 
 mod create;
 mod delete;
+mod dump;
+mod import;
 mod list;
 mod password;
 mod show;
@@ -26,6 +28,8 @@ pub enum User {
     Create(create::CreateArguments),
     /// Change the password of a user.
     Password(password::PasswordArguments),
+    /// Create the users of an Apache Kafka cluster with their SCRAM passwords, from a dump of its metadata.
+    Import(import::ImportArguments),
     /// Delete users.
     #[command(visible_alias = "rm")]
     Delete(delete::DeleteArguments),
@@ -37,6 +41,7 @@ pub(crate) async fn run(user: User) -> Result<(), Failure> {
         User::List(arguments) => list::run(arguments).await,
         User::Create(arguments) => create::run(arguments).await,
         User::Password(arguments) => password::run(arguments).await,
+        User::Import(arguments) => import::run(arguments).await,
         User::Delete(arguments) => delete::run(arguments).await,
     }
 }

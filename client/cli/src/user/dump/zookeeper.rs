@@ -1,0 +1,35 @@
+//! The output of `kafka-configs.sh --zookeeper`, which has a line for each user:
+//!
+//! ```text
+//! Configs for user-principal 'ann' are SCRAM-SHA-512=salt=…,stored_key=…,server_key=…,iterations=4096,producer_byte_rate=1024
+//! ```
+
+use highwater_client::ScramMechanism;
+use highwater_client::admin::StoredPassword;
+
+use super::{Passwords, password};
+
+pub(super) const PREFIX: &str = "Configs for user-principal '";
+
+/// Adds the passwords in a line without its prefix. A user may have only quotas.
+pub(super) fn add_line(line: &str, passwords: &mut Passwords) -> Result<(), String> {
+    let Some((name, settings)) = line.rsplit_once("' are") else {
+        return Err("it ends within a user's name: make the dump again".to_owned());
+    };
+    for mechanism in ScramMechanism::ALL {
+        if let Some((_, fields)) = settings.split_once(&format!("{}=", mechanism.name())) {
+            let password = parse(fields).ok_or_else(|| {
+                format!("the keys for {} are missing or damaged: make the dump again", mechanism.name())
+            })?;
+            passwords.insert((name.to_owned(), mechanism), Some(password));
+        }
+    }
+    Ok(())
+}
+
+fn parse(fields: &str) -> Option<StoredPassword> {
+    let mut fields = fields.split(',');
+    let mut next = |name: &str| fields.next()?.strip_prefix(name);
+    let keys = [next("salt=")?, next("stored_key=")?, next("server_key=")?];
+    password(next("iterations=")?.parse().ok()?, keys)
+}

@@ -1,0 +1,144 @@
+//! `user import`: creates the users of an Apache Kafka cluster, with their passwords.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use highwater_client::admin::{Admin, ImportOutcome, StoredUser};
+use highwater_common::wording::{client_error, count};
+use highwater_protocol::capacity::MAX_IMPORTED_USERS;
+use serde_json::json;
+
+use super::dump::{self, Users};
+use crate::connect::Connect;
+use crate::failure::Failure;
+use crate::{acl, output};
+
+const FAILED: &str = "failed";
+
+/// Arguments of `user import`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct ImportArguments {
+    #[command(flatten)]
+    connect: Connect,
+    /// Output of `kafka-dump-log.sh --cluster-metadata-decoder` for the newest snapshot and the log in __cluster_metadata-0, or of
+    /// `kafka-configs.sh --zookeeper HOST:PORT --describe --entity-type users`; `-` is standard input.
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Import only this user; may be repeated.
+    #[arg(long, value_name = "USER")]
+    only: Vec<String>,
+    /// Replace the passwords of users that exist here, your own too. Their connections stay open.
+    #[arg(long)]
+    replace: bool,
+    /// Show what would happen, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Print JSON, one object per user.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Runs `user import`.
+pub(super) async fn run(arguments: ImportArguments) -> Result<(), Failure> {
+    let Users { mut existing, deleted } = dump::read(&arguments.files)?;
+    if let Some(name) = arguments.only.iter().find(|name| existing.iter().all(|user| user.name != **name)) {
+        return Err(Failure::NotFound(format!("user {} has no password in the dump", output::escaped(name))));
+    }
+    existing.retain(|user| arguments.only.is_empty() || arguments.only.contains(&user.name));
+    if existing.is_empty() {
+        return Err(Failure::NotFound(
+            "the dump has no user with a SCRAM password. Passwords for PLAIN are in the JAAS settings of Kafka's brokers: \
+             set them with `highwater user create --new-password-file`"
+                .to_owned(),
+        ));
+    }
+
+    let admin = arguments.connect.client().await?.admin();
+    let mut results = Vec::new();
+    for users in existing.chunks(MAX_IMPORTED_USERS) {
+        let outcomes = admin.import_users(users, arguments.replace, arguments.dry_run).await.map_err(|error| {
+            let failure = Failure::from(error);
+            match results.len() {
+                0 => failure,
+                done => failure.about(format!("after {done} of {} users (it is safe to repeat this)", existing.len())),
+            }
+        })?;
+        results.extend(outcomes.into_iter().map(|outcome| outcome.map_err(|error| client_error(&error))));
+    }
+
+    // A reader that has gone must not hide the users that failed.
+    let printed = print(&arguments, &existing, &results);
+    summarize(&arguments, &existing, &results);
+    mention_deleted(&admin, &deleted).await;
+    match results.iter().filter(|result| result.is_err()).count() {
+        0 => printed,
+        failed => Err(Failure::error(format!(
+            "the cluster rejected {}: set new passwords with `highwater user create`",
+            count(failed, "user")
+        ))),
+    }
+}
+
+fn result_name(result: &Result<ImportOutcome, String>) -> &'static str {
+    result.as_ref().map_or(FAILED, |outcome| outcome.name())
+}
+
+fn print(
+    arguments: &ImportArguments,
+    users: &[StoredUser],
+    results: &[Result<ImportOutcome, String>],
+) -> Result<(), Failure> {
+    let mut rows = Vec::new();
+    for (user, result) in users.iter().zip(results) {
+        let mechanisms: Vec<&str> = user.passwords.keys().map(|mechanism| mechanism.name()).collect();
+        if arguments.json {
+            output::object(&json!({
+                "user": user.name,
+                "mechanisms": mechanisms,
+                "result": result_name(result),
+                "error": result.as_ref().err(),
+                "dry_run": arguments.dry_run,
+            }))?;
+        } else {
+            let result = result.as_ref().map_or_else(|error| format!("{FAILED}: {error}"), |it| it.name().to_owned());
+            rows.push(vec![user.name.clone(), mechanisms.join(","), result]);
+        }
+    }
+    if arguments.json { Ok(()) } else { output::table(&["USER", "MECHANISMS", "RESULT"], &rows) }
+}
+
+fn summarize(arguments: &ImportArguments, users: &[StoredUser], results: &[Result<ImportOutcome, String>]) {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for result in results {
+        *counts.entry(result_name(result)).or_default() += 1;
+    }
+    let parts: Vec<String> = counts.iter().map(|(result, count)| format!("{count} {result}")).collect();
+    let dry_run = if arguments.dry_run { " (dry run: nothing was changed)" } else { "" };
+    eprintln!("{}: {}{dry_run}", count(users.len(), "user"), parts.join(", "));
+
+    if counts.contains_key(ImportOutcome::Kept.name()) {
+        eprintln!("users that were kept have a password here already. To give one Kafka's, add --replace --only USER");
+    }
+    if let Some(user) = users.iter().find(|user| user.name.contains('?')) {
+        eprintln!(
+            "the name {} has a question mark, which Java prints for letters that its locale lacks: \
+             if the name is wrong, make the dump with LC_ALL=C.UTF-8",
+            output::escaped(&user.name)
+        );
+    }
+}
+
+/// An earlier import may have created users that Kafka has deleted since.
+async fn mention_deleted(admin: &Admin, deleted: &[String]) {
+    if deleted.is_empty() {
+        return;
+    }
+    let users = admin.list_users().await.unwrap_or_default();
+    for user in users.iter().filter(|user| deleted.binary_search(&user.name).is_ok()) {
+        eprintln!(
+            "user {} was deleted in Kafka, and can log in here: if it is the same user, run `highwater user delete {}`",
+            output::escaped(&user.name),
+            acl::quoted(&user.name)
+        );
+    }
+}
