@@ -1,5 +1,6 @@
 //! The group machine, by transcripts. After each entry, a snapshot is saved and loaded, and must have the same state.
 
+mod mirror;
 mod saves;
 mod share;
 

@@ -4,6 +4,7 @@ mod controller_machine;
 mod data_machine;
 mod group_machine;
 mod group_model;
+mod mirror_position;
 mod queue_machine;
 mod transcript;
 mod txn_machine;

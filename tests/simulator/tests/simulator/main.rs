@@ -7,6 +7,7 @@ mod durability;
 mod leadership;
 mod log_lines;
 mod members;
+mod mirror;
 mod nodes;
 mod old_copies;
 mod queues;

@@ -5,6 +5,7 @@ mod capacity;
 mod cost;
 mod golden;
 mod hosts;
+mod mirrors;
 mod operations;
 mod parse;
 mod print;
@@ -338,6 +339,7 @@ impl Script for TestController {
             other => operations::run(self, command)
                 .or_else(|| security::run(self, command, &parts))
                 .or_else(|| subscriptions::run(self, command, &parts))
+                .or_else(|| mirrors::run(self, command, &parts))
                 .unwrap_or_else(|| panic!("no command {other}")),
         }
     }

@@ -66,7 +66,7 @@ impl TestGroup {
                 String::new()
             }
             "subscription" => self.change_subscription(group_id, command),
-            other => panic!("no command {other}"),
+            _ => self.run_mirror(command),
         }
     }
 
