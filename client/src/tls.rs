@@ -1,5 +1,6 @@
 //! TLS to brokers: which CA to trust, which certificate to present, and what a failed handshake means.
 
+mod pem;
 mod source;
 
 use std::io;
@@ -7,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use highwater_keystore::{Flaw, Passwords, ServerVerifier, Trust, certified_key};
+use highwater_keystore::{Flaw, KeyStore, Passwords, ServerVerifier, Trust, certified_key};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::sign::SingleCertAndKey;
@@ -103,6 +104,29 @@ impl Tls {
     #[doc(hidden)]
     pub fn for_other_hosts(self) -> Self {
         Self { server_name: None, accepts_any_host: false, ..self }
+    }
+
+    /// Returns properties that say the same on another host: PEM text without passwords, in place of files.
+    #[doc(hidden)]
+    pub fn as_properties(&self) -> Result<Vec<(String, String)>> {
+        let passwords = Passwords { store: self.store_password.text(), key: self.key_password.text() };
+        let of_ca = Passwords { store: self.ca_password.text(), key: None };
+        let mut properties = Vec::new();
+        let mut add =
+            |name: &str, source: &Option<Source>, pem: &dyn Fn(KeyStore) -> std::result::Result<String, String>| {
+                let Some(source) = source else { return Ok(()) };
+                let text = source.read().and_then(|store| pem(store).map_err(|why| format!("{source}: {why}")));
+                text.map(|text| properties.push((name.to_owned(), text))).map_err(|why| Error::new(Kind::Config, why))
+            };
+        add("ssl.ca.pem", &self.ca, &|store| store.certificates(&of_ca).map(|all| pem::certificates(&all)))?;
+        add("ssl.certificate.pem", &self.certificate, &|store| {
+            store.chain(&passwords).map(|all| pem::certificates(&all))
+        })?;
+        add("ssl.key.pem", &self.key, &|store| store.key(&passwords).map(|key| pem::key(&key)))?;
+        if self.accepts_any_host {
+            properties.push(("ssl.endpoint.identification.algorithm".to_owned(), "none".to_owned()));
+        }
+        Ok(properties)
     }
 
     /// Sets a property by the name of librdkafka or of Kafka's Java client.
@@ -343,5 +367,12 @@ mod tests {
         tls.set("ssl.truststore.password", "changeit").expect("a password");
         tls.check().expect("both key stores are read");
         assert!(!format!("{tls:?}").contains("changeit"));
+
+        let mut elsewhere = Tls::system();
+        for (key, value) in tls.as_properties().expect("both key stores are read") {
+            elsewhere.set(&key, &value).expect("a property");
+        }
+        elsewhere.check().expect("it needs neither files nor passwords");
+        assert!(elsewhere.accepts_any_host && matches!(elsewhere.key, Some(Source::Text(_))));
     }
 }

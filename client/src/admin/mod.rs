@@ -10,6 +10,8 @@ mod groups;
 mod lags;
 mod live_groups;
 mod log_dirs;
+mod mirror_changes;
+mod mirrors;
 mod nodes;
 mod offsets;
 mod partitions;
@@ -34,6 +36,7 @@ pub use highwater_protocol::acl::{
 };
 
 pub use highwater_protocol::acl_host::AclHost;
+pub use highwater_protocol::mirror::{CopyState, Severity};
 pub use highwater_protocol::scram::ImportOutcome;
 pub use highwater_protocol::subscription::DeliveryState;
 
@@ -43,6 +46,8 @@ pub use events::{Event, EventLevel, EventQuery, Events};
 pub use groups::{CommittedOffset, GroupDescription, GroupListing, MemberDescription, MemberTarget};
 pub use live_groups::LiveGroups;
 pub use log_dirs::{LogDir, ReplicaSize};
+pub use mirror_changes::{MirrorPlan, PartitionEnd, PlannedTopic, Promotion, PromotionOutcome};
+pub use mirrors::{Mirror, MirrorFinding, MirrorSetting, MirroredPartition, MirroredTopic};
 pub use nodes::{NodeChange, NodeMode, NodeStatus, Nodes, PartitionMove};
 pub use offsets::ListedOffset;
 pub use partitions::Reassignment;

@@ -230,6 +230,17 @@ impl Sasl {
         self.is_enabled
     }
 
+    /// Returns the properties of a login with a password in memory. They have that password.
+    #[doc(hidden)]
+    pub fn as_properties(&self) -> Vec<(String, String)> {
+        let mut properties = vec![("sasl.username".to_owned(), self.user.clone())];
+        properties.extend(self.mechanism.map(|mechanism| ("sasl.mechanism".to_owned(), mechanism.name().to_owned())));
+        if let Secret::Password(password) = &self.secret {
+            properties.push(("sasl.password".to_owned(), password.clone()));
+        }
+        properties
+    }
+
     /// Returns the user; an empty name where a token tells it.
     pub(crate) fn user(&self) -> &str {
         &self.user

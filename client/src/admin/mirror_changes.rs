@@ -1,0 +1,252 @@
+//! Creates, changes, promotes and deletes mirrors. A mirror is a name and settings as text. Only the cluster parses them.
+
+use std::time::Duration;
+
+use highwater_protocol::acl::Operation;
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_mirrors_request::{AlterMirrorsRequest, AlteredMirrorSetting};
+use highwater_protocol::message::alter_mirrors_response::{self as answered, AlterMirrorsResponse};
+use highwater_protocol::mirror::{MirrorOperation, Severity};
+
+use super::Admin;
+use super::mirrors::{MirrorFinding, known};
+use crate::denial::Needs;
+use crate::error::{Result, check_code};
+
+/// The node asks the source before it answers, for up to two minutes.
+const TIMEOUT: Duration = Duration::from_secs(150);
+
+/// What a new mirror copies. A number is `None` if the source does not tell it, or if the mirror leaves such things out.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct MirrorPlan {
+    /// The id of the source.
+    pub source_cluster_id: String,
+    /// The topics.
+    pub topics: Vec<PlannedTopic>,
+    /// The number of groups.
+    pub groups: Option<i64>,
+    /// The number of ACLs.
+    pub acls: Option<i64>,
+    /// The number of quotas.
+    pub quotas: Option<i64>,
+    /// The number of schemas.
+    pub schemas: Option<i64>,
+    /// How many bytes of topics this cluster has room for, with all their replicas.
+    pub free_bytes: Option<i64>,
+    /// What is not copied, and what will not work here, the most severe first.
+    pub findings: Vec<MirrorFinding>,
+}
+
+/// A topic of the source.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct PlannedTopic {
+    /// Its name.
+    pub name: String,
+    /// The number of its partitions.
+    pub partitions: i32,
+    /// The offsets to copy.
+    pub records: Option<i64>,
+    /// The bytes to copy.
+    pub bytes: Option<i64>,
+}
+
+/// The result of one attempt to promote.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[must_use]
+#[non_exhaustive]
+pub struct Promotion {
+    /// Whether the topics are promoted.
+    pub outcome: PromotionOutcome,
+    /// Why they are not.
+    pub reason: Option<String>,
+    /// The partitions that prevent it. Once it is done, all partitions: the source has records that this cluster lacks where
+    /// [`PartitionEnd::is_complete`] is false.
+    pub ends: Vec<PartitionEnd>,
+}
+
+/// Whether topics are promoted.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum PromotionOutcome {
+    /// They accept records. In a dry run, they could be promoted now.
+    Done,
+    /// Records are still written to the source, or copied. Try again.
+    Waiting,
+    /// A partition has stopped, so waiting does not help.
+    Stopped,
+}
+
+/// Where a partition ends on both sides.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct PartitionEnd {
+    /// The topic.
+    pub topic: String,
+    /// The partition.
+    pub partition: i32,
+    /// The offset after the last one that was copied.
+    pub copied_end: Option<i64>,
+    /// The source's high watermark. After a forced promotion, the last one that was seen.
+    pub source_end: Option<i64>,
+    /// What prevents the promotion, or why the source could not be read after it.
+    pub obstacle: Option<String>,
+}
+
+impl PartitionEnd {
+    /// Whether this cluster is known to have everything that the source has.
+    pub fn is_complete(&self) -> bool {
+        self.obstacle.is_none() && self.source_end.is_some_and(|end| end <= self.copied_end.unwrap_or(0))
+    }
+}
+
+impl Admin {
+    /// Creates a mirror. A dry run changes nothing, and returns the plan even if a blocking finding would prevent the mirror.
+    /// Certificates and keys are PEM text, because a node reads no files for a client.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// let settings = [("source", "kafka.example:9092"), ("topics", "orders.*")];
+    /// for finding in admin.create_mirror("old", &settings, false).await?.findings {
+    ///     eprintln!("{} {}: {}", finding.kind, finding.name, finding.message);
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub async fn create_mirror(&self, name: &str, settings: &[(&str, &str)], dry_run: bool) -> Result<MirrorPlan> {
+        let request = AlterMirrorsRequest {
+            validate_only: dry_run,
+            settings: settings.iter().map(|(name, value)| setting(name, Some(value))).collect(),
+            ..request(name, MirrorOperation::Create, &[])
+        };
+        self.change_mirror(request, "creating").await.map(plan)
+    }
+
+    /// Changes settings of a mirror, and returns the names of those that differ now. `None` removes a setting. A new address of the
+    /// source or of its registry needs the secrets for it again.
+    pub async fn alter_mirror(
+        &self,
+        name: &str,
+        settings: &[(&str, Option<&str>)],
+        dry_run: bool,
+    ) -> Result<Vec<String>> {
+        let request = AlterMirrorsRequest {
+            validate_only: dry_run,
+            settings: settings.iter().map(|(name, value)| setting(name, *value)).collect(),
+            ..request(name, MirrorOperation::Alter, &[])
+        };
+        Ok(self.change_mirror(request, "altering").await?.changed)
+    }
+
+    /// Stops copying these topics, or the whole mirror if there are none.
+    pub async fn pause_mirror(&self, name: &str, topics: &[String]) -> Result<()> {
+        self.change_mirror(request(name, MirrorOperation::Pause, topics), "pausing").await.map(drop)
+    }
+
+    /// Continues copying these topics, or the whole mirror if there are none.
+    pub async fn resume_mirror(&self, name: &str, topics: &[String]) -> Result<()> {
+        self.change_mirror(request(name, MirrorOperation::Resume, topics), "resuming").await.map(drop)
+    }
+
+    /// Deletes these topics here, so that the mirror copies them again.
+    pub async fn resync_mirror(&self, name: &str, topics: &[String]) -> Result<()> {
+        self.change_mirror(request(name, MirrorOperation::Resync, topics), "resyncing topics of").await.map(drop)
+    }
+
+    /// Deletes a mirror, and keeps its topics. They must be promoted; `force` promotes them as they are.
+    pub async fn delete_mirror(&self, name: &str, force: bool) -> Result<()> {
+        let request = AlterMirrorsRequest { force, ..request(name, MirrorOperation::Delete, &[]) };
+        self.change_mirror(request, "deleting").await.map(drop)
+    }
+
+    /// Tries once to make these topics writable, or all if there are none. That takes some seconds, and is safe to repeat. With
+    /// `force`, the source is not asked, and records that were not copied are lost.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// let promotion = admin.promote_mirror("old", &[], false, false).await?;
+    /// if promotion.outcome == PromotionOutcome::Done && promotion.ends.iter().all(PartitionEnd::is_complete) {
+    ///     println!("start the producers here");
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub async fn promote_mirror(&self, name: &str, topics: &[String], force: bool, dry_run: bool) -> Result<Promotion> {
+        let request =
+            AlterMirrorsRequest { force, validate_only: dry_run, ..request(name, MirrorOperation::Promote, topics) };
+        let response = self.send_mirror_request(&request).await?;
+        let outcome = match ErrorCode::from_number(response.error_code) {
+            ErrorCode::OperationNotAttempted => PromotionOutcome::Waiting,
+            ErrorCode::PolicyViolation if !response.ends.is_empty() => PromotionOutcome::Stopped,
+            _ => self.check_mirror_response(&response, "promoting", name).map(|()| PromotionOutcome::Done)?,
+        };
+        Ok(Promotion { outcome, reason: response.error_message, ends: response.ends.into_iter().map(end).collect() })
+    }
+
+    async fn change_mirror(&self, request: AlterMirrorsRequest, verb: &str) -> Result<AlterMirrorsResponse> {
+        let response = self.send_mirror_request(&request).await?;
+        self.check_mirror_response(&response, verb, &request.name).map(|()| response)
+    }
+
+    async fn send_mirror_request(&self, request: &AlterMirrorsRequest) -> Result<AlterMirrorsResponse> {
+        let connection = self.client.controller_connection().await?;
+        connection.send_with_timeout(request, connection.version(ApiKey::AlterMirrors)?, Some(TIMEOUT))?.await
+    }
+
+    fn check_mirror_response(&self, response: &AlterMirrorsResponse, verb: &str, name: &str) -> Result<()> {
+        let what = || format!("{verb} mirror {name}");
+        check_code(response.error_code, what, response.error_message.as_deref()).needs(
+            &self.client,
+            Operation::Alter,
+            "",
+        )
+    }
+}
+
+fn request(name: &str, operation: MirrorOperation, topics: &[String]) -> AlterMirrorsRequest {
+    AlterMirrorsRequest {
+        name: name.to_owned(),
+        operation: operation.number(),
+        topics: topics.to_vec(),
+        ..AlterMirrorsRequest::default()
+    }
+}
+
+fn setting(name: &str, value: Option<&str>) -> AlteredMirrorSetting {
+    AlteredMirrorSetting { name: name.to_owned(), value: value.map(str::to_owned) }
+}
+
+fn plan(response: AlterMirrorsResponse) -> MirrorPlan {
+    let topic = |answered::PlannedTopic { name, partitions, records, bytes }| PlannedTopic {
+        name,
+        partitions,
+        records: known(records),
+        bytes: known(bytes),
+    };
+    let finding = |answered::AlterFinding { severity, kind, name, message }| MirrorFinding {
+        severity: Severity::from_number(severity),
+        kind,
+        name,
+        message,
+    };
+    let mut findings = response.findings.into_iter().map(finding).collect();
+    MirrorFinding::sort(&mut findings);
+    MirrorPlan {
+        source_cluster_id: response.source_cluster_id,
+        topics: response.topics.into_iter().map(topic).collect(),
+        groups: known(response.groups.into()),
+        acls: known(response.acls.into()),
+        quotas: known(response.quotas.into()),
+        schemas: known(response.schemas.into()),
+        free_bytes: known(response.free_bytes),
+        findings,
+    }
+}
+
+fn end(
+    answered::PartitionEnd { topic, partition, copied_end, source_end, obstacle }: answered::PartitionEnd,
+) -> PartitionEnd {
+    PartitionEnd { topic, partition, copied_end: known(copied_end), source_end: known(source_end), obstacle }
+}
