@@ -12,7 +12,6 @@ pub mod events;
 mod http;
 mod letters;
 mod metrics;
-#[allow(dead_code, reason = "only the copying of groups, ACLs and schemas reads some settings")]
 mod mirror;
 mod outgoing;
 mod peer;

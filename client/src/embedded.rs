@@ -15,6 +15,7 @@ use crate::connection::Connection;
 pub use crate::consumer::aborted::AbortedTransactions;
 pub use crate::denial::explain_denial;
 use crate::error::Result;
+pub use crate::group::offsets::offset_fetch_group;
 
 /// A stream of bytes in both directions.
 pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}

@@ -16,6 +16,7 @@ use super::{Rejection, Restore, ask_controller, silent};
 use crate::base::actions::Actions;
 use crate::base::limits::{
     CONTROLLER_CHECK, COORDINATOR_REQUESTS, COORDINATOR_WAIT, RESTORE_GROUP_BYTES, RESTORE_PATIENCE,
+    SAVED_GROUP_OFFSETS,
 };
 use crate::shell::Shell;
 
@@ -36,15 +37,8 @@ impl Restore {
         if groups.is_empty() {
             return Ok(Vec::new());
         }
-        let image = self.with_offsets_topic().await?;
-        let topic = image.topic(OFFSETS_TOPIC).ok_or_else(|| silent("the controller"))?;
-        let mut by_partition: BTreeMap<i32, Vec<SavedGroup>> = BTreeMap::new();
-        for group in groups {
-            by_partition.entry(coordinator_partition(topic, &group.id)).or_default().push(group);
-        }
-
-        let requests: Vec<_> =
-            by_partition.into_iter().flat_map(|(partition, groups)| requests(partition, groups)).collect();
+        let request = |(partition, restored)| GroupsRequest { partition, restored, copied: Vec::new() };
+        let requests: Vec<_> = batches(&self.shell, groups).await?.into_iter().map(request).collect();
         let mut answers =
             stream::iter(requests).map(|request| self.insist(request)).buffer_unordered(COORDINATOR_REQUESTS);
         let mut taken = Vec::new();
@@ -54,20 +48,6 @@ impl Restore {
         taken.sort_unstable();
         taken.dedup();
         Ok(taken)
-    }
-
-    async fn with_offsets_topic(&self) -> Result<Arc<Image>, Rejection> {
-        let (id, fixed) = (self.shell.node.random_id(), Arc::clone(self.shell.node.static_config()));
-        let reply = ask_controller(&self.shell, Request::CreateOffsetsTopic { id, fixed }).await?;
-        self.shell.notifiers.reconciler.notify();
-        let image = self.shell.image();
-        match reply {
-            Reply::CreateTopics(response) if image.topic(OFFSETS_TOPIC).is_none() => {
-                let why = response.topics.into_iter().find_map(|topic| topic.error_message).unwrap_or_default();
-                Err((ErrorCode::CoordinatorNotAvailable, format!("cannot create {OFFSETS_TOPIC}: {why}")))
-            }
-            _ => Ok(image),
-        }
     }
 
     /// Repeats a request while the coordinator is being elected, or its image is behind.
@@ -83,32 +63,64 @@ impl Restore {
     }
 }
 
-async fn ask(shell: &Shell, request: GroupsRequest) -> Option<GroupsResponse> {
+/// Returns the groups in batches for one request, each with the partition of its coordinator. Creates those if they do not exist.
+pub(crate) async fn batches(
+    shell: &Arc<Shell>,
+    groups: Vec<SavedGroup>,
+) -> Result<Vec<(i32, Vec<SavedGroup>)>, Rejection> {
+    let image = with_offsets_topic(shell).await?;
+    let topic = image.topic(OFFSETS_TOPIC).ok_or_else(|| silent("the controller"))?;
+    let mut by_partition: BTreeMap<i32, Vec<SavedGroup>> = BTreeMap::new();
+    for group in groups {
+        by_partition.entry(coordinator_partition(topic, &group.id)).or_default().push(group);
+    }
+    let of_coordinator = |(partition, groups)| pack(groups).into_iter().map(move |batch| (partition, batch));
+    Ok(by_partition.into_iter().flat_map(of_coordinator).collect())
+}
+
+pub(crate) async fn ask(shell: &Shell, request: GroupsRequest) -> Option<GroupsResponse> {
     let mut actions = Actions::default();
     let response = shell.node.ask_about_groups(request, shell.clock(), &mut actions);
     actions.run(&shell.notifiers);
     timeout(COORDINATOR_WAIT, response).await.ok()?
 }
 
-/// Packs groups into requests of a limited size. A large group is spread over several.
-fn requests(partition: i32, groups: Vec<SavedGroup>) -> Vec<GroupsRequest> {
-    let (mut requests, mut restored, mut bytes) = (Vec::new(), Vec::<SavedGroup>::new(), 0);
+async fn with_offsets_topic(shell: &Arc<Shell>) -> Result<Arc<Image>, Rejection> {
+    if shell.image().topic(OFFSETS_TOPIC).is_some() {
+        return Ok(shell.image());
+    }
+    let (id, fixed) = (shell.node.random_id(), Arc::clone(shell.node.static_config()));
+    let reply = ask_controller(shell, Request::CreateOffsetsTopic { id, fixed }).await?;
+    shell.notifiers.reconciler.notify();
+    let image = shell.image();
+    match reply {
+        Reply::CreateTopics(response) if image.topic(OFFSETS_TOPIC).is_none() => {
+            let why = response.topics.into_iter().find_map(|topic| topic.error_message).unwrap_or_default();
+            Err((ErrorCode::CoordinatorNotAvailable, format!("cannot create {OFFSETS_TOPIC}: {why}")))
+        }
+        _ => Ok(image),
+    }
+}
+
+/// Packs groups into batches of a limited size. A large group is spread over several.
+fn pack(groups: Vec<SavedGroup>) -> Vec<Vec<SavedGroup>> {
+    let (mut batches, mut batch, mut bytes) = (Vec::new(), Vec::<SavedGroup>::new(), 0);
     for SavedGroup { id, share_origin, offsets } in groups {
         for offset in offsets {
-            if restored.last().is_none_or(|last| last.id != id) {
-                restored.push(SavedGroup { id: id.clone(), share_origin, offsets: Vec::new() });
+            if batch.last().is_none_or(|last| last.id != id || last.offsets.len() >= SAVED_GROUP_OFFSETS) {
+                batch.push(SavedGroup { id: id.clone(), share_origin, offsets: Vec::new() });
             }
             // The key of each record has the group's id.
             bytes += id.len() + offset.encoded_len();
-            restored.last_mut().expect("it was just added").offsets.push(offset);
+            batch.last_mut().expect("it was just added").offsets.push(offset);
             if bytes >= RESTORE_GROUP_BYTES {
-                requests.push(GroupsRequest { partition, restored: std::mem::take(&mut restored), copied: Vec::new() });
+                batches.push(std::mem::take(&mut batch));
                 bytes = 0;
             }
         }
     }
-    requests.extend((!restored.is_empty()).then_some(GroupsRequest { partition, restored, copied: Vec::new() }));
-    requests
+    batches.extend((!batch.is_empty()).then_some(batch));
+    batches
 }
 
 #[cfg(test)]
@@ -125,10 +137,11 @@ mod tests {
             share_origin: None,
             offsets: (0..count).map(offset).collect(),
         };
-        let requests = requests(7, vec![group("small", 1), group("large", 500), group("last", 2)]);
+        let batches = pack(vec![group("small", 1), group("large", 500), group("last", 2)]);
 
-        assert!(requests.iter().all(|request| request.encoded_len() < RESTORE_GROUP_BYTES + 8000));
-        let groups = requests.iter().flat_map(|request| &request.restored);
+        let bytes = |batch: &Vec<SavedGroup>| batch.iter().map(SavedGroup::encoded_len).sum::<usize>();
+        assert!(batches.iter().all(|batch| bytes(batch) < RESTORE_GROUP_BYTES + 8000));
+        let groups = batches.iter().flatten();
         assert_eq!(groups.map(|group| group.offsets.len()).sum::<usize>(), 503);
     }
 }

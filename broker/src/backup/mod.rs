@@ -5,7 +5,7 @@
 
 mod catalog;
 mod cluster;
-mod groups;
+pub(crate) mod groups;
 mod objects;
 mod partitions;
 mod report;

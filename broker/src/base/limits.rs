@@ -298,6 +298,8 @@ pub(crate) const COORDINATOR_WAIT: Duration = Duration::from_secs(10);
 /// Requests to the bucket that a restore has in flight, and the bytes of offsets that it sends a coordinator at once.
 pub(crate) const RESTORE_REQUESTS: usize = 32;
 pub(crate) const RESTORE_GROUP_BYTES: usize = 128 * 1024;
+/// Most offsets of a group that a restore or a mirror sets with one entry.
+pub(crate) const SAVED_GROUP_OFFSETS: usize = 1000;
 /// How long a restore waits for a coordinator or for a new owner, and until a new cluster owns its folder.
 pub(crate) const RESTORE_PATIENCE: Duration = Duration::from_secs(90);
 pub(crate) const OWNER_WAIT: Duration = Duration::from_secs(15);
@@ -332,6 +334,21 @@ pub(crate) const MIRROR_LAG_SAMPLES: usize = 64;
 pub(crate) const MIRROR_ERROR_CHARACTERS: usize = 1000;
 /// Memory of the compiled patterns of one filter.
 pub(crate) const MIRROR_FILTER_BYTES: usize = 4 << 20;
+/// How often a mirror copies offsets, and everything else but records.
+pub(crate) const MIRROR_OFFSETS_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const MIRROR_STATE_INTERVAL: Duration = Duration::from_secs(10);
+/// How soon the controller's leader begins with that for a new mirror, and how soon it repeats a pass that failed.
+pub(crate) const MIRROR_STATE_CHECK: Duration = Duration::from_millis(200);
+pub(crate) const MIRROR_STATE_RETRY: Duration = Duration::from_millis(500);
+/// Requests that one pass has in flight, and the topics or groups in each.
+pub(crate) const MIRROR_STATE_REQUESTS: usize = 8;
+pub(crate) const MIRROR_DESCRIBED_TOPICS: usize = 200;
+pub(crate) const MIRROR_FETCHED_GROUPS: usize = 100;
+/// How long a reader of an unknown schema waits for the look at the sources.
+pub(crate) const MIRROR_SCHEMA_WAIT: Duration = Duration::from_secs(5);
+/// Findings of one severity and kind that are listed, and the bytes of each one's name and message.
+pub(crate) const MIRROR_FINDINGS: usize = 100;
+pub(crate) const MIRROR_FINDING_BYTES: usize = 4096;
 /// How long the source must stand still before a promotion, and how long a request waits for the partitions after it.
 pub(crate) const PROMOTION_QUIET: Duration = Duration::from_secs(5);
 pub(crate) const PROMOTION_WAIT: Duration = Duration::from_secs(20);

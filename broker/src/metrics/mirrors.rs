@@ -1,12 +1,30 @@
-//! Metrics of the mirrored partitions that this node leads.
+//! Metrics of mirrors, and of the mirrored partitions that this node leads.
 
 use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
+use highwater_protocol::mirror::Severity;
 
 use super::labels;
 use crate::base::page::Page;
+use crate::mirror::state;
 use crate::shell::Shell;
 
 pub(super) fn write(page: &mut Page, shell: &Shell) {
+    write_partitions(page, shell);
+    write_findings(page, shell);
+}
+
+fn write_findings(page: &mut Page, shell: &Shell) {
+    page.family("highwater_mirror_findings", "gauge", "What a mirror does not copy, or what will not work here.");
+    for mirror in shell.image().mirrors.iter().filter(|_| shell.node.controller().serving().is_some()) {
+        let findings = state::findings(shell, mirror.uuid());
+        for (severity, name) in [(Severity::Warning, "warning"), (Severity::Blocking, "blocking")] {
+            let count = findings.iter().filter(|finding| finding.severity == severity).count();
+            page.sample("highwater_mirror_findings", &format!("mirror=\"{}\",severity=\"{name}\"", mirror.name), count);
+        }
+    }
+}
+
+fn write_partitions(page: &mut Page, shell: &Shell) {
     let image = shell.image();
     let mut led: Vec<(String, MirroredPartition)> = Vec::new();
     for topic in image.mirrors.topics().filter(|topic| topic.is_copied()) {

@@ -1,7 +1,7 @@
 //! Copies another cluster into this one, with the same offsets. It only ever reads from the source.
 //!
 //! The controller stores each mirror, and the data machine decides what a log takes. Code here has the connections: the leader
-//! of each partition fetches its records, and the node that a client asks runs a promotion.
+//! of each partition fetches its records, the controller's leader copies the [`state`], and the node that a client asks runs a promotion.
 //!
 //! Invariant: each connection goes to an address that `mirror.allow` lists, and each broker has named the source's cluster id.
 
@@ -12,6 +12,7 @@ pub(crate) mod promotion;
 mod records;
 pub(crate) mod settings;
 mod source;
+pub(crate) mod state;
 
 use std::sync::Arc;
 
@@ -36,11 +37,17 @@ pub(crate) struct Mirrors {
     pub(crate) progress: ProgressTable,
     /// Each connection that fetches records holds this, so it counts them.
     links: Arc<()>,
+    state: state::State,
 }
 
 impl Mirrors {
     pub(crate) fn new(guard: Guard) -> Self {
-        Self { guard: Arc::new(guard), progress: ProgressTable::default(), links: Arc::new(()) }
+        Self {
+            guard: Arc::new(guard),
+            progress: ProgressTable::default(),
+            links: Arc::new(()),
+            state: state::State::default(),
+        }
     }
 }
 

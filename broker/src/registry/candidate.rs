@@ -18,7 +18,7 @@ const NORMALIZED: usize = 1;
 const THIRD: usize = 2;
 
 /// What a client sends in order to register, look up or test a schema.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Submission {
     pub(crate) subject: SubjectName,
     pub(crate) format: Format,

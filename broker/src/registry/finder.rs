@@ -66,6 +66,10 @@ impl Finder {
             self.catch_up().await;
             stored = self.stored(wanted);
         }
+        if stored.is_err() {
+            self.reader.fetch_from_source(&self.context, wanted).await?;
+            stored = self.stored(wanted);
+        }
         unless_stale(self.reader.is_current, stored)
     }
 

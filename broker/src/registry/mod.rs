@@ -8,6 +8,7 @@ mod candidate;
 mod compatibility;
 pub(crate) mod config;
 pub(crate) mod contract;
+pub(crate) mod copy;
 pub(crate) mod decode;
 mod finder;
 pub(crate) mod register;

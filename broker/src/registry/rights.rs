@@ -57,6 +57,20 @@ impl Reader {
         }
     }
 
+    /// Takes an image that has a schema, if it is missing and the source of a mirror has it.
+    pub(crate) async fn fetch_from_source(&mut self, context: &str, wanted: SchemaId) -> Result<(), RegistryError> {
+        let registry = &self.image.registry;
+        let is_here = match wanted {
+            SchemaId::Id(id) => registry.schema(context, id).is_some(),
+            SchemaId::Guid(guid) => registry.ids_of(guid).next().is_some(),
+        };
+        if !is_here && registry.is_mirrored() {
+            crate::mirror::state::fetch_schema(&self.shell, context, wanted).await?;
+            self.image = self.shell.image();
+        }
+        Ok(())
+    }
+
     /// Whether lists show a subject.
     pub(crate) fn sees(&self, subject: &SubjectName) -> bool {
         self.allows(Operation::Describe, ResourceType::Topic, subject.topic())

@@ -269,6 +269,7 @@ fn start_background_tasks(shell: &Arc<Shell>, tasks: &mut Tasks) {
     tasks.push(tokio::spawn(Arc::clone(&shell.buckets).watch()));
     tasks.push(tokio::spawn(push::supervise(Arc::clone(shell))));
     tasks.push(tokio::spawn(mirror::copy_records(Arc::clone(shell))));
+    tasks.push(tokio::spawn(mirror::state::run(Arc::clone(shell))));
     tasks.push(tokio::spawn(backup::back_up(Arc::clone(shell))));
     tasks.push(tokio::spawn(operations::balance_automatically(Arc::clone(shell))));
     if shell.config.security.reports_only {

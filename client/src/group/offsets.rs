@@ -356,7 +356,7 @@ pub(crate) fn offset_fetch_code(response: &OffsetFetchResponse) -> Option<i16> {
 }
 
 /// Returns the only group of a response, from whichever fields the version uses.
-pub(crate) fn offset_fetch_group(mut response: OffsetFetchResponse) -> OffsetFetchResponseGroup {
+pub fn offset_fetch_group(mut response: OffsetFetchResponse) -> OffsetFetchResponseGroup {
     if let Some(group) = response.groups.pop() {
         return group;
     }

@@ -125,7 +125,8 @@ impl Registry {
     }
 
     /// Returns the subjects that have a version with this id, live or soft-deleted.
-    pub(super) async fn subjects_of(&self, context: Option<&str>, id: i32) -> Result<Vec<String>> {
+    #[doc(hidden)]
+    pub async fn subjects_of(&self, context: Option<&str>, id: i32) -> Result<Vec<String>> {
         #[derive(Deserialize)]
         struct Holder {
             subject: String,

@@ -9,3 +9,4 @@ message DescribeLagsResponse key=32003 response versions=0-0 flexible=0+
     topic string 0+
     partition i32 0+
     records i64 0+
+    first_offset i64 0+ tag=0

@@ -474,7 +474,10 @@ impl Image {
             Some(Kind::Registry(change)) => self.registry.fold(change),
             Some(Kind::Bucket(change)) => self.bucket.fold(change),
             Some(Kind::Restore(state)) => self.restore = state,
-            Some(Kind::Mirror(change)) => self.mirrors.fold(change),
+            Some(Kind::Mirror(change)) => {
+                self.mirrors.fold(change);
+                self.registry.is_mirrored = self.mirrors.iter().any(|mirror| mirror.copies_schemas());
+            }
             Some(security) => Arc::make_mut(&mut self.security).fold(security),
             None => {}
         }

@@ -183,6 +183,8 @@ pub struct ReportedQueue {
     pub waiting: i64,
     /// Number of records below `end` that wait for their time.
     pub delayed: i64,
+    /// Like `start`, but those count, too.
+    pub first_unfinished: i64,
     /// Term of the leader whose log these offsets belong to, or 0 if that is unknown.
     pub leader_epoch: i32,
 }

@@ -73,9 +73,14 @@ fn describe_delayed(context: &RequestContext, group: &str, actions: &mut Actions
             Ok(Reply::DescribeQueues(queues)) => {
                 let image = owned_context.shell.image();
                 let rights = owned_context.rights(&image);
-                for ReportedQueue { topic, partition, delayed, .. } in queues {
+                for ReportedQueue { topic, partition, delayed, first_unfinished, .. } in queues {
                     if delayed > 0 && rights.may(Operation::Describe, Resource::Topic(&topic)) {
-                        response.delayed.push(DelayedRecords { topic, partition, records: delayed });
+                        response.delayed.push(DelayedRecords {
+                            topic,
+                            partition,
+                            records: delayed,
+                            first_offset: first_unfinished,
+                        });
                     }
                 }
             }

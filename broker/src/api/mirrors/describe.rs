@@ -3,12 +3,13 @@
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::{Mirror, MirroredTopic, Phase, not_found};
 use highwater_protocol::acl::Operation;
-use highwater_protocol::message::describe_mirrors_response::{self as response, DescribedMirror};
+use highwater_protocol::message::describe_mirrors_response::{self as response, DescribedMirror, MirrorFinding};
 use highwater_protocol::message::{DescribeMirrorsRequest, DescribeMirrorsResponse};
 
 use super::require;
 use crate::api::request::{Answer, RequestContext};
 use crate::base::actions::Actions;
+use crate::mirror::state::{self, Finding};
 use crate::mirror::{Rejection, settings};
 use crate::shell::Shell;
 
@@ -52,6 +53,10 @@ fn described(shell: &Shell, image: &Image, mirror: &Mirror, has_partitions: bool
         is_paused: mirror.is_paused,
         settings: settings::describe(mirror),
         topics: image.mirrors.topics_of(&mirror.name).map(|one| topic(one)).collect(),
-        findings: Vec::new(),
+        findings: state::findings(shell, mirror.uuid()).into_iter().map(finding).collect(),
     }
+}
+
+fn finding(Finding { severity, kind, name, message }: Finding) -> MirrorFinding {
+    MirrorFinding { severity: severity.number(), kind: kind.to_owned(), name, message }
 }

@@ -4,9 +4,12 @@ use std::sync::Arc;
 
 use highwater_core::controller::mirrors::{Action, Edit, Mirror};
 use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::alter_mirrors_response::AlterFinding;
 use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
+use highwater_protocol::mirror::Severity;
 
 use crate::mirror::settings::{self, SOURCE, side_of};
+use crate::mirror::state::{self, Finding, Report};
 use crate::mirror::{self, Rejection, Source};
 use crate::shell::Shell;
 
@@ -24,7 +27,29 @@ pub(super) async fn create(
         return Err(invalid("the source is this cluster: name the brokers of the other one".to_owned()));
     }
 
-    put(shell, request, mirror).await
+    let report = state::dry_run(shell, &mirror, &checked(shell, &mirror)?).await.map_err(unusable)?;
+    let blocking = report.findings.iter().find(|finding| finding.severity == Severity::Blocking);
+    let rejection = blocking.filter(|_| !request.validate_only).map(|finding| finding.message.clone());
+    add_report(report, response);
+    match rejection {
+        Some(why) => Err((ErrorCode::PolicyViolation, why)),
+        None => put(shell, request, mirror).await,
+    }
+}
+
+fn add_report(report: Report, response: &mut AlterMirrorsResponse) {
+    let count = |count: Option<usize>| count.map_or(-1, |count| count as i32);
+    let finding = |Finding { severity, kind, name, message }| AlterFinding {
+        severity: severity.number(),
+        kind: kind.to_owned(),
+        name,
+        message,
+    };
+    response.findings = report.findings.into_iter().map(finding).collect();
+    response.topics = report.topics;
+    (response.groups, response.acls) = (count(report.groups), count(report.acls));
+    (response.quotas, response.schemas) = (count(report.quotas), count(report.schemas));
+    response.free_bytes = report.free_bytes.unwrap_or(-1);
 }
 
 pub(super) async fn alter(

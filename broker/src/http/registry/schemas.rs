@@ -67,6 +67,7 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: Part) -> Answer {
     let (wants_max_id, or_deleted) = (call.flag("fetchMaxId")?, call.flag("deleted")?);
     let is_fixed = matches!(part, Part::Object | Part::Text) && !wants_max_id;
     let reader = &mut call.writer.reader;
+    reader.fetch_from_source(&subject.context, SchemaId::Id(id)).await?;
     let schema = if is_fixed { reader.known(find).await? } else { reader.newest(find).await? };
 
     let (reader, image) = (&call.writer.reader, Arc::clone(&call.writer.reader.image));
@@ -98,6 +99,7 @@ pub(super) async fn by_id(mut call: Call, id: &str, part: Part) -> Answer {
 
 pub(super) async fn by_guid(mut call: Call, guid: &str) -> Answer {
     let (guid, own_context) = (SchemaId::Guid(parse_guid(guid)?), call.context.clone());
+    call.writer.reader.fetch_from_source(&own_context, guid).await?;
     let found = call.writer.reader.known(|reader| {
         let (context, id, schema) = reader.schema(&own_context, guid)?;
         Ok((context.to_owned(), id, Arc::clone(&schema.definition)))
@@ -108,6 +110,7 @@ pub(super) async fn by_guid(mut call: Call, guid: &str) -> Answer {
 
 pub(super) async fn ids_of_guid(mut call: Call, guid: &str) -> Answer {
     let guid = parse_guid(guid)?;
+    call.writer.reader.fetch_from_source(&call.context, SchemaId::Guid(guid)).await?;
     let ids = call.writer.reader.newest(|reader| {
         reader.schema("", SchemaId::Guid(guid))?;
         let registry = &reader.image.registry;

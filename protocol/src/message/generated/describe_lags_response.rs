@@ -160,11 +160,17 @@ pub struct DelayedRecords {
     pub topic: String,
     pub partition: i32,
     pub records: i64,
+    pub first_offset: i64,
 }
 
 impl Default for DelayedRecords {
     fn default() -> Self {
-        Self { topic: Default::default(), partition: Default::default(), records: Default::default() }
+        Self {
+            topic: Default::default(),
+            partition: Default::default(),
+            records: Default::default(),
+            first_offset: Default::default(),
+        }
     }
 }
 
@@ -178,8 +184,10 @@ impl DelayedRecords {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.first_offset = inner.i64()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -193,7 +201,17 @@ impl DelayedRecords {
         writer.i32(self.partition);
         writer.i64(self.records);
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.first_offset == Default::default()) {
+                tags.add(0, |inner| {
+                    inner.i64(self.first_offset);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.first_offset == Default::default()) {
+            return Err(EncodeError::missing("first_offset", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -207,6 +225,7 @@ impl DelayedRecords {
         value.topic = chance.string();
         value.partition = chance.i32();
         value.records = chance.i64();
+        value.first_offset = chance.i64();
         let _ = (&chance, version);
         value
     }

@@ -158,6 +158,11 @@ impl Mirror {
     pub fn uuid(&self) -> Uuid {
         uuid_of(&self.id)
     }
+
+    /// Whether it has the address of a registry, and is not promoted yet.
+    pub fn copies_schemas(&self) -> bool {
+        !self.is_promoted && self.settings.contains_key("registry")
+    }
 }
 
 impl MirroredTopic {

@@ -45,6 +45,8 @@ pub struct Registry {
     bytes: u64,
     /// The number of changes so far.
     epoch: u64,
+    /// Whether a mirror copies schemas. It follows from the mirrors, and is not stored.
+    pub(super) is_mirrored: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -169,6 +171,11 @@ impl Registry {
         let target = target.clone();
         let from = self.referrers.range((target.clone(), VersionName::default())..);
         from.take_while(move |(of, _)| *of == target).map(|(_, referrer)| referrer)
+    }
+
+    /// Whether a mirror copies schemas into it. Then the default mode is IMPORT, because the source gives out the ids.
+    pub fn is_mirrored(&self) -> bool {
+        self.is_mirrored
     }
 
     /// Returns what counts against `registry.max.bytes`.

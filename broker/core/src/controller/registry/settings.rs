@@ -136,7 +136,8 @@ impl Registry {
 
     /// Returns the mode in force.
     pub fn mode(&self, subject: &SubjectName) -> Mode {
-        self.mode_and_source(subject).map(|(mode, _)| mode).unwrap_or_default()
+        let default = if self.is_mirrored { Mode::Import } else { Mode::default() };
+        self.mode_and_source(subject).map_or(default, |(mode, _)| mode)
     }
 
     fn mode_and_source(&self, subject: &SubjectName) -> Option<(Mode, SubjectName)> {
@@ -147,15 +148,28 @@ impl Registry {
 
     /// Checks that the mode in force is one of those that allow a change.
     pub fn check_mode(&self, subject: &SubjectName, allowed: &[Mode], change: &str) -> Result<(), RegistryError> {
-        let (mode, source) = self.mode_and_source(subject).unwrap_or_else(|| (Mode::default(), subject.clone()));
+        let mode = self.mode(subject);
         if allowed.contains(&mode) {
             return Ok(());
         }
-        let message = format!(
-            "subject {subject} is in the mode {}, which does not allow {change}: set the mode of {source} to {} first",
-            mode.name(),
-            allowed[0].name()
-        );
+        let advice = match self.mode_and_source(subject).map(|(_, source)| source) {
+            None if self.is_mirrored => {
+                "a mirror copies this registry, so register on its source, or promote it first".to_owned()
+            }
+            source => format!("set the mode of {} to {} first", source.as_ref().unwrap_or(subject), allowed[0].name()),
+        };
+        let message =
+            format!("subject {subject} is in the mode {}, which does not allow {change}: {advice}", mode.name());
+        Err(RegistryError::new(Code::NotPermitted, message))
+    }
+
+    /// Checks that no mode is set that keeps a mirror from importing into a subject.
+    pub fn check_mode_for_copies(&self, subject: &SubjectName) -> Result<(), RegistryError> {
+        let Some((mode, source)) = self.mode_and_source(subject).filter(|(mode, _)| *mode != Mode::Import) else {
+            return Ok(());
+        };
+        let message =
+            format!("{source} has the mode {} here: remove that with `highwater schema mode --reset`", mode.name());
         Err(RegistryError::new(Code::NotPermitted, message))
     }
 }

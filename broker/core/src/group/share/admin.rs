@@ -17,6 +17,7 @@ use highwater_protocol::message::{
 };
 use uuid::Uuid;
 
+use super::backup::first_unfinished;
 use super::queues::{GroupQueues, Queue, topic_record};
 use super::records::PartitionId;
 use super::{ShareGroup, check_id};
@@ -235,6 +236,7 @@ fn report_queue(queues: GroupQueues<'_>, topic: &Topic, partition: i32, wall: Ti
         end: state.end,
         waiting: state.unfinished_records().saturating_add(due_records),
         delayed: count(queues.delayed(id).map_or(0, BTreeMap::len)) - due_records,
+        first_unfinished: first_unfinished(queues, id),
         leader_epoch: state.epoch.max(0),
     }
 }

@@ -1,0 +1,235 @@
+//! Copies ACLs and quotas, and names the users who cannot log in here yet.
+
+use std::collections::BTreeSet;
+
+use highwater_client::admin::{Acl, AclFilter, Permission, Quota, QuotaEntity};
+use highwater_client::{Client, Kind};
+use highwater_core::controller::image::Image;
+use highwater_core::controller::mirrors::{Action, check_quota};
+use highwater_core::controller::security::credentials::ScramMechanism;
+use highwater_core::controller::security::quotas::{Entity, Name, QuotaKey, address_name};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::mirror::Severity;
+
+use super::pass::{Pass, is_unsupported};
+
+const WITHOUT_ACLS: &str = "use --no-acls and write the ACLs here yourself";
+
+/// The ACLs of a source that this cluster can store.
+pub(super) struct SourceAcls {
+    pub(super) acls: Vec<Acl>,
+    /// Whether they let nobody do more here than there.
+    is_safe: bool,
+}
+
+/// The source's ACLs are unknown. The pass has noted why.
+pub(super) struct Unreadable;
+
+impl Pass<'_> {
+    /// Returns whether new topics may be created, because they are protected here as they are on the source.
+    pub(super) async fn copy_acls(&self, client: &Client) -> bool {
+        let SourceAcls { mut acls, is_safe } = match self.read_acls(client).await {
+            Ok(Some(read)) => read,
+            Ok(None) => return true,
+            Err(Unreadable) => return false,
+        };
+        let image = self.shell.image();
+        if !is_safe {
+            // Rights are still taken away, but none is added.
+            let here: BTreeSet<Acl> = image.security.acls.iter().collect();
+            acls.retain(|acl| acl.permission == Permission::Deny || here.contains(acl));
+        }
+        let Some(action) = Action::acls(&image, self.mirror, &acls) else { return is_safe };
+        self.edit(action).await.map_err(|why| self.fail(why)).is_ok() && is_safe
+    }
+
+    /// Returns nothing if there are no ACLs to follow. Then those that were copied earlier stay.
+    pub(super) async fn read_acls(&self, client: &Client) -> Result<Option<SourceAcls>, Unreadable> {
+        if !self.source.settings.copies_acls || self.mirror.is_promoted {
+            return Ok(None);
+        }
+        let security = &self.shell.config.security;
+        let is_enforced = security.has_acls && !security.reports_only;
+        let all = match client.admin().list_acls(&AclFilter::default()).await {
+            Ok(all) => all,
+            Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => {
+                if is_enforced {
+                    let message = "the source has no ACLs, and this cluster enforces them: give its clients rights with `highwater acl allow`";
+                    self.note(Severity::Info, "acl", "", message);
+                }
+                return Ok(None);
+            }
+            Err(error) if error.is_retriable() => {
+                self.fail(error);
+                return Err(Unreadable);
+            }
+            Err(error) if error.kind() == Kind::Denied => {
+                self.note_right(Severity::Blocking, "", "DESCRIBE on the cluster, to read ACLs", WITHOUT_ACLS);
+                return Err(Unreadable);
+            }
+            Err(error) => {
+                self.note(
+                    Severity::Blocking,
+                    "acl",
+                    "",
+                    &format!("cannot read the source's ACLs ({error}): {WITHOUT_ACLS}"),
+                );
+                return Err(Unreadable);
+            }
+        };
+
+        let is_open = !all.is_empty() && !is_enforced;
+        if is_open {
+            let message = "the source has ACLs, and this cluster enforces none, so everybody could read the copies: start all nodes with --tls \
+                           or authorizer.class.name, or accept that with --no-acls";
+            self.note(Severity::Blocking, "acl", "", message);
+        } else if !all.is_empty() && security.allows_without_rules {
+            let message = "allow.everyone.if.no.acl.found is true here, so everybody may use a topic without ACLs: check that the source has \
+                           the same setting";
+            self.note(Severity::Info, "acl", "", message);
+        }
+        let mut read = self.storable(all);
+        read.is_safe &= !is_open;
+        Ok(Some(read))
+    }
+
+    fn storable(&self, all: Vec<Acl>) -> SourceAcls {
+        let mut read = SourceAcls { acls: Vec::new(), is_safe: true };
+        for acl in all {
+            let Err(why) = acl.check() else {
+                read.acls.push(acl);
+                continue;
+            };
+            let Acl { permission, operation, principal, resource_type, resource_name, .. } = &acl;
+            let rule = format!("the ACL {permission} {operation} for {principal} on {resource_type} {resource_name}");
+            // Without its only ALLOW, a resource may be open to all.
+            if *permission == Permission::Deny || self.shell.config.security.allows_without_rules {
+                let message = format!("{rule} cannot be copied ({why}): replace it on the source, or {WITHOUT_ACLS}");
+                self.note(Severity::Blocking, "acl", principal, &message);
+                read.is_safe = false;
+            } else {
+                self.note(Severity::Warning, "acl", principal, &format!("{rule} is not copied: {why}"));
+            }
+        }
+        read
+    }
+
+    /// Copies quotas, and looks at what else the source's clients need.
+    pub(super) async fn copy_clients(&self) -> Result<(), String> {
+        self.copy_quotas().await?;
+        let client = self.source.client().await?;
+        self.check_users(&client).await?;
+        self.check_features(&client).await
+    }
+
+    pub(super) async fn copy_quotas(&self) -> Result<(), String> {
+        let Some(quotas) = self.read_quotas(&self.source.client().await?).await? else { return Ok(()) };
+        let Some(action) = Action::quotas(&self.shell.image(), self.mirror, &quotas) else { return Ok(()) };
+        self.edit(action).await.map(drop)
+    }
+
+    /// Returns nothing if there are no quotas to follow.
+    pub(super) async fn read_quotas(&self, client: &Client) -> Result<Option<Vec<(Entity, QuotaKey, f64)>>, String> {
+        if !self.source.settings.copies_quotas || self.mirror.is_promoted {
+            return Ok(None);
+        }
+        let all = match client.admin().list_quotas().await {
+            Ok(all) => all,
+            Err(error) if error.is_retriable() => return Err(error.to_string()),
+            Err(error) if error.kind() == Kind::Denied => {
+                self.note_right(
+                    Severity::Warning,
+                    "",
+                    "DESCRIBE_CONFIGS on the cluster, to read quotas",
+                    "use --no-quotas",
+                );
+                return Ok(None);
+            }
+            Err(error) => {
+                let message = format!(
+                    "cannot read the source's quotas ({error}): use --no-quotas, and `highwater quota set` here"
+                );
+                self.note(Severity::Warning, "quota", "", &message);
+                return Ok(None);
+            }
+        };
+
+        let (image, mut quotas) = (self.shell.image(), Vec::new());
+        for Quota { entity, limits } in all {
+            for (key, value) in limits {
+                match storable_quota(&image, &entity, &key, value) {
+                    Ok(quota) => quotas.push(quota),
+                    Err(why) => {
+                        let parts =
+                            entity.iter().map(|(kind, name)| format!("{kind}:{}", name.as_deref().unwrap_or("*")));
+                        let name = parts.collect::<Vec<_>>().join(",");
+                        self.note(
+                            Severity::Warning,
+                            "quota",
+                            &name,
+                            &format!("the quota {key} of {name} is not copied: {why}"),
+                        );
+                    }
+                }
+            }
+        }
+        Ok(Some(quotas))
+    }
+
+    pub(super) async fn check_users(&self, client: &Client) -> Result<(), String> {
+        let users = match client.admin().list_users().await {
+            Ok(users) => users,
+            Err(error) if error.is_retriable() => return Err(error.to_string()),
+            Err(error) => {
+                let why = if is_unsupported(&error) {
+                    "does not list its users"
+                } else {
+                    "does not let the mirror's login list its users"
+                };
+                let message =
+                    format!("the source {why}: make sure that each can log in here, see `highwater user list`");
+                self.note(Severity::Info, "user", "", &message);
+                return Ok(());
+            }
+        };
+
+        let (image, own_user) = (self.shell.image(), self.mirror.settings.get("source.sasl.username"));
+        let severity = if self.shell.authorizer.has_acls() { Severity::Warning } else { Severity::Info };
+        for user in users.iter().filter(|user| Some(&user.name) != own_user) {
+            let has = |ours: &ScramMechanism| user.mechanisms.iter().any(|(theirs, _)| theirs.name() == ours.name());
+            let mechanisms = ScramMechanism::ALL.into_iter().filter(has);
+            let missing =
+                mechanisms.filter(|mechanism| image.security.credentials.get(&user.name, *mechanism).is_none());
+            let missing: Vec<&str> = missing.map(ScramMechanism::name).collect();
+            if !missing.is_empty() {
+                let message = format!(
+                    "user {} has no password for {} here, and no source reveals one: see `highwater user import`",
+                    user.name,
+                    missing.join(" and ")
+                );
+                self.note(severity, "user", &user.name, &message);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn storable_quota(
+    image: &Image,
+    names: &QuotaEntity,
+    key: &str,
+    value: f64,
+) -> Result<(Entity, QuotaKey, f64), String> {
+    let mut entity = Entity::default();
+    for (kind, name) in names {
+        let (part, name) = match kind.as_str() {
+            "user" => (&mut entity.user, name.clone()),
+            "client-id" => (&mut entity.client_id, name.clone()),
+            "ip" => (&mut entity.ip, name.clone().map(|text| text.parse().map_or(text, address_name))),
+            _ => return Err(format!("Highwater has no quotas for a {kind}")),
+        };
+        *part = Some(name.map_or(Name::Default, Name::Only));
+    }
+    let key = QuotaKey::from_name(key).ok_or("Highwater has no such quota")?;
+    check_quota(image, &entity, key, value).map(|()| (entity, key, value))
+}

@@ -1,0 +1,143 @@
+//! Finds what the clients of a source may rely on, and would miss here.
+
+use highwater_client::Client;
+use highwater_client::admin::{ConfigEntry, ConfigResource};
+use highwater_client::embedded::{self, Target, call};
+use highwater_core::config::{find, table};
+use highwater_protocol::api::ApiKey;
+use highwater_protocol::message::ApiVersionsRequest;
+use highwater_protocol::mirror::Severity;
+
+use super::groups::subscriptions;
+use super::pass::Pass;
+
+/// The first version of Fetch for records in format 2.
+const OLDEST_FETCH: i16 = 4;
+/// Settings that name a Java class, and what that does.
+const PLUG_INS: [(&str, &str); 6] = [
+    ("alter.config.policy.class.name", "checks settings"),
+    ("authorizer.class.name", "decides about rights, perhaps by more than ACLs"),
+    ("client.quota.callback.class", "chooses quotas"),
+    ("create.topic.policy.class.name", "checks new topics"),
+    ("principal.builder.class", "names principals"),
+    ("sasl.server.callback.handler.class", "checks logins"),
+];
+/// The beginnings of the settings of brokers that clients notice. Those with `log.` decide about topics that are created later.
+const NOTICED: [&str; 13] = [
+    "auto.create.topics.enable",
+    "compression.type",
+    "connections.max.",
+    "group.",
+    "log.cleanup.policy",
+    "log.message.timestamp.",
+    "log.retention.",
+    "message.max.bytes",
+    "num.partitions",
+    "offset.metadata.max.bytes",
+    "offsets.retention.minutes",
+    "socket.request.max.bytes",
+    "transaction.max.timeout.ms",
+];
+
+impl Pass<'_> {
+    pub(super) async fn check_features(&self, client: &Client) -> Result<(), String> {
+        for name in subscriptions(client).await.map_err(|error| error.to_string())?.unwrap_or_default() {
+            let message = format!(
+                "subscription {name} is not copied, or each record would be pushed twice: create it here when you stop it on the source"
+            );
+            self.note(Severity::Info, "subscription", &name, &message);
+        }
+        // Most sources do not have this request.
+        let configured = client.admin().list_configured_groups().await.unwrap_or_default();
+        for id in configured.iter().filter(|id| self.source.settings.wants_group(id)) {
+            let message =
+                format!("group {id} has settings, which are not copied: set them here with `highwater group alter`");
+            self.note(Severity::Info, "group", id, &message);
+        }
+        Ok(())
+    }
+
+    /// Looks at the versions and the settings of one broker.
+    pub(super) async fn check_broker(&self, client: &Client) -> Result<(), highwater_client::Error> {
+        let request = |_| ApiVersionsRequest {
+            client_software_name: "highwater".to_owned(),
+            client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
+            ..ApiVersionsRequest::default()
+        };
+        let versions = call(client, Target::Any, i16::MAX, request).await?.api_keys;
+        if versions.iter().any(|api| api.api_key == ApiKey::Fetch.number() && api.min_version < OLDEST_FETCH) {
+            let message = "the source serves clients for Kafka 0.10 and older, and Highwater does not. Its API does not say whether any \
+                           connect: look for Produce below version 3 and Fetch below 4 in its metric RequestsPerSec";
+            self.note(Severity::Info, "feature", "old clients", message);
+        }
+
+        let (metadata, _) = embedded::metadata(client, Some(&[])).await?;
+        let Some(broker) = metadata.brokers.first() else { return Ok(()) };
+        let entries = client.admin().describe_configs(&ConfigResource::Broker(broker.id), None, false).await?;
+        for (severity, kind, name, message) in judge(&entries, |name| self.shell.setting(name)) {
+            self.note(severity, kind, name, &message);
+        }
+        Ok(())
+    }
+}
+
+/// Returns the findings about the settings of a broker. `ours` returns a value in force here.
+fn judge(entries: &[ConfigEntry], ours: impl Fn(&str) -> String) -> Vec<(Severity, &'static str, &str, String)> {
+    let mut found = Vec::new();
+    for ConfigEntry { name, value, .. } in entries.iter().filter(|entry| !entry.is_default) {
+        let value = value.as_deref().unwrap_or_default();
+        // A listener may have its own, as in listener.name.outside.sasl.enabled.mechanisms.
+        let is = |setting: &str| name.ends_with(setting);
+        let is_foreign = !value.is_empty() && !value.starts_with("org.apache.kafka.") && !value.starts_with("kafka.");
+        let missing = match PLUG_INS.iter().find(|(setting, _)| is(setting)) {
+            Some((_, purpose)) if is_foreign => format!("{value} {purpose} on the source, and Highwater runs no Java classes"),
+            _ if is("sasl.enabled.mechanisms") && value.contains("GSSAPI") => {
+                "the source accepts Kerberos, and Highwater does not: give those clients a password, a certificate or a token".to_owned()
+            }
+            _ if is("delegation.token.secret.key") || is("delegation.token.master.key") => {
+                "the source issues delegation tokens, and Highwater does not: give those clients a password or a certificate".to_owned()
+            }
+            _ if is("transaction.two.phase.commit.enable") && value == "true" => {
+                "the source allows two-phase commit, and Highwater does not: such producers will fail here".to_owned()
+            }
+            _ => String::new(),
+        };
+        if !missing.is_empty() {
+            found.push((Severity::Warning, "feature", name.as_str(), missing));
+        }
+
+        let has_effect = find(table::BROKER, name).is_some_and(|def| !def.doc.starts_with("Has no effect"));
+        if has_effect && NOTICED.iter().any(|start| name.starts_with(start)) && ours(name) != value {
+            let here = Some(ours(name)).filter(|ours| !ours.is_empty()).unwrap_or_else(|| "not set".to_owned());
+            let message =
+                format!("{name} is {value} on the source and {here} here: the settings of brokers are not copied");
+            found.push((Severity::Info, "setting", name.as_str(), message));
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::settings::tests::entry;
+    use super::*;
+
+    #[test]
+    fn settings_of_a_broker_tell_what_its_clients_would_miss() {
+        for (line, finding) in [
+            ("broker listener.name.outside.sasl.enabled.mechanisms=PLAIN,GSSAPI", "Kerberos"),
+            ("default sasl.enabled.mechanisms=GSSAPI", ""),
+            ("broker authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", ""),
+            ("broker authorizer.class.name=org.apache.ranger.Authorizer", "more than ACLs"),
+            ("broker delegation.token.secret.key=", "delegation tokens"),
+            ("broker transaction.two.phase.commit.enable=true", "two-phase"),
+            ("broker num.partitions=12", "is 12 on the source and 1 here"),
+            ("broker num.partitions=1", ""),
+            ("broker num.io.threads=16", ""),
+        ] {
+            let found: String =
+                judge(&[entry(line)], |_| "1".to_owned()).into_iter().map(|(.., message)| message).collect();
+            assert!(found.contains(finding) && found.is_empty() == finding.is_empty(), "{line}: {found}");
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! What a mirror tells its operator about things that it does not copy, or that will not work here.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_protocol::mirror::Severity;
+
+use crate::base::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
+
+/// One thing to know. The worst sort first.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Finding {
+    pub(crate) severity: Severity,
+    /// What sort of thing it is about, as in `topic`.
+    pub(crate) kind: &'static str,
+    /// Which one, or nothing if it is about several.
+    pub(crate) name: String,
+    /// A whole statement, which needs neither kind nor name beside it.
+    pub(crate) message: String,
+}
+
+impl Ord for Finding {
+    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+        let key = |finding: &Self| (Reverse(finding.severity), finding.kind);
+        (key(self), &self.name, &self.message).cmp(&(key(other), &other.name, &other.message))
+    }
+}
+
+impl PartialOrd for Finding {
+    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+/// The findings of one pass. Of each severity and kind it keeps the first in their order, and counts the others.
+#[derive(Default)]
+pub(super) struct Findings(BTreeMap<(Severity, &'static str), (BTreeSet<Finding>, usize)>);
+
+impl Findings {
+    pub(super) fn add(&mut self, severity: Severity, kind: &'static str, name: &str, message: &str) {
+        let cut = |text: &str| text[..text.floor_char_boundary(MIRROR_FINDING_BYTES)].to_owned();
+        let (kept, left_out) = self.0.entry((severity, kind)).or_default();
+        kept.insert(Finding { severity, kind, name: cut(name), message: cut(message) });
+        if kept.len() > MIRROR_FINDINGS {
+            kept.pop_last();
+            *left_out += 1;
+        }
+    }
+
+    pub(super) fn list(&self) -> Vec<Finding> {
+        let mut list = Vec::new();
+        for (&(severity, kind), (kept, left_out)) in &self.0 {
+            list.extend(kept.iter().cloned());
+            if *left_out > 0 {
+                let message = format!("{left_out} more findings of the kind {kind} are not listed");
+                list.push(Finding { severity, kind, name: String::new(), message });
+            }
+        }
+        list.sort();
+        list
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_warnings_hide_no_blocking_finding() {
+        let mut findings = Findings::default();
+        for number in 0..MIRROR_FINDINGS + 7 {
+            findings.add(Severity::Warning, "topic", &number.to_string(), &"é".repeat(MIRROR_FINDING_BYTES));
+        }
+        findings.add(Severity::Blocking, "topic", "z", "conflict");
+
+        let list = findings.list();
+        assert_eq!((list.len(), list[0].name.as_str()), (MIRROR_FINDINGS + 2, "z"));
+        assert_eq!(list[1].message, "7 more findings of the kind topic are not listed");
+        assert_eq!(list[2].message.len(), MIRROR_FINDING_BYTES);
+    }
+}

@@ -1,0 +1,213 @@
+//! Reads where the groups of a source stand. Each broker lists the groups that it coordinates, so none has to be looked up.
+
+use std::collections::{BTreeSet, HashMap};
+
+use highwater_client::embedded::{self, Target, call};
+use highwater_client::{Client, Error};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use highwater_protocol::message::list_groups_response::ListedGroup;
+use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
+use highwater_protocol::message::{
+    DescribeLagsRequest, DescribeShareGroupOffsetsRequest, DescribeSubscriptionsRequest, ListGroupsRequest,
+    OffsetFetchRequest,
+};
+use highwater_protocol::mirror::Severity;
+
+use super::pass::{Pass, concurrently, is_unsupported};
+use crate::base::limits::MIRROR_FETCHED_GROUPS;
+
+/// The first version of OffsetFetch that takes several groups.
+const WITH_GROUPS: i16 = 8;
+/// Its last version that names topics.
+const WITH_NAMES: i16 = 9;
+/// The last version of DescribeShareGroupOffsets for which the source does not measure lag.
+const WITHOUT_LAG: i16 = 0;
+
+/// A group of the source.
+pub(super) struct SourceGroup {
+    pub(super) id: String,
+    pub(super) is_share: bool,
+    pub(super) offsets: Vec<SourceOffset>,
+}
+
+/// Where it continues in one partition.
+pub(super) struct SourceOffset {
+    pub(super) topic: String,
+    pub(super) partition: i32,
+    pub(super) offset: i64,
+    pub(super) metadata: String,
+}
+
+impl Pass<'_> {
+    /// Returns the groups that the mirror copies. A broker that fails does not hide those of the others.
+    pub(super) async fn read_groups(&self, client: &Client) -> Result<Vec<SourceGroup>, String> {
+        let (metadata, _) = embedded::metadata(client, Some(&[])).await.map_err(|error| error.to_string())?;
+        let requests = metadata.brokers.iter().map(|broker| self.read_coordinator(client, broker.id)).collect();
+        let answers = concurrently(requests).await;
+        Ok(answers.into_iter().filter_map(|groups| groups.map_err(|why| self.fail(why)).ok()).flatten().collect())
+    }
+
+    async fn read_coordinator(&self, client: &Client, broker: i32) -> Result<Vec<SourceGroup>, Error> {
+        let listed = call(client, Target::Broker(broker), i16::MAX, |_| ListGroupsRequest::default()).await?;
+        if listed.error_code != 0 {
+            let code = ErrorCode::from_number(listed.error_code);
+            self.fail(format_args!("broker {broker} of the source answers {code} when asked for its groups"));
+        }
+
+        let (mut consumers, mut shares) = (Vec::new(), Vec::new());
+        for ListedGroup { group_id, group_type, .. } in listed.groups {
+            if !self.source.settings.wants_group(&group_id) {
+                continue;
+            }
+            if group_type.eq_ignore_ascii_case("streams") {
+                let message = format!(
+                    "group {group_id} uses the streams protocol, which Highwater does not serve: its offsets are copied, so start the \
+                     application here with group.protocol=classic"
+                );
+                self.note(Severity::Warning, "feature", &group_id, &message);
+            }
+            if group_type.eq_ignore_ascii_case("share") { shares.push(group_id) } else { consumers.push(group_id) }
+        }
+
+        let mut groups = Vec::new();
+        for ids in consumers.chunks(MIRROR_FETCHED_GROUPS) {
+            let (fetched, takes_several) = self.fetch_offsets(client, broker, ids).await?;
+            groups.extend(fetched);
+            if !takes_several {
+                let requests = ids[1..].chunks(1).map(|id| self.fetch_offsets(client, broker, id)).collect();
+                for answer in concurrently(requests).await {
+                    groups.extend(answer?.0);
+                }
+            }
+        }
+        if !shares.is_empty() {
+            groups.extend(self.read_queues(client, broker, shares).await?);
+        }
+        Ok(groups)
+    }
+
+    /// Returns the offsets, and whether the source has answered for all groups, and not just for the first. An offset in an open
+    /// transaction is not among them: the source answers with the one before it.
+    async fn fetch_offsets(
+        &self,
+        client: &Client,
+        broker: i32,
+        ids: &[String],
+    ) -> Result<(Vec<SourceGroup>, bool), Error> {
+        let group = |id: &String| OffsetFetchRequestGroup { group_id: id.clone(), topics: None, ..Default::default() };
+        let request = |version| match version >= WITH_GROUPS {
+            true => OffsetFetchRequest { groups: ids.iter().map(group).collect(), ..OffsetFetchRequest::default() },
+            false => OffsetFetchRequest { group_id: ids[0].clone(), topics: None, ..OffsetFetchRequest::default() },
+        };
+        let response = call(client, Target::Broker(broker), WITH_NAMES, request).await?;
+        let takes_several = !response.groups.is_empty();
+        let answers = if takes_several { response.groups } else { vec![embedded::offset_fetch_group(response)] };
+
+        let mut groups = Vec::new();
+        for answer in answers {
+            let id = if takes_several { answer.group_id } else { ids[0].clone() };
+            let mut offsets = Vec::new();
+            for topic in answer.topics {
+                let partitions = topic.partitions.into_iter().filter(|one| self.is_answered(&id, one.error_code));
+                offsets.extend(partitions.map(|one| SourceOffset {
+                    topic: topic.name.clone(),
+                    partition: one.partition_index,
+                    offset: one.committed_offset,
+                    metadata: one.metadata.unwrap_or_default(),
+                }));
+            }
+            if self.is_answered(&id, answer.error_code) {
+                groups.push(SourceGroup { id, is_share: false, offsets });
+            }
+        }
+        Ok((groups, takes_several))
+    }
+
+    async fn read_queues(&self, client: &Client, broker: i32, mut ids: Vec<String>) -> Result<Vec<SourceGroup>, Error> {
+        let subscriptions = subscriptions(client).await?;
+        ids.retain(|id| subscriptions.as_ref().is_none_or(|names| !names.contains(id)));
+
+        let mut groups = Vec::new();
+        for ids in ids.chunks(MIRROR_FETCHED_GROUPS) {
+            let group = |id: &String| DescribeShareGroupOffsetsRequestGroup { group_id: id.clone(), topics: None };
+            let request = |_| DescribeShareGroupOffsetsRequest { groups: ids.iter().map(group).collect() };
+            // Delayed records are read on both sides of the starts, because one may be put off or become due in between.
+            let before = self.first_delayed(client, broker, ids, subscriptions.is_some()).await?;
+            let answers = call(client, Target::Broker(broker), WITHOUT_LAG, request).await?.groups;
+            let after = self.first_delayed(client, broker, ids, subscriptions.is_some()).await?;
+
+            for answer in answers.into_iter().filter(|answer| self.is_answered(&answer.group_id, answer.error_code)) {
+                let (id, mut offsets) = (answer.group_id, Vec::new());
+                let (Some(before), Some(after)) = (before.get(&id), after.get(&id)) else { continue };
+                for topic in answer.topics {
+                    for one in topic.partitions.iter().filter(|one| self.is_answered(&id, one.error_code)) {
+                        let key = (topic.topic_name.clone(), one.partition_index);
+                        let offset = before
+                            .get(&key)
+                            .into_iter()
+                            .chain(after.get(&key))
+                            .copied()
+                            .fold(one.start_offset, i64::min);
+                        offsets.push(SourceOffset { topic: key.0, partition: key.1, offset, metadata: String::new() });
+                    }
+                }
+                groups.push(SourceGroup { id, is_share: true, offsets });
+            }
+        }
+        Ok(groups)
+    }
+
+    /// Returns the first delayed record of each queue, for the groups that the source answers for. The start of a queue leaves those
+    /// out. Only Highwater delays records, and an older release does not say which, so its queue starts again.
+    async fn first_delayed(
+        &self,
+        client: &Client,
+        broker: i32,
+        ids: &[String],
+        is_highwater: bool,
+    ) -> Result<HashMap<String, HashMap<(String, i32), i64>>, Error> {
+        if !is_highwater {
+            return Ok(ids.iter().map(|id| (id.clone(), HashMap::new())).collect());
+        }
+        let mut requests = Vec::new();
+        for id in ids {
+            let request = move |_| DescribeLagsRequest { share_group: id.clone(), offsets: Vec::new() };
+            requests.push(call(client, Target::Broker(broker), i16::MAX, request));
+        }
+
+        let mut groups = HashMap::new();
+        for (id, response) in ids.iter().zip(concurrently(requests).await) {
+            let response = response?;
+            if self.is_answered(id, response.error_code) {
+                let delayed = response.delayed.into_iter().map(|one| ((one.topic, one.partition), one.first_offset));
+                groups.insert(id.clone(), delayed.collect());
+            }
+        }
+        Ok(groups)
+    }
+
+    /// Whether an error code is none. Otherwise notes it, unless the group or the topic was just deleted.
+    fn is_answered(&self, group: &str, code: i16) -> bool {
+        match ErrorCode::from_number(code) {
+            ErrorCode::None => return true,
+            ErrorCode::GroupIdNotFound | ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId => {}
+            ErrorCode::GroupAuthorizationFailed => {
+                let right = format!("DESCRIBE on group {group}");
+                self.note_right(Severity::Blocking, group, &right, "leave the group out with --groups");
+            }
+            code => self.fail(format_args!("the source answers {code} for the offsets of group {group}")),
+        }
+        false
+    }
+}
+
+/// Returns the names of the source's push subscriptions, or nothing if it is no Highwater.
+pub(super) async fn subscriptions(client: &Client) -> Result<Option<BTreeSet<String>>, Error> {
+    let request = |_| DescribeSubscriptionsRequest { names: None, include_partitions: false };
+    match call(client, Target::Any, i16::MAX, request).await {
+        Ok(response) => Ok(Some(response.subscriptions.into_iter().map(|subscription| subscription.name).collect())),
+        Err(error) if is_unsupported(&error) => Ok(None),
+        Err(error) => Err(error),
+    }
+}

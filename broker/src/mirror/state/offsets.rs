@@ -1,0 +1,146 @@
+//! Gives the offsets of the source's groups to the coordinators here.
+
+use std::collections::{BTreeSet, HashMap};
+use std::ops::RangeInclusive;
+
+use highwater_client::{Client, StartFrom, embedded};
+use highwater_core::group::{SavedGroup, SavedOffset};
+use highwater_core::queue::Origin;
+use highwater_node::GroupsRequest;
+use highwater_protocol::mirror::Severity;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::groups::{SourceGroup, SourceOffset};
+use super::pass::{Pass, concurrently};
+use super::topics::is_same_topic;
+use crate::backup::groups::{ask, batches};
+use crate::base::limits::MIRROR_STATE_INTERVAL;
+use crate::shell::Shell;
+
+/// The log starts and high watermarks of this cluster's partitions, by topic id. Asking for them wakes a partition that hibernates,
+/// so they are used for a while, unless a group has passed them.
+#[derive(Default)]
+pub(super) struct LocalRanges {
+    ranges: HashMap<(Uuid, i32), RangeInclusive<i64>>,
+    since: Option<Instant>,
+    client: Option<Client>,
+}
+
+impl Pass<'_> {
+    pub(super) async fn copy_offsets(&self, local: &mut LocalRanges) -> Result<(), String> {
+        let client = self.source.client().await?;
+        let groups = self.read_groups(&client).await?;
+        let mut groups = self.in_local_topics(&client, groups).await?;
+        if groups.is_empty() {
+            return Ok(());
+        }
+
+        if let Err(why) = local.update(self.shell, &groups).await {
+            self.fail(why);
+        }
+        // A high watermark counts only copies if its topic is not promoted in an image that is newer than it.
+        if !crate::registry::catch_up(self.shell).await {
+            return Err("the controller does not answer".to_owned());
+        }
+        let image = self.shell.image();
+        let clamped = |saved: &SavedOffset| {
+            let topic = image.mirrors.topic(&saved.topic).filter(|topic| topic.uuid() == saved.topic_uuid())?;
+            topic.copied_offset(saved.partition, saved.offset, local.ranges.get(&key(saved))?.clone())
+        };
+        for group in &mut groups {
+            group.offsets.retain_mut(|saved| clamped(saved).map(|offset| saved.offset = offset).is_some());
+        }
+
+        let batches = batches(self.shell, groups).await.map_err(|(_, why)| why)?;
+        concurrently(batches.into_iter().map(|(partition, copied)| self.store(partition, copied)).collect()).await;
+        Ok(())
+    }
+
+    /// Keeps the offsets in topics that this mirror has copied, and gives them the ids of the copies.
+    async fn in_local_topics(&self, client: &Client, groups: Vec<SourceGroup>) -> Result<Vec<SavedGroup>, String> {
+        let image = self.shell.image();
+        let names: Vec<&str> = image.mirrors.topics_of(&self.mirror.name).map(|own| own.name.as_str()).collect();
+        if groups.is_empty() || names.is_empty() {
+            return Ok(Vec::new());
+        }
+        // The ids are read after the offsets, so that none of those belongs to a topic that was created again.
+        let (metadata, _) = embedded::metadata(client, Some(&names)).await.map_err(|error| error.to_string())?;
+
+        let saved = |SourceOffset { topic, partition, offset, metadata: text }| {
+            let theirs = metadata.topics.get(&topic)?;
+            let own = image.mirrors.topic(&theirs.name).filter(|own| is_same_topic(own, theirs.id))?;
+            image.partition(own.uuid(), partition).filter(|_| offset >= 0)?;
+            Some(SavedOffset { topic_id: own.id.clone(), topic, partition, offset, leader_epoch: -1, metadata: text })
+        };
+        let groups = groups.into_iter().map(|SourceGroup { id, is_share, offsets }| SavedGroup {
+            id,
+            share_origin: is_share.then(|| Origin::Members.into()),
+            offsets: offsets.into_iter().filter_map(saved).collect(),
+        });
+        Ok(groups.filter(|group| !group.offsets.is_empty()).collect())
+    }
+
+    async fn store(&self, partition: i32, copied: Vec<SavedGroup>) {
+        let Some(response) = ask(self.shell, GroupsRequest { partition, copied, ..GroupsRequest::default() }).await
+        else {
+            return self.fail(format_args!("the leader of __consumer_offsets-{partition} does not answer"));
+        };
+        for id in &response.moved {
+            let message = format!(
+                "group {id} has been used here, so its own offsets stay, and those of the source are not copied over them"
+            );
+            self.note(Severity::Info, "group", id, &message);
+        }
+        for id in &response.taken {
+            let message = format!(
+                "the offsets of group {id} are not copied, because a group of another type has that id here: delete that if nobody \
+                 needs it, or leave the group out with --groups"
+            );
+            self.note(Severity::Blocking, "group", id, &message);
+        }
+    }
+}
+
+impl LocalRanges {
+    /// Reads the ranges that these offsets need. After an error, it has all those that could be read.
+    async fn update(&mut self, shell: &Shell, groups: &[SavedGroup]) -> Result<(), String> {
+        if self.since.is_none_or(|since| since.elapsed() >= MIRROR_STATE_INTERVAL) {
+            (self.ranges, self.since) = (HashMap::new(), Some(Instant::now()));
+        }
+        let mut wanted = BTreeSet::new();
+        for saved in groups.iter().flat_map(|group| &group.offsets) {
+            // An end that is too old would move the group back.
+            if self.ranges.get(&key(saved)).is_none_or(|range| saved.offset > *range.end()) {
+                self.ranges.remove(&key(saved));
+                wanted.insert((key(saved), saved.topic.as_str()));
+            }
+        }
+        if wanted.is_empty() {
+            return Ok(());
+        }
+
+        let admin = match &self.client {
+            Some(client) => client.admin(),
+            None => self.client.insert(shell.own_client().await?).admin(),
+        };
+        let mut lookups = Vec::new();
+        for ((_, partition), topic) in &wanted {
+            lookups.extend([StartFrom::Earliest, StartFrom::Latest].map(|at| ((*topic).to_owned(), *partition, at)));
+        }
+        let listed = admin.list_offsets_each(&lookups).await.map_err(|error| error.to_string())?;
+
+        let mut result = Ok(());
+        for ((key, _), ends) in wanted.into_iter().zip(listed.chunks(2)) {
+            match (&ends[0], &ends[1]) {
+                (Ok(start), Ok(end)) => _ = self.ranges.insert(key, start.offset.min(end.offset)..=end.offset),
+                (Err(error), _) | (_, Err(error)) => result = Err(format!("in this cluster, {error}")),
+            }
+        }
+        result
+    }
+}
+
+fn key(saved: &SavedOffset) -> (Uuid, i32) {
+    (saved.topic_uuid(), saved.partition)
+}

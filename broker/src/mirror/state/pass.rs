@@ -1,0 +1,75 @@
+//! One look at a source, and what it has found.
+
+use std::fmt::Display;
+use std::sync::Arc;
+
+use futures_util::stream::{self, StreamExt as _};
+use highwater_client::{Error, Kind};
+use highwater_core::controller::Reply;
+use highwater_core::controller::mirrors::{Action, Mirror};
+use highwater_protocol::mirror::Severity;
+use parking_lot::Mutex;
+
+use super::findings::{Finding, Findings};
+use crate::base::limits::MIRROR_STATE_REQUESTS;
+use crate::mirror::source::Source;
+use crate::shell::Shell;
+
+/// The other files of this folder add its methods. One that returns an error has ended the pass.
+pub(super) struct Pass<'a> {
+    pub(super) shell: &'a Arc<Shell>,
+    pub(super) mirror: &'a Mirror,
+    pub(super) source: &'a Source,
+    findings: Mutex<Findings>,
+    /// The first failure that left something out, and may pass by itself.
+    failure: Mutex<Option<String>>,
+}
+
+impl<'a> Pass<'a> {
+    pub(super) fn new(shell: &'a Arc<Shell>, mirror: &'a Mirror, source: &'a Source) -> Self {
+        Self { shell, mirror, source, findings: Mutex::default(), failure: Mutex::default() }
+    }
+
+    pub(super) fn note(&self, severity: Severity, kind: &'static str, name: &str, message: &str) {
+        self.findings.lock().add(severity, kind, name, message);
+    }
+
+    /// Notes a right that the mirror's login lacks, as in `READ on topic orders`.
+    pub(super) fn note_right(&self, severity: Severity, name: &str, right: &str, otherwise: &str) {
+        let message = format!("the mirror's login lacks {right}: allow that on the source, or {otherwise}");
+        self.note(severity, "right", name, &message);
+    }
+
+    /// Remembers a failure, and lets the pass go on with what does not depend on it.
+    pub(super) fn fail(&self, why: impl Display) {
+        self.failure.lock().get_or_insert_with(|| why.to_string());
+    }
+
+    pub(super) fn findings(&self) -> Vec<Finding> {
+        self.findings.lock().list()
+    }
+
+    pub(super) fn take_failure(&self) -> Option<String> {
+        self.failure.lock().take()
+    }
+
+    /// Fails if something is left out that a promotion needs.
+    pub(super) fn check_complete(&self) -> Result<(), String> {
+        let blocking = self.findings().into_iter().rfind(|finding| finding.severity == Severity::Blocking);
+        blocking.map(|finding| finding.message).or(self.take_failure()).map_or(Ok(()), Err)
+    }
+
+    pub(super) async fn edit(&self, action: Action) -> Result<Reply, String> {
+        crate::mirror::edit(self.shell, self.mirror, action).await.map_err(|(_, message)| message)
+    }
+}
+
+/// Whether the source does not have a request at all, because it is too old or another product.
+pub(super) fn is_unsupported(error: &Error) -> bool {
+    error.kind() == Kind::Protocol
+}
+
+/// Runs a few requests at a time, and returns their results in order.
+pub(super) async fn concurrently<F: Future>(requests: Vec<F>) -> Vec<F::Output> {
+    stream::iter(requests).buffered(MIRROR_STATE_REQUESTS).collect().await
+}

@@ -1,0 +1,123 @@
+//! Says what a mirror would copy and what would not work, and changes nothing. It reads the source as the mirror's passes do.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use highwater_client::embedded::{Target, call};
+use highwater_client::{Client, Topic};
+use highwater_common::units::human_size;
+use highwater_core::controller::mirrors::Mirror;
+use highwater_protocol::acl::Operation;
+use highwater_protocol::message::MetadataRequest;
+use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
+use highwater_protocol::mirror::Severity;
+
+use super::findings::Finding;
+use super::pass::Pass;
+use super::sizes;
+use super::topics::LEAVE_OUT;
+use crate::mirror::source::Source;
+use crate::shell::Shell;
+
+/// What a mirror would copy. A count is missing if it is unknown, or if the mirror does not copy such things.
+#[derive(Default)]
+pub(crate) struct Report {
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) topics: Vec<PlannedTopic>,
+    pub(crate) groups: Option<usize>,
+    pub(crate) acls: Option<usize>,
+    pub(crate) quotas: Option<usize>,
+    pub(crate) schemas: Option<usize>,
+    /// How many bytes of records fit on the disks of this cluster, with all their replicas.
+    pub(crate) free_bytes: Option<i64>,
+}
+
+/// Fails only if the source's topics cannot be listed.
+pub(crate) async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source) -> Result<Report, String> {
+    let (pass, client) = (Pass::new(shell, mirror, source), source.client().await?);
+    let topics = pass.list_topics(&client).await?;
+    let mut report = Report::default();
+
+    pass.needed("the settings of topics", pass.plan_topics(&client, &topics).await);
+    pass.needed("the rights on topics", pass.check_reading(&client, &topics).await);
+    report.acls =
+        pass.needed("ACLs", Ok(pass.read_acls(&client).await.ok().flatten())).flatten().map(|read| read.acls.len());
+    report.groups = pass.needed("groups", pass.count_groups(&client, &topics).await);
+    report.schemas = pass.needed("schemas", pass.check_schemas().await).flatten();
+
+    report.quotas = pass.optional("quotas", pass.read_quotas(&client).await).flatten().map(|quotas| quotas.len());
+    pass.optional("users", pass.check_users(&client).await);
+    pass.optional("subscriptions", pass.check_features(&client).await);
+    pass.optional("the settings of brokers", pass.check_broker(&client).await.map_err(|error| error.to_string()));
+    report.topics = pass.measure(&client, &topics).await;
+    report.free_bytes = pass.optional("the free space of this cluster", sizes::free_bytes(shell).await);
+
+    pass.check_space(&report);
+    if topics.is_empty() {
+        let message = "no topic would be copied now: --topics takes regular expressions for the whole name, as in 'orders.*', and the \
+                       mirror's login sees only topics that it may DESCRIBE";
+        pass.note(Severity::Warning, "topic", "", message);
+    }
+    Ok(Report { findings: pass.findings(), ..report })
+}
+
+impl Pass<'_> {
+    /// Returns what a step has read. A mirror cannot do without it.
+    fn needed<T>(&self, what: &str, result: Result<T, String>) -> Option<T> {
+        self.read(Severity::Blocking, what, result)
+    }
+
+    pub(super) fn optional<T>(&self, what: &str, result: Result<T, String>) -> Option<T> {
+        self.read(Severity::Warning, what, result)
+    }
+
+    fn read<T>(&self, severity: Severity, what: &str, result: Result<T, String>) -> Option<T> {
+        if let Some(why) = result.as_ref().err().or(self.take_failure().as_ref()) {
+            self.note(severity, "source", "", &format!("failed to read {what}: {why}"));
+        }
+        result.ok()
+    }
+
+    async fn check_reading(&self, client: &Client, topics: &[Topic]) -> Result<(), String> {
+        const WITH_RIGHTS: i16 = 8;
+        let request = |version| MetadataRequest {
+            topics: None,
+            include_topic_authorized_operations: version >= WITH_RIGHTS,
+            ..MetadataRequest::default()
+        };
+        let response = call(client, Target::Any, i16::MAX, request).await.map_err(|error| error.to_string())?;
+        let names: BTreeSet<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
+        for topic in &response.topics {
+            let (name, rights) = (topic.name.as_deref().unwrap_or_default(), topic.topic_authorized_operations);
+            // A negative number means that the source does not say.
+            if names.contains(name) && rights >= 0 && rights & (1 << Operation::Read.number()) == 0 {
+                self.note_right(Severity::Blocking, name, &format!("READ on topic {name}"), LEAVE_OUT);
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the groups that have offsets in these topics.
+    async fn count_groups(&self, client: &Client, topics: &[Topic]) -> Result<usize, String> {
+        let names: BTreeSet<&String> = topics.iter().map(|topic| &topic.name).collect();
+        let mut groups = self.read_groups(client).await?;
+        groups.retain(|group| group.offsets.iter().any(|one| names.contains(&one.topic)));
+        Ok(groups.len())
+    }
+
+    fn check_space(&self, report: &Report) {
+        let bytes = report.topics.iter().fold(0, |sum: i64, topic| sum.saturating_add(topic.bytes.max(0)));
+        if self.source.settings.is_tiered && self.shell.buckets.current().is_none() {
+            let message = "--tier needs a bucket, and this cluster has none that works: start all nodes with --bucket";
+            self.note(Severity::Blocking, "space", "", message);
+        }
+        if let Some(free) = report.free_bytes.filter(|free| bytes > *free && !self.source.settings.is_tiered) {
+            let message = format!(
+                "the topics have about {}, and this cluster has room for {}: add disks, or use --tier, --from or fewer --topics",
+                human_size(bytes),
+                human_size(free)
+            );
+            self.note(Severity::Warning, "space", "", &message);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! Gives contexts and subjects the configs that are in force on the source. Registries disagree about which of them is a subject's own.
+
+use highwater_client::registry::{Config as Fields, RegistryError, RegistryErrorKind};
+use highwater_core::controller::registry::{Config, SubjectName, SubjectSettings};
+use highwater_protocol::mirror::Severity;
+
+use super::super::pass::concurrently;
+use super::{SchemaPass, Subject};
+use crate::registry::config::{supported_fields, unsupported_field};
+use crate::registry::copy::writer;
+
+impl SchemaPass<'_> {
+    /// The context comes first, so that its subjects inherit what they share with it.
+    pub(super) async fn copy_configs(&self, context: &str, subjects: &[Subject]) -> Result<(), RegistryError> {
+        let inherited = self.copy_config(&SubjectName::new(context, ""), None).await?;
+        let live = subjects.iter().filter(|subject| !subject.live.is_empty());
+        let requests = live.map(|subject| self.copy_config(&subject.name, inherited.as_ref())).collect();
+        concurrently(requests).await.into_iter().try_for_each(|result| result.map(drop))
+    }
+
+    async fn copy_config(
+        &self,
+        name: &SubjectName,
+        inherited: Option<&Fields>,
+    ) -> Result<Option<Fields>, RegistryError> {
+        let scope = Some(self.source_name(name)).filter(|_| !name.is_context() || name.context != self.context);
+        let fields = match self.registry.config(scope.as_deref(), true).await {
+            Err(error) if error.kind() == RegistryErrorKind::Unsupported => None,
+            fields => fields?,
+        };
+        // An older registry answers only with a subject's own.
+        let Some(in_force) = fields.as_ref().or(inherited) else { return Ok(None) };
+
+        let note = |why: String| {
+            self.pass.note(Severity::Warning, "schema", &name.to_string(), &format!("the config of {name} {why}"))
+        };
+        if let Some(field) = unsupported_field(in_force).filter(|_| Some(in_force) != inherited) {
+            note(format!("has {field}, which Highwater lacks: new versions will be registered without it"));
+        }
+        match supported_fields(in_force) {
+            Ok(_) if self.is_dry_run => {}
+            Ok(wanted) => self.set_config(name, wanted).await,
+            Err(why) => note(format!("is not copied: {why}")),
+        }
+        Ok(fields)
+    }
+
+    /// Sets the fields whose values in force differ.
+    async fn set_config(&self, name: &SubjectName, wanted: Config) {
+        let ours = self.pass.shell.image().registry.config(name);
+        let differing = Config {
+            compatibility: (wanted.compatibility() != ours.compatibility()).then(|| wanted.compatibility().into()),
+            normalize: (wanted.normalize() != ours.normalize()).then(|| wanted.normalize()),
+            is_lenient: (wanted.is_lenient() != ours.is_lenient()).then(|| wanted.is_lenient()),
+        };
+        if differing == Config::default() {
+            return;
+        }
+        let change =
+            move |before: SubjectSettings| Ok(SubjectSettings { config: differing.or(before.config), ..before });
+        if let Err(error) =
+            writer(self.pass.shell).configure(name, "copy the source's config".to_owned(), false, change).await
+        {
+            self.pass.fail(error);
+        }
+    }
+}

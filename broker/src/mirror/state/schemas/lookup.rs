@@ -1,0 +1,65 @@
+//! Looks for one schema on the sources. Records arrive before their schemas, so an id is unknown only after such a look.
+
+use std::sync::Arc;
+
+use highwater_client::registry::{RegistryError as SourceError, RegistryErrorKind, in_context};
+use highwater_core::controller::registry::{Code, RegistryError};
+use highwater_schema::frame::SchemaId;
+use tokio::time::timeout;
+
+use super::super::pass::Pass;
+use super::{Compared, SchemaPass};
+use crate::base::limits::MIRROR_SCHEMA_WAIT;
+use crate::mirror::source::Source;
+use crate::shell::Shell;
+
+/// Copies a schema if a source has it. The error is one that readers try again after: it says nothing about their record.
+pub(crate) async fn fetch_schema(shell: &Arc<Shell>, context: &str, wanted: SchemaId) -> Result<(), RegistryError> {
+    let looked = timeout(MIRROR_SCHEMA_WAIT, look_in_sources(shell, context, wanted)).await;
+    looked.unwrap_or_else(|_| Err("no answer in time".to_owned())).map_err(|why| {
+        // The reason names the source, which the reader need not know.
+        tracing::debug!(reason = why, "failed to look for a schema on the source of a mirror");
+        let message = format!(
+            "the schema with {wanted} is not here, and a mirror cannot tell whether its source has it: try again, and see `highwater \
+             mirror status` if that lasts"
+        );
+        RegistryError::new(Code::NoController, message)
+    })
+}
+
+async fn look_in_sources(shell: &Arc<Shell>, context: &str, wanted: SchemaId) -> Result<(), String> {
+    let _turn = shell.mirrors.state.lookups.acquire().await;
+    let image = shell.image();
+    for mirror in image.mirrors.iter().filter(|mirror| mirror.copies_schemas()) {
+        let (source, compared) = (Source::new(shell, mirror)?, Compared::default());
+        let pass = Pass::new(shell, mirror, &source);
+        let Some(schemas) = SchemaPass::new(&pass, &compared, false) else { continue };
+        match schemas.copy_holders(context, wanted).await {
+            Err(error) if error.kind() != RegistryErrorKind::NotFound => return Err(error.to_string()),
+            _ => pass.take_failure().map_or(Ok(()), Err)?,
+        }
+    }
+    Ok(())
+}
+
+impl SchemaPass<'_> {
+    /// Copies all subjects that have the schema, because a reader may have the rights for only one of them.
+    async fn copy_holders(&self, context: &str, wanted: SchemaId) -> Result<(), SourceError> {
+        let (context, id) = match wanted {
+            SchemaId::Id(id) => (context.to_owned(), id),
+            SchemaId::Guid(guid) => self.registry.id_of_guid(&guid.to_string(), Some(context)).await?,
+        };
+        if context != self.context && self.registry.context().is_some() {
+            return Ok(());
+        }
+        let named = Some(context.as_str()).filter(|context| *context != self.context);
+        // Every registry has this route, and says "not found" in it.
+        self.registry.schema(named, id).await?;
+
+        let holders = self.registry.subjects_of(named, id).await?;
+        let holders: Vec<String> = holders.iter().map(|subject| in_context(named, subject)).collect();
+        let subjects = self.copy_subjects(&holders).await;
+        self.copy_deletions(&subjects).await;
+        Ok(())
+    }
+}

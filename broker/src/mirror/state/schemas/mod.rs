@@ -1,0 +1,164 @@
+//! Copies the source's schema registry: all versions with their ids and GUIDs, soft deletions, and configs.
+
+mod configs;
+mod lookup;
+mod versions;
+
+use std::collections::{BTreeSet, HashSet};
+
+use highwater_client::registry::{Registry, RegistryError, RegistryErrorKind};
+use highwater_core::controller::registry::{Code, DEFAULT_CONTEXT, Deletion, SubjectName, VersionName};
+use highwater_protocol::mirror::Severity;
+use parking_lot::Mutex;
+
+pub(crate) use self::lookup::fetch_schema;
+use super::pass::{Pass, concurrently};
+use crate::registry::copy::writer;
+
+/// The versions that are known to be the same on both sides, so that each is read only once.
+#[derive(Default)]
+pub(super) struct Compared(Mutex<HashSet<VersionName>>);
+
+/// A pass over a registry.
+struct SchemaPass<'a> {
+    pass: &'a Pass<'a>,
+    registry: &'a Registry,
+    /// The context of the subjects that name none: that of the registry's URL.
+    context: String,
+    compared: &'a Compared,
+    is_dry_run: bool,
+}
+
+/// A subject of the source.
+struct Subject {
+    name: SubjectName,
+    versions: BTreeSet<i32>,
+    live: BTreeSet<i32>,
+}
+
+impl Pass<'_> {
+    pub(super) async fn copy_schemas(&self, compared: &Compared) -> Result<(), String> {
+        let Some(pass) = SchemaPass::new(self, compared, false) else { return Ok(()) };
+        pass.copy_all().await.map(drop).map_err(|error| error.to_string())
+    }
+
+    /// Notes what could not be copied, and returns the number of versions.
+    pub(super) async fn check_schemas(&self) -> Result<Option<usize>, String> {
+        let compared = Compared::default();
+        let Some(pass) = SchemaPass::new(self, &compared, true) else { return Ok(None) };
+        if self.shell.image().registry.schema_count() > 0 {
+            let message = "this cluster has schemas of its own, and takes no new ones until the mirror is promoted: to keep a context that the \
+                           source does not have writable, set its mode to READWRITE";
+            self.note(Severity::Warning, "schema", "", message);
+        }
+        pass.copy_all().await.map(Some).map_err(|error| error.to_string())
+    }
+}
+
+impl<'a> SchemaPass<'a> {
+    fn new(pass: &'a Pass<'a>, compared: &'a Compared, is_dry_run: bool) -> Option<Self> {
+        let registry = pass.source.registry().filter(|_| !pass.mirror.is_promoted)?;
+        let context = registry.context().unwrap_or_else(|| DEFAULT_CONTEXT.to_owned());
+        Some(Self { pass, registry, context, compared, is_dry_run })
+    }
+
+    /// Returns the number of versions on the source.
+    async fn copy_all(&self) -> Result<usize, RegistryError> {
+        let mut contexts = BTreeSet::from([self.context.clone()]);
+        if self.registry.context().is_none() {
+            contexts.extend(self.registry.contexts().await?);
+        }
+
+        let mut subjects = Vec::new();
+        for context in &contexts {
+            let names = self.registry.subjects(Some(context), true).await?;
+            let copied = self.copy_subjects(&names).await;
+            self.copy_configs(context, &copied).await?;
+            subjects.extend(copied);
+        }
+
+        // A version that the source has removed may come back with another schema.
+        let listed: HashSet<VersionName> = subjects.iter().flat_map(Subject::version_names).collect();
+        self.compared.0.lock().retain(|version| listed.contains(version));
+        self.copy_deletions(&subjects).await;
+        Ok(listed.len())
+    }
+
+    /// Copies the versions of subjects. Returns those that could be listed.
+    async fn copy_subjects(&self, names: &[String]) -> Vec<Subject> {
+        let mut subjects = Vec::new();
+        for result in concurrently(names.iter().map(|name| self.copy_subject(name)).collect()).await {
+            match result {
+                Ok(subject) => subjects.extend(subject),
+                Err(error) => self.pass.fail(error),
+            }
+        }
+        subjects
+    }
+
+    async fn copy_subject(&self, text: &str) -> Result<Option<Subject>, RegistryError> {
+        let name = match SubjectName::parse(text, &self.context) {
+            Ok(name) => name,
+            Err(why) => {
+                self.pass.note(Severity::Warning, "schema", text, &format!("a subject is not copied: {why}"));
+                return Ok(None);
+            }
+        };
+        // In this order, a version that is registered in between does not seem deleted.
+        let versions = self.numbers(text, true).await?;
+        let subject = Subject { name, versions, live: self.numbers(text, false).await? };
+        for version in subject.version_names() {
+            self.copy_or_note(&version).await;
+        }
+        Ok(Some(subject))
+    }
+
+    async fn numbers(&self, subject: &str, with_deleted: bool) -> Result<BTreeSet<i32>, RegistryError> {
+        match self.registry.versions(subject, with_deleted).await {
+            Err(error) if error.kind() == RegistryErrorKind::NotFound => Ok(BTreeSet::new()),
+            numbers => numbers.map(BTreeSet::from_iter),
+        }
+    }
+
+    /// Soft-deletes the copies of what the source has soft-deleted. A version can go only after those that reference it.
+    async fn copy_deletions(&self, subjects: &[Subject]) {
+        let image = self.pass.shell.image();
+        let mut left = Vec::new();
+        for Subject { name, versions, live } in subjects {
+            for version in image.registry.live_versions(name).filter(|version| !live.contains(&version.number)) {
+                let version = name.version(version.number);
+                if self.compared.0.lock().contains(&version) {
+                    left.push(version);
+                } else if !versions.contains(&version.number) {
+                    let message = format!(
+                        "{version} is live here, and the source does not have it: see `highwater schema delete`"
+                    );
+                    self.pass.note(Severity::Info, "schema", &name.to_string(), &message);
+                }
+            }
+        }
+
+        let (mut writer, mut before) = (writer(self.pass.shell), usize::MAX);
+        while !self.is_dry_run && left.len() < std::mem::replace(&mut before, left.len()) {
+            for version in std::mem::take(&mut left) {
+                let deletion = Deletion { numbers: vec![version.number], is_permanent: false };
+                match writer.delete(&version.subject, move |_, _| Ok(deletion.clone())).await {
+                    Ok(_) => {}
+                    Err(error) if error.code == Code::Referenced => left.push(version),
+                    Err(error) => self.pass.fail(error),
+                }
+            }
+        }
+    }
+
+    /// Returns a subject's name as the source's URL takes it.
+    fn source_name(&self, subject: &SubjectName) -> String {
+        subject.within(&self.context)
+    }
+}
+
+impl Subject {
+    fn version_names(&self) -> Vec<VersionName> {
+        self.versions.iter().map(|number| self.name.version(*number)).collect()
+    }
+}

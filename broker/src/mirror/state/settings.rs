@@ -1,0 +1,148 @@
+//! Chooses the settings of a copied topic.
+
+use std::collections::BTreeMap;
+
+use highwater_client::admin::ConfigEntry;
+use highwater_core::config::describe::{BrokerSettings, topic_values};
+use highwater_core::config::{Settings, check, find, table};
+use highwater_protocol::mirror::Severity;
+
+/// The beginnings of settings that belong to a cluster's own replicas, disks and bucket.
+const OF_THE_CLUSTER: [&str; 5] = ["min.insync.replicas", "flush.", "remote.", "local.retention.", "confluent.tier."];
+/// Kafka has no limit by default. Ours protects the memory of a node.
+const ONLY_IF_SET: &str = "max.decompressed.message.bytes";
+/// Topics that a finding names.
+const EXAMPLES: usize = 3;
+
+pub(super) struct Chosen {
+    pub(super) settings: Settings,
+    pub(super) is_compacted: bool,
+}
+
+/// The settings that are not copied and may be missed, each with its topics.
+#[derive(Default)]
+pub(super) struct LeftOut(BTreeMap<(String, Reason), Vec<String>>);
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Reason {
+    Unknown,
+    Invalid(String),
+    OldFormat,
+    Tiered,
+}
+
+/// Returns what has to be set here, so that a topic has the values in force on the source. Those may be a default there.
+pub(super) fn choose(
+    topic: &str,
+    entries: &[ConfigEntry],
+    defaults: &BrokerSettings<'_>,
+    left_out: &mut LeftOut,
+) -> Chosen {
+    let mut chosen = Chosen { settings: Settings::new(), is_compacted: false };
+    for ConfigEntry { name, value, source, is_default, .. } in entries {
+        let Some(value) = value else { continue };
+        let mut leave_out = |reason| left_out.0.entry((name.clone(), reason)).or_default().push(topic.to_owned());
+        match name.as_str() {
+            "cleanup.policy" => chosen.is_compacted = value.contains("compact"),
+            "remote.storage.enable" if value == "true" => leave_out(Reason::Tiered),
+            "message.format.version" if is_old_format(value) => leave_out(Reason::OldFormat),
+            _ => {}
+        }
+        if OF_THE_CLUSTER.iter().any(|start| name.starts_with(start)) || name == "message.format.version" {
+            continue;
+        }
+
+        let Some(def) = find(table::TOPIC, name) else {
+            if !is_default {
+                leave_out(Reason::Unknown);
+            }
+            continue;
+        };
+        let ours = topic_values(def, &Settings::new(), defaults).swap_remove(0).value;
+        let is_needed = *source == "topic" || ours.as_ref() != Some(value) && !(name == ONLY_IF_SET && *is_default);
+        if is_needed && !def.doc.starts_with("Has no effect") {
+            match check(def, value) {
+                Ok(()) => _ = chosen.settings.insert(name.clone(), value.clone()),
+                Err(why) => leave_out(Reason::Invalid(why)),
+            }
+        }
+    }
+    chosen
+}
+
+fn is_old_format(version: &str) -> bool {
+    ["0.8", "0.9", "0.10"].iter().any(|old| version.starts_with(old))
+}
+
+impl LeftOut {
+    /// Returns one finding for each setting, however many topics have it.
+    pub(super) fn findings(&self) -> impl Iterator<Item = (Severity, &str, String)> {
+        self.0.iter().map(|((name, reason), topics)| {
+            let mut of = topics[..topics.len().min(EXAMPLES)].join(", ");
+            if topics.len() > EXAMPLES {
+                of = format!("{of} and {} more topics", topics.len() - EXAMPLES);
+            }
+            let (severity, message) = match reason {
+                Reason::Unknown => (Severity::Info, format!("{name} of {of} is not copied: Highwater has no such setting")),
+                Reason::Invalid(why) => (Severity::Warning, format!("{name} of {of} is not copied, so the default here counts: {why}")),
+                Reason::OldFormat => (
+                    Severity::Warning,
+                    format!("{name} of {of} is below 0.11, and such records cannot be copied: raise it on the source, and start with --from after that time"),
+                ),
+                Reason::Tiered => (
+                    Severity::Info,
+                    format!("the source tiers {of}: all records are copied, and stay on the disks here unless the mirror has --tier"),
+                ),
+            };
+            (severity, name.as_str(), message)
+        })
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+
+    pub(in super::super) fn entry(line: &str) -> ConfigEntry {
+        let (source, setting) = line.split_once(' ').unwrap();
+        let (name, value) = setting.split_once('=').unwrap();
+        ConfigEntry {
+            name: name.to_owned(),
+            value: Some(value.to_owned()),
+            source: if source == "topic" { "topic" } else { "startup" },
+            is_default: source == "default",
+            is_read_only: false,
+            is_sensitive: false,
+            documentation: None,
+        }
+    }
+
+    #[test]
+    fn a_value_in_force_is_copied_wherever_it_comes_from() {
+        let (none, fixed) = (Settings::new(), Settings::from([("log.retention.bytes".to_owned(), "5".to_owned())]));
+        let defaults = BrokerSettings { broker: &none, default_broker: &none, fixed: &fixed };
+        for (line, is_copied, finding) in [
+            ("broker retention.ms=-1", true, ""),
+            ("default retention.bytes=-1", true, ""),
+            ("default retention.ms=604800000", false, ""),
+            ("topic retention.ms=604800000", true, ""),
+            ("topic min.insync.replicas=2", false, ""),
+            ("topic flush.mode=os", false, ""),
+            ("topic segment.jitter.ms=5", false, ""),
+            ("default max.decompressed.message.bytes=2147483639", false, ""),
+            ("broker max.decompressed.message.bytes=1000", true, ""),
+            ("default message.downconversion.enable=true", false, ""),
+            ("topic confluent.placement.constraints={}", false, "no such setting"),
+            ("topic segment.bytes=100", false, "at least 1048576"),
+            ("broker message.format.version=0.10.2-IV0", false, "below 0.11"),
+            ("broker message.format.version=2.8-IV1", false, ""),
+            ("topic remote.storage.enable=true", false, "--tier"),
+        ] {
+            let mut left_out = LeftOut::default();
+            let chosen = choose("orders", &[entry(line)], &defaults, &mut left_out);
+            let found: String = left_out.findings().map(|(.., message)| message).collect();
+            assert_eq!(!chosen.settings.is_empty(), is_copied, "{line}");
+            assert!(found.contains(finding) && found.is_empty() == finding.is_empty(), "{line}: {found}");
+        }
+    }
+}

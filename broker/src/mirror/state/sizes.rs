@@ -1,0 +1,138 @@
+//! Estimates how much a mirror has to copy, and how much fits here.
+
+use std::collections::{BTreeMap, HashMap};
+
+use highwater_client::embedded::{self, Target, call};
+use highwater_client::{Client, Error, StartFrom, Topic};
+use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
+use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+
+use super::pass::Pass;
+use crate::shell::Shell;
+
+/// Asks ListOffsets for the first offset that is not only in tiered storage, from version 8 on.
+const EARLIEST_LOCAL: (i64, i16) = (-4, 8);
+const EARLIEST: i64 = -2;
+const UNKNOWN: i64 = -1;
+
+/// A number for each topic and partition.
+type ByPartition = HashMap<(String, i32), i64>;
+
+impl Pass<'_> {
+    pub(super) async fn measure(&self, client: &Client, topics: &[Topic]) -> Vec<PlannedTopic> {
+        let known = |what, result: Result<ByPartition, Error>| {
+            self.optional(what, result.map_err(|error| error.to_string())).unwrap_or_default()
+        };
+        let from = self.source.settings.from_ms.map_or(StartFrom::Earliest, StartFrom::Timestamp);
+        let starts = known("where partitions start", offsets(client, topics, from).await);
+        let ends = known("where partitions end", offsets(client, topics, StartFrom::Latest).await);
+        let local_starts = known("where partitions start", local_starts(client, topics).await);
+        let sizes = known("the sizes of partitions", sizes(client).await);
+
+        let plan = |topic: &Topic| {
+            let (mut records, mut bytes) = (Some(0_i64), Some(0_i64));
+            for partition in &topic.partitions {
+                let key = (topic.name.clone(), partition.index);
+                // No record is as new as `from` if there is no offset for it.
+                let after = |starts: &ByPartition| match (*starts.get(&key)?, *ends.get(&key)?) {
+                    (..0, _) => Some(0),
+                    (start, end) => Some(end.saturating_sub(start).max(0)),
+                };
+                let estimate = || estimate(after(&starts)?, after(&local_starts)?, *sizes.get(&key)?);
+                records = records.zip(after(&starts)).map(|(sum, more)| sum.saturating_add(more));
+                bytes = bytes.zip(estimate()).map(|(sum, more)| sum.saturating_add(more));
+            }
+            PlannedTopic {
+                name: topic.name.clone(),
+                partitions: i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX),
+                records: records.unwrap_or(UNKNOWN),
+                bytes: bytes.unwrap_or(UNKNOWN),
+            }
+        };
+        topics.iter().map(plan).collect()
+    }
+}
+
+/// Returns the bytes of `offsets` offsets, if they are like those on the source's disks. No source tells what it has tiered.
+fn estimate(offsets: i64, local_offsets: i64, local_bytes: i64) -> Option<i64> {
+    if offsets == 0 {
+        return Some(0);
+    }
+    i64::try_from((i128::from(local_bytes) * i128::from(offsets)).checked_div(i128::from(local_offsets))?).ok()
+}
+
+async fn offsets(client: &Client, topics: &[Topic], at: StartFrom) -> Result<ByPartition, Error> {
+    let mut lookups = Vec::new();
+    for topic in topics {
+        lookups.extend(topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, at)));
+    }
+    let listed = client.admin().list_offsets_each(&lookups).await?;
+    Ok(listed.into_iter().flatten().map(|one| ((one.topic, one.partition), one.offset)).collect())
+}
+
+async fn local_starts(client: &Client, topics: &[Topic]) -> Result<ByPartition, Error> {
+    let mut led: BTreeMap<i32, BTreeMap<&str, Vec<i32>>> = BTreeMap::new();
+    for topic in topics {
+        for partition in topic.partitions.iter().filter(|partition| partition.leader >= 0) {
+            led.entry(partition.leader).or_default().entry(&topic.name).or_default().push(partition.index);
+        }
+    }
+
+    let mut starts = ByPartition::new();
+    for (leader, topics) in led {
+        let request = |version| {
+            let timestamp = if version >= EARLIEST_LOCAL.1 { EARLIEST_LOCAL.0 } else { EARLIEST };
+            let partition =
+                |index: &i32| ListOffsetsPartition { partition_index: *index, timestamp, ..Default::default() };
+            let topics = topics.iter().map(|(name, indexes)| ListOffsetsTopic {
+                name: (*name).to_owned(),
+                partitions: indexes.iter().map(partition).collect(),
+            });
+            ListOffsetsRequest { replica_id: -1, topics: topics.collect(), ..ListOffsetsRequest::default() }
+        };
+        for topic in call(client, Target::Broker(leader), i16::MAX, request).await?.topics {
+            let answered = topic.partitions.iter().filter(|one| one.error_code == 0);
+            starts.extend(answered.map(|one| ((topic.name.clone(), one.partition_index), one.offset)));
+        }
+    }
+    Ok(starts)
+}
+
+/// Returns the size of each partition's largest replica.
+async fn sizes(client: &Client) -> Result<ByPartition, Error> {
+    let mut sizes = ByPartition::new();
+    for broker in embedded::metadata(client, Some(&[])).await?.0.brokers {
+        for replica in client.admin().describe_log_dirs(broker.id).await?.into_iter().flat_map(|dir| dir.replicas) {
+            let size = sizes.entry((replica.topic, replica.partition)).or_default();
+            *size = replica.bytes.max(*size);
+        }
+    }
+    Ok(sizes)
+}
+
+/// Returns the free space of all nodes, divided by the replicas that a new topic gets.
+pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
+    const DEFAULT_REPLICAS: i64 = 3;
+    let (node, image, admin) = (&shell.node, shell.image(), shell.own_client().await?.admin());
+    let (mut free, mut nodes) = (0_i64, 0);
+    for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {
+        let dirs = admin.describe_log_dirs(broker.node_id).await.map_err(|error| error.to_string())?;
+        free = dirs.iter().filter_map(|dir| dir.usable_bytes).fold(free, i64::saturating_add);
+        nodes += 1;
+    }
+    let set = image.broker_settings(node.identity().node_id, node.static_config()).get("default.replication.factor");
+    let replicas = set.and_then(|value| value.trim().parse().ok()).unwrap_or(DEFAULT_REPLICAS);
+    Ok(free / replicas.min(nodes).max(1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tiered_records_count_like_local_ones() {
+        assert_eq!(estimate(1_000_000, 1000, 5000), Some(5_000_000));
+        assert_eq!(estimate(10, 1000, 5000), Some(50));
+        assert_eq!((estimate(0, 0, 61), estimate(10, 0, 0)), (Some(0), None));
+    }
+}

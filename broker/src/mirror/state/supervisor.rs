@@ -1,0 +1,122 @@
+//! Repeats the passes of each mirror while this node leads the controller.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_core::controller::mirrors::Mirror;
+use highwater_protocol::mirror::Severity;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+use uuid::Uuid;
+
+use super::findings::Finding;
+use super::offsets::LocalRanges;
+use super::pass::Pass;
+use super::schemas::Compared;
+use crate::base::limits::{MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL, MIRROR_STATE_RETRY};
+use crate::mirror::source::Source;
+use crate::shell::Shell;
+
+/// A slow pass is followed by a longer pause, of up to this many intervals, so that a large source is not asked all the time.
+const LONGEST_PAUSE: u32 = 6;
+
+/// What is copied at its own pace, so that a slow registry does not hold up offsets.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Part {
+    Topics,
+    Clients,
+    Schemas,
+    Offsets,
+}
+
+impl Part {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Topics => "topics, settings and ACLs",
+            Self::Clients => "quotas",
+            Self::Schemas => "schemas",
+            Self::Offsets => "the offsets of groups",
+        }
+    }
+
+    fn interval(self) -> Duration {
+        if self == Self::Offsets { MIRROR_OFFSETS_INTERVAL } else { MIRROR_STATE_INTERVAL }
+    }
+
+    /// Consumers may move after the promotion. All else is this cluster's own from then on.
+    fn of(mirror: &Mirror) -> &'static [Self] {
+        match (mirror.is_paused, mirror.is_promoted) {
+            (true, _) => &[],
+            (false, true) => &[Self::Offsets],
+            (false, false) => &[Self::Topics, Self::Clients, Self::Schemas, Self::Offsets],
+        }
+    }
+}
+
+/// Starts the tasks of a mirror, and starts them again whenever it changes. All of them end when this future is dropped.
+pub(crate) async fn run(shell: Arc<Shell>) {
+    let mut running: BTreeMap<Uuid, (Arc<Mirror>, JoinSet<()>)> = BTreeMap::new();
+    loop {
+        sleep(MIRROR_STATE_CHECK).await;
+        let (image, leads) = (shell.image(), shell.node.controller().serving().is_some());
+        let is_current = |mirror: &Arc<Mirror>| leads && image.mirrors.get(&mirror.name) == Some(mirror);
+        for (id, (_, mut tasks)) in running.extract_if(.., |_, (mirror, _)| !is_current(mirror)).collect::<Vec<_>>() {
+            tasks.shutdown().await;
+            shell.mirrors.state.findings.lock().remove(&id);
+        }
+        for mirror in image.mirrors.iter().filter(|_| leads) {
+            running.entry(mirror.uuid()).or_insert_with(|| (Arc::clone(mirror), start(&shell, mirror)));
+        }
+    }
+}
+
+fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> JoinSet<()> {
+    match Source::new(shell, mirror).map(Arc::new) {
+        Ok(source) => {
+            let task = |part: &Part| repeat(Arc::clone(shell), Arc::clone(mirror), Arc::clone(&source), *part);
+            Part::of(mirror).iter().map(task).collect()
+        }
+        Err(why) => {
+            publish(shell, mirror, Part::Topics, vec![failure(Part::Topics, &why)]);
+            JoinSet::new()
+        }
+    }
+}
+
+async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, part: Part) {
+    let (mut ranges, compared) = (LocalRanges::default(), Compared::default());
+    let mut failing_since: Option<Instant> = None;
+    loop {
+        let (pass, began) = (Pass::new(&shell, &mirror, &source), Instant::now());
+        let result = match part {
+            Part::Topics => pass.copy_topics().await,
+            Part::Clients => pass.copy_clients().await,
+            Part::Schemas => pass.copy_schemas(&compared).await,
+            Part::Offsets => pass.copy_offsets(&mut ranges).await,
+        };
+
+        let mut interval = part.interval();
+        match result.err().or(pass.take_failure()) {
+            None => {
+                failing_since = None;
+                publish(&shell, &mirror, part, pass.findings());
+            }
+            // An election on either side is no news.
+            Some(_) if failing_since.get_or_insert(began).elapsed() < MIRROR_STATE_INTERVAL => {
+                interval = MIRROR_STATE_RETRY;
+            }
+            Some(why) => publish(&shell, &mirror, part, [vec![failure(part, &why)], pass.findings()].concat()),
+        }
+        sleep((began.elapsed() * 2).clamp(interval, interval * LONGEST_PAUSE)).await;
+    }
+}
+
+fn failure(part: Part, why: &str) -> Finding {
+    let message = format!("failed to copy {}, and will try again: {why:.2000}", part.name());
+    Finding { severity: Severity::Warning, kind: "source", name: String::new(), message }
+}
+
+fn publish(shell: &Shell, mirror: &Mirror, part: Part, findings: Vec<Finding>) {
+    shell.mirrors.state.findings.lock().entry(mirror.uuid()).or_default().insert(part, findings);
+}

@@ -1,0 +1,135 @@
+//! Creates the source's topics here, and keeps their partitions and settings up to date.
+
+use highwater_client::{Client, Kind, Topic, embedded};
+use highwater_core::controller::Reply;
+use highwater_core::controller::image::Image;
+use highwater_core::controller::mirrors::{Action, MirroredTopic, SourceTopic, SourceTopics, TOPICS_PER_EDIT};
+use highwater_protocol::mirror::Severity;
+
+use super::pass::Pass;
+use super::settings::{Chosen, LeftOut, choose};
+use crate::base::limits::MIRROR_DESCRIBED_TOPICS;
+
+pub(super) const LEAVE_OUT: &str = "leave the topic out with --topics";
+const TIERING: &str = "remote.storage.enable";
+
+impl Pass<'_> {
+    pub(super) async fn copy_topics(&self) -> Result<(), String> {
+        let client = self.source.client().await?;
+        let mut listed = self.list_topics(&client).await?;
+        // The ACLs are read after the topics and stored before them, so no topic is ever here without those that it began with.
+        if !self.copy_acls(&client).await {
+            let image = self.shell.image();
+            listed.retain(|topic| self.own_topic(&image, &topic.name).is_some());
+        }
+
+        let mut topics = self.plan_topics(&client, &listed).await?;
+        let image = self.shell.image();
+        topics.retain(|topic| !topic.is_copied(&image, self.mirror));
+        for topics in topics.chunks(TOPICS_PER_EDIT) {
+            let reply = self.edit(Action::Topics(SourceTopics { topics: topics.to_vec() })).await?;
+            self.shell.notifiers.reconciler.notify();
+            let Reply::CreateTopics(response) = reply else { continue };
+            for result in response.topics.iter().filter(|result| result.error_code != 0) {
+                let why = result.error_message.as_deref().unwrap_or_default();
+                let message = format!("topic {} is not copied as it is on the source: {why}", result.name);
+                self.note(Severity::Blocking, "topic", &result.name, &message);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the source's topics that the mirror has to create or to keep up, sorted.
+    pub(super) async fn list_topics(&self, client: &Client) -> Result<Vec<Topic>, String> {
+        let (metadata, errors) = embedded::metadata(client, None).await.map_err(|error| error.to_string())?;
+        let image = self.shell.image();
+        let is_wanted = |name: &str| match self.own_topic(&image, name) {
+            Some(own) => own.is_copied(),
+            // No topic is added to a promoted mirror, and none again that was promoted and deleted.
+            None => {
+                let new = SourceTopic { name: name.to_owned(), ..SourceTopic::default() };
+                self.source.settings.wants_topic(name) && !new.is_copied(&image, self.mirror)
+            }
+        };
+        for (name, code) in errors.iter().filter(|(name, _)| is_wanted(name)) {
+            self.fail(format_args!("the source answers {code} for topic {name}"));
+        }
+
+        let mut topics: Vec<Topic> = metadata.topics.into_values().filter(|topic| is_wanted(&topic.name)).collect();
+        topics.retain(|topic| !topic.partitions.is_empty() && self.fits(&image, topic));
+        topics.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(topics)
+    }
+
+    /// Reads the settings of topics. One whose settings are unknown is left out: our defaults might delete its records.
+    pub(super) async fn plan_topics(&self, client: &Client, listed: &[Topic]) -> Result<Vec<SourceTopic>, String> {
+        let (node, image) = (&self.shell.node, self.shell.image());
+        let defaults = image.broker_settings(node.identity().node_id, node.static_config());
+        let (mut planned, mut left_out) = (Vec::new(), LeftOut::default());
+        for topics in listed.chunks(MIRROR_DESCRIBED_TOPICS) {
+            let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
+            let described = client.admin().describe_topic_configs(&names).await.map_err(|error| error.to_string())?;
+            for (Topic { name, id, partitions, .. }, entries) in topics.iter().zip(described) {
+                let entries = match entries {
+                    Ok(entries) => entries,
+                    Err(error) if error.kind() == Kind::Denied => {
+                        let right = format!("DESCRIBE_CONFIGS on topic {name}");
+                        self.note_right(Severity::Blocking, name, &right, LEAVE_OUT);
+                        continue;
+                    }
+                    Err(error) => {
+                        self.fail(error);
+                        continue;
+                    }
+                };
+
+                // Switching tiering off again is the operator's decision, because it deletes records.
+                let was_tiered = self.own_topic(&image, name).is_some_and(|own| own.settings.contains_key(TIERING));
+                let Chosen { mut settings, is_compacted } = choose(name, &entries, &defaults, &mut left_out);
+                if was_tiered || self.source.settings.is_tiered && !is_compacted {
+                    settings.insert(TIERING.to_owned(), "true".to_owned());
+                }
+                planned.push(SourceTopic {
+                    name: name.clone(),
+                    source_id: id.as_bytes().to_vec(),
+                    new_id: node.random_id().as_bytes().to_vec(),
+                    partitions: u32::try_from(partitions.len()).unwrap_or(u32::MAX),
+                    settings,
+                });
+            }
+        }
+
+        for (severity, name, message) in left_out.findings() {
+            self.note(severity, "setting", name, &message);
+        }
+        Ok(planned)
+    }
+
+    fn own_topic<'i>(&self, image: &'i Image, name: &str) -> Option<&'i MirroredTopic> {
+        image.mirrors.topic(name).map(|topic| &**topic).filter(|topic| topic.mirror == self.mirror.name)
+    }
+
+    /// Whether a topic's name is free here, or belongs to the copy of this very topic.
+    fn fits(&self, image: &Image, Topic { name, id, .. }: &Topic) -> bool {
+        if let Some(own) = self.own_topic(image, name) {
+            // Its partitions say that the source has created it again.
+            return is_same_topic(own, *id);
+        }
+        if image.topic(name).is_none() {
+            return true;
+        }
+        let message = match image.mirrors.topic(name) {
+            Some(other) => format!("topic {name} belongs to the mirror {} here: {LEAVE_OUT}", other.mirror),
+            None => {
+                format!("topic {name} exists here already: {LEAVE_OUT}, or delete it here if nobody needs its records")
+            }
+        };
+        self.note(Severity::Blocking, "topic", name, &message);
+        false
+    }
+}
+
+/// A source gets topic ids with an upgrade, so only two ids can tell two topics apart.
+pub(super) fn is_same_topic(own: &MirroredTopic, source_id: uuid::Uuid) -> bool {
+    own.source_uuid().is_nil() || source_id.is_nil() || own.source_uuid() == source_id
+}

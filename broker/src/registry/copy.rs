@@ -1,0 +1,64 @@
+//! What a mirror needs to import the versions of another registry by the same way as a client.
+
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+use highwater_client::registry::SubjectVersion;
+use highwater_core::controller::registry::{Reference, RegistryError, SubjectName, VersionName};
+use highwater_core::controller::security::NODE_PRINCIPAL;
+use serde_json::Value;
+use uuid::Uuid;
+
+use super::candidate::Candidate;
+use super::write::Writer;
+use super::{Reader, Submission, contract, invalid_schema, parse_with};
+use crate::security::Session;
+use crate::shell::Shell;
+
+/// Returns a writer that acts for the node itself.
+pub(crate) fn writer(shell: &Arc<Shell>) -> Writer {
+    let session = Session::certified(Ipv4Addr::LOCALHOST.into(), NODE_PRINCIPAL.to_owned(), true);
+    Writer { reader: Reader::new(shell, &Arc::new(session), "mirror"), refusal: None }
+}
+
+/// Returns the import of a version. It may take an id whose schema was permanently deleted here, which is the way out of a conflict.
+pub(crate) fn submission(name: &VersionName, version: &SubjectVersion) -> Result<Submission, RegistryError> {
+    let definition = &version.definition;
+    let stored = |json: &Option<Value>, rewrite: fn(&str) -> Result<String, String>| match json {
+        Some(json) => rewrite(&json.to_string()).map_err(invalid_schema),
+        None => Ok(String::new()),
+    };
+    let mut references = Vec::new();
+    for reference in &definition.references {
+        let target = SubjectName::parse(&reference.subject, &name.subject.context)?.version(reference.version);
+        references.push(Reference { name: reference.name.clone(), target });
+    }
+    Ok(Submission {
+        subject: name.subject.clone(),
+        format: definition.format,
+        text: definition.text.clone(),
+        references,
+        metadata: Some(stored(&definition.metadata, contract::metadata)?),
+        rule_set: Some(stored(&definition.rule_set, contract::rule_set)?),
+        id: Some(version.id),
+        version: Some(name.number),
+        guid: version.guid.as_deref().and_then(|guid| Uuid::parse_str(guid).ok()),
+        normalize: false,
+        is_forced: true,
+    })
+}
+
+/// Returns a version here that has the id of an import, if its schema is another.
+pub(crate) async fn has_other_schema(
+    shell: &Arc<Shell>,
+    import: &Submission,
+) -> Result<Option<VersionName>, RegistryError> {
+    let reader = writer(shell).reader;
+    let stored = import.id.and_then(|id| reader.image.registry.schema(&import.subject.context, id)).cloned();
+    let (Some(stored), import) = (stored, import.clone()) else { return Ok(None) };
+    parse_with(shell, move |_| {
+        let is_same = Candidate::parse_old(&reader, &import).is_ok_and(|parsed| parsed.matches(&stored.definition));
+        Ok(stored.holders().next().filter(|_| !is_same).cloned())
+    })
+    .await
+}

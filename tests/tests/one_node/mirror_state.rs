@@ -1,0 +1,353 @@
+//! What a mirror copies besides records: topics and settings, offsets, ACLs, quotas and schemas. And what a dry run says about them.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use highwater_client::Client;
+use highwater_client::admin::{AclFilter, Admin, ConfigResource};
+use highwater_tests::caller::Caller;
+use highwater_tests::login_node::LoginNode;
+use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::registry::{order, with};
+use highwater_tests::wait::until_async;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+const DEADLINE: Duration = Duration::from_secs(60);
+/// The exit status of a dry run that has found an obstacle.
+const BLOCKED: i32 = 4;
+const SETTINGS: [(&str, &str); 2] = [("mirror.allow", "127.0.0.1"), ("offsets.topic.num.partitions", "2")];
+const WITH_ACLS: [(&str, &str); 2] = [
+    ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+    ("super.users", "User:ANONYMOUS"),
+];
+
+struct Node {
+    process: Process,
+    admin: Admin,
+    http: Caller,
+    _dir: TempDir,
+}
+
+impl Node {
+    async fn start(settings: &[(&str, &str)]) -> Self {
+        let (dir, settings) = (tempfile::tempdir().expect("a directory"), [&SETTINGS, settings].concat());
+        let process = Process::start(&Start { dir: dir.path(), settings: &settings, kafka: any_port() });
+        let admin = Client::builder(process.kafka().to_string()).connect().await.expect("it listens").admin();
+        Self { http: Caller::new(process.http()), process, admin, _dir: dir }
+    }
+
+    fn address(&self) -> String {
+        self.process.kafka().to_string()
+    }
+
+    #[track_caller]
+    fn run(&self, line: &str) -> String {
+        run(&self.address(), line, "", 0)
+    }
+
+    #[track_caller]
+    fn write(&self, line: &str, records: usize) {
+        run(&self.address(), &format!("produce {line}"), &"record\n".repeat(records), 0);
+    }
+
+    /// Has the mirror look at its source now, and not in 10 s. Any change of the mirror does that.
+    fn hurry(&self) {
+        static RATE: AtomicU64 = AtomicU64::new(1 << 30);
+        self.run(&format!("mirror alter old --rate {}", RATE.fetch_add(1, Ordering::Relaxed)));
+    }
+
+    async fn wait_for_finding(&self, text: &str) {
+        let has = async || format!("{:?}", self.admin.describe_mirror("old").await).contains(text);
+        until_async(text, DEADLINE, has).await;
+    }
+
+    /// Waits until a topic has these partitions and settings of its own.
+    async fn wait_for_topic(&self, name: &str, partitions: usize, settings: &str) {
+        let describe = async || {
+            let count = self.admin.describe_topic(name).await.ok()?.partitions.len();
+            let all = self.admin.describe_configs(&ConfigResource::Topic(name.to_owned()), None, false).await.ok()?;
+            let own: BTreeMap<_, _> = all.into_iter().filter(|one| one.source == "topic").map(|one| (one.name, one.value)).collect();
+            let own: Vec<_> = own.into_iter().map(|(name, value)| format!("{name}={}", value.unwrap_or_default())).collect();
+            Some((count, own.join(" ")))
+        };
+        let expected = Some((partitions, settings.to_owned()));
+        until_async(&format!("{name} has {expected:?}"), DEADLINE, async || describe().await == expected).await;
+    }
+
+    async fn offsets(&self, group: &str) -> Vec<i64> {
+        self.admin.group_offsets(group).await.unwrap_or_default().iter().map(|one| one.offset).collect()
+    }
+
+    async fn wait_for_offset(&self, group: &str, offset: i64) {
+        until_async(&format!("{group} is at {offset}"), DEADLINE, async || self.offsets(group).await == [offset]).await;
+    }
+
+    async fn acls(&self) -> Vec<String> {
+        let acls = self.admin.list_acls(&AclFilter::default()).await.expect("it has ACLs");
+        let mut acls: Vec<_> = acls.iter().map(|acl| format!("{} {}", acl.permission, acl.principal)).collect();
+        acls.sort();
+        acls
+    }
+}
+
+/// Runs a command, checks its exit status, and returns all that it has printed.
+#[track_caller]
+fn run(address: &str, line: &str, input: &str, status: i32) -> String {
+    let mut command = Command::new(binary());
+    command.args(line.split(' ')).args(["-b", address]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().expect("it starts");
+    child.stdin.take().expect("a pipe").write_all(input.as_bytes()).expect("it reads");
+    let output = child.wait_with_output().expect("it ends");
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert_eq!(output.status.code(), Some(status), "{line}: {text}");
+    text
+}
+
+#[track_caller]
+fn assert_says(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part:?} is not in: {text}");
+    }
+}
+
+#[tokio::test]
+async fn topics_follow_the_source_but_keep_what_an_operator_sets() {
+    let (source, target) = (Node::start(&[("log.retention.ms", "-1")]).await, Node::start(&[]).await);
+    source.run("topic create orders -p 2 -c max.message.bytes=5000 -c segment.ms=70000 -c flush.mode=os");
+    source.run("topic create other");
+    target.run(&format!("mirror create old --source {} --topics orders.*", source.address()));
+    target.wait_for_topic("orders", 2, "max.message.bytes=5000 retention.ms=-1 segment.ms=70000").await;
+
+    target.run("topic alter orders --set max.message.bytes=9000");
+    target.run("topic create orders-taken");
+    source.run("topic alter orders --set max.message.bytes=6000 --unset segment.ms");
+    source.admin.create_partitions("orders", 3, false).await.expect("it grows");
+    source.run("topic create orders-new orders-taken");
+    target.hurry();
+    target.wait_for_topic("orders", 3, "max.message.bytes=9000 retention.ms=-1").await;
+    target.wait_for_topic("orders-new", 1, "retention.ms=-1").await;
+    target.wait_for_finding("topic orders-taken exists here already").await;
+    assert!(target.admin.describe_topic("other").await.is_err());
+
+    target.run("topic delete orders-taken --yes");
+    target.hurry();
+    target.wait_for_topic("orders-taken", 1, "retention.ms=-1").await;
+}
+
+#[tokio::test]
+async fn groups_continue_where_they_were_whenever_they_move() {
+    let (source, target) = (Node::start(&[]).await, Node::start(&[]).await);
+    source.run("topic create orders");
+    source.write("orders", 100);
+    for group in ["early", "late", "skipped"] {
+        source.run(&format!("group reset {group} -t orders --to 40 --yes"));
+    }
+    target.run(&format!("mirror create old --source {} --groups early,late", source.address()));
+    target.wait_for_offset("early", 40).await;
+
+    target.run("group reset early -t orders --to 70 --yes");
+    source.run("group reset early -t orders --to 50 --yes");
+    target.wait_for_finding("group early has been used here").await;
+    target.run("mirror status old --wait 60s");
+    target.run("mirror promote old --force --yes");
+
+    // Offsets above 100 mean other records on each side.
+    target.write("orders", 50);
+    source.write("orders", 20);
+    source.run("group reset late -t orders --to 120 --yes");
+    target.wait_for_offset("late", 100).await;
+    assert_eq!((target.offsets("early").await, target.offsets("skipped").await), (vec![70], vec![]));
+}
+
+#[tokio::test]
+async fn offsets_in_a_topic_that_was_created_again_are_not_copied() {
+    let (source, target) = (Node::start(&[]).await, Node::start(&[]).await);
+    source.run("topic create orders clock");
+    source.write("orders", 10);
+    source.run("group reset billing -t orders --to 8 --yes");
+    target.run(&format!("mirror create old --source {}", source.address()));
+    target.wait_for_offset("billing", 8).await;
+
+    source.run("topic delete orders --yes");
+    source.write("orders --create", 3);
+    source.run("group reset billing -t orders --to 2 --yes");
+    // Once a later commit has arrived twice, a whole pass has seen that one.
+    source.write("clock", 2);
+    for offset in [1, 2] {
+        source.run(&format!("group reset later -t clock --to {offset} --yes"));
+        target.wait_for_offset("later", offset).await;
+    }
+    assert_eq!(target.offsets("billing").await, [8]);
+}
+
+#[tokio::test]
+async fn a_share_group_starts_at_its_first_delayed_record() {
+    let (source, target) = (Node::start(&[("push.allow", "127.0.0.1")]).await, Node::start(&[]).await);
+    source.run("topic create jobs -c delivery.delay.enable=true");
+    source.run("group reset workers --share -t jobs --to 0 --yes");
+    source.write("jobs", 2);
+    source.write("jobs --delay 1h", 1);
+    source.write("jobs", 2);
+    source.run("consume jobs --share workers -n 4");
+    let endpoint = std::net::TcpListener::bind(any_port()).expect("a port");
+    source.run(&format!("subscription create hook --topic jobs --url http://{}/", endpoint.local_addr().expect("an address")));
+
+    target.run(&format!("mirror create old --source {}", source.address()));
+    let start = async || target.admin.share_group_offsets("workers").await.ok()?.first()?.start;
+    until_async("the queue starts at the delayed record", DEADLINE, async || start().await == Some(2)).await;
+    target.wait_for_finding("subscription hook is not copied").await;
+    let groups = target.admin.list_groups().await.expect("it answers");
+    assert_eq!(groups.iter().map(|group| group.group.as_str()).collect::<Vec<_>>(), ["workers"]);
+}
+
+#[tokio::test]
+async fn a_mirror_removes_only_the_acls_and_quotas_that_it_has_added() {
+    let (source, target) = (Node::start(&WITH_ACLS).await, Node::start(&WITH_ACLS).await);
+    source.run("topic create orders");
+    source.run("user create billing");
+    for line in ["acl allow billing read topic:orders", "acl deny guest read topic:orders", "acl allow both read topic:orders"] {
+        source.run(line);
+    }
+    source.run("quota set user:billing produce=1000");
+    target.run("acl allow both read topic:orders");
+    target.run("quota set user:own produce=2000");
+
+    target.run(&format!("mirror create old --source {}", source.address()));
+    target.wait_for_topic("orders", 1, "").await;
+    assert_eq!(target.acls().await, ["ALLOW User:billing", "ALLOW User:both", "DENY User:guest"]);
+    target.wait_for_finding("user billing has no password").await;
+    assert_eq!(target.admin.list_quotas().await.expect("it answers").len(), 2);
+
+    source.admin.delete_acls(&AclFilter::default()).await.expect("it deletes");
+    let billing = [("user".to_owned(), Some("billing".to_owned()))].into();
+    source.admin.alter_quota(&billing, &[("producer_byte_rate".to_owned(), None)].into()).await.expect("it deletes");
+    target.hurry();
+    until_async("the copied ACLs go", DEADLINE, async || target.acls().await == ["ALLOW User:both"]).await;
+    until_async("the copied quota goes", DEADLINE, async || target.admin.list_quotas().await.is_ok_and(|all| all.len() == 1)).await;
+}
+
+#[tokio::test]
+async fn no_topic_is_copied_without_its_acls() {
+    let (source, target) = (LoginNode::start(&WITH_ACLS), Node::start(&WITH_ACLS).await);
+    let (inside, dir) = (source.address("INSIDE").to_string(), tempfile::tempdir().expect("a directory"));
+    let on_source = |line: &str| run(&inside, line, "", 0);
+    let password = dir.path().join("password");
+    std::fs::write(&password, "secret\r\n").expect("it writes");
+    let login = format!("--source {} --source-user orders --source-password-file {}", source.process.kafka(), password.display());
+    on_source("topic create first");
+    on_source("acl allow orders describe topic:*");
+
+    let report = run(&target.address(), &format!("mirror create old {login} --dry-run"), "", BLOCKED);
+    assert_says(&report, &["READ on topic first", "DESCRIBE_CONFIGS on topic first", "DESCRIBE on the cluster", "--no-quotas"]);
+    on_source("acl allow orders read,describe-configs topic:*");
+    on_source("acl allow orders describe cluster");
+    let open = Node::start(&[]).await;
+    assert_says(&run(&open.address(), &format!("mirror create old {login}"), "", BLOCKED), &["enforces none"]);
+    target.run(&format!("mirror create old {login}"));
+    target.wait_for_topic("first", 1, "").await;
+
+    on_source("acl deny orders describe cluster");
+    on_source("topic create second");
+    on_source("topic alter first --set retention.ms=77");
+    target.hurry();
+    target.wait_for_finding("DESCRIBE on the cluster").await;
+    target.wait_for_topic("first", 1, "retention.ms=77").await;
+    assert!(target.admin.describe_topic("second").await.is_err());
+}
+
+#[tokio::test]
+async fn a_dry_run_counts_and_changes_nothing() {
+    let (source, target) = (Node::start(&[("num.partitions", "2")]).await, Node::start(&[]).await);
+    source.run("topic create orders taken");
+    source.write("orders -p 0", 100);
+    source.run("topic trim orders -p 0 --offset 30 --yes");
+    source.run("group reset billing -t orders --to end --yes");
+    source.http.register("orders-value", &order("a"));
+    target.run("topic create taken");
+    target.http.register("own-value", &order("b"));
+
+    let (address, registry) = (source.address(), format!("http://{}", source.process.http()));
+    let settings = [("source", address.as_str()), ("registry", &registry), ("tier", "true")];
+    let plan = target.admin.create_mirror("old", &settings, true).await.expect("a dry run");
+    let text = format!("{plan:?}");
+    assert_says(&text, &["topic taken exists here", "its id 1 is that of another schema here", "--tier needs a bucket"]);
+    assert_says(&text, &["num.partitions is 2 on the source and 1 here"]);
+    assert_eq!((plan.groups, plan.schemas, plan.topics.len()), (Some(1), Some(1), 1));
+    assert_eq!(plan.topics[0].records, Some(70));
+    assert!(plan.topics[0].bytes > Some(70 * 6) && plan.free_bytes > plan.topics[0].bytes, "{text}");
+
+    assert!(target.admin.describe_topic("orders").await.is_err());
+    assert_eq!(target.http.get("/subjects").json(200), json!(["own-value"]));
+}
+
+/// Returns all versions of a registry, without the times at which it got them.
+fn versions(http: &Caller) -> Value {
+    let mut all = http.get("/schemas?subjectPrefix=:*:&deleted=true").json(200);
+    for version in all.as_array_mut().expect("a list") {
+        version.as_object_mut().expect("an object").remove("ts");
+    }
+    all
+}
+
+#[tokio::test]
+async fn schemas_keep_their_ids_and_an_id_is_unknown_only_if_the_source_says_so() {
+    let (mut source, target) = (Node::start(&[]).await, Node::start(&[]).await);
+    let user = |subject: &str| {
+        let text = r#"{"type":"record","name":"Cart","fields":[{"name":"last","type":"Order"}]}"#;
+        json!({ "schema": text, "references": [{ "name": "Order", "subject": subject, "version": 1 }] })
+    };
+    source.http.register("z-order", &with(order("a"), "metadata", json!({ "properties": { "owner": "shop" } })));
+    source.http.register("carts-value", &user("z-order"));
+    source.http.register("gone-order", &order("g"));
+    source.http.register("gone-user", &user("gone-order"));
+    source.http.register(":.shop:orders-value", &order("c"));
+    for subject in ["gone-user", "gone-order"] {
+        source.http.registry(&format!("DELETE /subjects/{subject}"), &Value::Null).json(200);
+    }
+    source.http.registry("PUT /config", &json!({ "compatibility": "FULL" })).json(200);
+    source.http.registry("PUT /config/carts-value", &json!({ "compatibility": "NONE" })).json(200);
+
+    target.run(&format!("mirror create old --source {} --source-registry http://{}", source.address(), source.process.http()));
+    until_async("all versions are here", DEADLINE, async || versions(&target.http) == versions(&source.http)).await;
+    let level = |path: &str| target.http.get(path).json(200)["compatibilityLevel"].clone();
+    assert_eq!([level("/config"), level("/config/carts-value")], ["FULL", "NONE"]);
+    assert_eq!(target.http.register("carts-value", &user("z-order")), (2, 1));
+    target.http.registry("POST /subjects/new/versions", &order("n")).has_code(42205, "a mirror copies this registry");
+
+    // No pass runs while the mirror is paused.
+    target.run("mirror pause old");
+    let (id, _) = source.http.register("fresh", &order("f"));
+    assert_eq!(target.http.get(&format!("/schemas/ids/{id}")).json(200)["schema"], source.http.get(&format!("/schemas/ids/{id}")).json(200)["schema"]);
+    target.http.get("/schemas/ids/99").has_code(40403, "id 99");
+    source.process.kill();
+    target.http.get("/schemas/ids/99").has_code(50003, "mirror status");
+
+    target.run("mirror promote old --force --yes");
+    target.http.get("/schemas/ids/99").has_code(40403, "id 99");
+    assert!(target.http.register("new", &order("n")).0 > 1_000_000);
+}
+
+#[tokio::test]
+async fn a_schema_in_the_way_has_a_way_out() {
+    let (source, target) = (Node::start(&[]).await, Node::start(&[]).await);
+    let remove = |node: &Node| {
+        for query in ["", "?permanent=true"] {
+            node.http.registry(&format!("DELETE /subjects/orders-value{query}"), &Value::Null).json(200);
+        }
+    };
+    source.http.register("orders-value", &order("a"));
+    target.run(&format!("mirror create old --source {} --source-registry http://{}", source.address(), source.process.http()));
+    until_async("the version is here", DEADLINE, async || versions(&target.http) == versions(&source.http)).await;
+
+    remove(&source);
+    source.http.register("orders-value", &order("b"));
+    target.hurry();
+    target.wait_for_finding("it has the id 2 on the source, and 1 here").await;
+    remove(&target);
+    target.hurry();
+    until_async("the new version is here", DEADLINE, async || versions(&target.http) == versions(&source.http)).await;
+}
