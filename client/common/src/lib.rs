@@ -13,6 +13,7 @@ pub mod dead_letters;
 mod differences;
 pub mod health;
 pub mod json;
+pub mod mirror;
 pub mod partitions;
 pub mod position;
 pub mod quota_limits;

@@ -6,6 +6,7 @@
 mod bucket;
 mod causes;
 mod faults;
+mod mirrors;
 mod subscriptions;
 mod two_replicas;
 
@@ -116,12 +117,13 @@ async fn examine(client: &Client) -> Result<Health, String> {
     let cluster = first_answer(LISTS_WITHIN, || admin.describe_cluster()).await?;
     let unfenced: Vec<i32> =
         cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id)).collect();
-    let (nodes, silent, quorum, details, stuck, mut remote) = tokio::join!(
+    let (nodes, silent, quorum, details, stuck, of_mirrors, mut remote) = tokio::join!(
         timeout(PATIENCE, admin.describe_nodes()),
         silent_brokers(client, &cluster),
         first_answer(PATIENCE, || async { Ok(admin.describe_quorum().await) }),
         join_all(unfenced.clone().into_iter().map(|id| timeout(PATIENCE, details(client, id)))),
         subscriptions::warnings(&admin),
+        mirrors::warnings(&admin),
         Remote::ask(&admin, unfenced, None, true),
     );
     remote.unanswered.retain(|node, _| !silent.contains_key(node));
@@ -132,7 +134,7 @@ async fn examine(client: &Client) -> Result<Health, String> {
     }
     let (full, mut warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
     warnings.push(two_replicas::warnings(&topics, cluster.brokers.len()));
-    warnings.push(stuck);
+    warnings.extend([stuck, of_mirrors]);
     let faults = nodes.iter().flatten().map(Faults::of).next().unwrap_or_default();
     let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), full: full.concat(), faults };
     // Apache Kafka and older releases cannot describe nodes.

@@ -1,0 +1,207 @@
+//! Mirrors as people see them: their state, their lag, and what to do about a partition that is not copied.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use highwater_client::admin::{CopyState, Mirror, MirroredPartition, MirroredTopic, Severity};
+
+use crate::{units, wording};
+
+/// A partition with less lag has caught up. While producers write, it is never 0 everywhere at once.
+const CAUGHT_UP_MS: i64 = 1000;
+/// More lag is worth a warning.
+const FAR_BEHIND_MS: i64 = 10 * 60 * 1000;
+const PROMOTING: &str = "promoting";
+const PROMOTED: &str = "promoted";
+
+/// The partitions of some topics, taken together.
+#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize)]
+pub struct Progress {
+    /// The state of the partition that is worst off, or `promoting` or `promoted`.
+    pub state: &'static str,
+    /// The offsets that are not copied yet, unless that is unknown for a partition.
+    pub lag: Option<i64>,
+    /// The largest lag in time.
+    pub lag_ms: Option<i64>,
+    /// The offsets that the source deleted before they were copied.
+    pub missed_offsets: i64,
+}
+
+impl Progress {
+    /// Sums up a mirror.
+    pub fn of_mirror(mirror: &Mirror) -> Self {
+        let mut progress = Self::of(&mirror.topics);
+        if mirror.is_paused && progress.state == CopyState::Copying.name() {
+            progress.state = CopyState::Paused.name();
+        }
+        progress
+    }
+
+    /// Sums up a topic.
+    pub fn of_topic(topic: &MirroredTopic) -> Self {
+        Self::of(std::slice::from_ref(topic))
+    }
+
+    fn of(topics: &[MirroredTopic]) -> Self {
+        let partitions = || copied_partitions(topics).map(|(_, partition)| partition);
+        let worst = partitions().map(|partition| partition.state).max().unwrap_or_default();
+        let state = if !topics.is_empty() && topics.iter().all(MirroredTopic::is_promoted) {
+            PROMOTED
+        } else if topics.iter().any(|topic| topic.state == PROMOTING) {
+            PROMOTING
+        } else {
+            worst.name()
+        };
+        let lag = partitions().try_fold(0, |sum: i64, partition| Some(sum.saturating_add(partition.lag()?)));
+        Self {
+            state,
+            lag: lag.filter(|_| state != PROMOTED),
+            lag_ms: partitions().filter_map(|partition| partition.lag_ms).max(),
+            missed_offsets: partitions().map(|partition| partition.missed_offsets).fold(0, i64::saturating_add),
+        }
+    }
+}
+
+/// Returns the partitions of the topics that are not promoted.
+pub fn copied_partitions(topics: &[MirroredTopic]) -> impl Iterator<Item = (&MirroredTopic, &MirroredPartition)> {
+    let topics = topics.iter().filter(|topic| !topic.is_promoted());
+    topics.flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)))
+}
+
+/// Returns the state of one partition.
+pub fn partition_state(topic: &MirroredTopic, partition: &MirroredPartition) -> &'static str {
+    if topic.is_promoted() { PROMOTED } else { partition.state.name() }
+}
+
+/// Whether a mirror has topics, and all that are not promoted follow their source closely.
+pub fn has_caught_up(mirror: &Mirror) -> bool {
+    let follows = |partition: &MirroredPartition| {
+        let is_close = |lag| lag == 0 || partition.lag_ms.is_some_and(|lag_ms| lag_ms < CAUGHT_UP_MS);
+        partition.state == CopyState::Copying && partition.lag().is_some_and(is_close)
+    };
+    !mirror.topics.is_empty() && copied_partitions(&mirror.topics).all(|(_, partition)| follows(partition))
+}
+
+/// Returns the word for a severity.
+pub fn severity(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Info => "info",
+        Severity::Warning => "warning",
+        Severity::Blocking => "blocking",
+    }
+}
+
+/// Formats a lag in time.
+pub fn lag_time(ms: i64) -> String {
+    if ms < 1000 { format!("{ms} ms") } else { units::human_duration(Duration::from_millis(ms.unsigned_abs())) }
+}
+
+/// Says what is wrong with a mirror and what to do, in one sentence for each cause.
+pub fn warnings(mirror: &Mirror) -> Vec<String> {
+    let name = &mirror.name;
+    let mut by_state: BTreeMap<CopyState, Vec<_>> = BTreeMap::new();
+    for (topic, partition) in copied_partitions(&mirror.topics) {
+        by_state.entry(partition.state).or_default().push((topic, partition));
+    }
+
+    let mut warnings = Vec::new();
+    for (state, partitions) in by_state.iter().rev() {
+        let Some(((topic, first), advice)) = partitions.first().zip(advice(*state, name)) else { continue };
+        let error = first.error.as_ref().map(|error| format!(": {}", error.trim_end_matches('.'))).unwrap_or_default();
+        let (state, count) = (state.name(), wording::count(partitions.len(), "partition"));
+        let example = format!("{}-{}", topic.name, first.partition);
+        warnings.push(format!("mirror {name} is {state} in {count}, such as {example}{error}. {advice}"));
+    }
+    warnings.extend(by_state.get(&CopyState::Copying).and_then(|copying| far_behind(name, copying)));
+
+    let missed = Progress::of_mirror(mirror).missed_offsets;
+    if missed > 0 {
+        warnings.push(format!(
+            "mirror {name} has missed {}, which the source deleted before they were copied: raise the retention there",
+            wording::count(missed, "offset")
+        ));
+    }
+    warnings
+}
+
+/// Says that a mirror cannot copy something that it needs, if that is so.
+pub fn blocked(mirror: &Mirror) -> Option<String> {
+    let finding = mirror.findings.iter().find(|finding| finding.severity == Severity::Blocking)?;
+    let (name, message) = (&mirror.name, finding.message.trim_end_matches('.'));
+    Some(format!("mirror {name} is blocked: {message}. See `highwater mirror status {name}`"))
+}
+
+fn far_behind(name: &str, copying: &[(&MirroredTopic, &MirroredPartition)]) -> Option<String> {
+    let (topic, partition) = copying.iter().max_by_key(|(_, partition)| partition.lag_ms)?;
+    let lag = lag_time(partition.lag_ms.filter(|lag_ms| *lag_ms > FAR_BEHIND_MS)?);
+    let cause = match partition.source_stable_end {
+        Some(end) if partition.copied_end == Some(end) && partition.source_end > Some(end) => {
+            format!("It waits for a transaction that is open at the source since offset {end}")
+        }
+        _ => format!("See whether it catches up with `highwater mirror status {name}`"),
+    };
+    Some(format!("mirror {name} is {lag} behind in {}-{}. {cause}", topic.name, partition.partition))
+}
+
+fn advice(state: CopyState, name: &str) -> Option<String> {
+    let keep = format!("`highwater mirror promote {name} TOPIC --force` keeps the records that are here");
+    let resync = format!("`highwater mirror resync {name} TOPIC` deletes them, and copies the topic again");
+    Some(match state {
+        CopyState::Copying => return None,
+        CopyState::Paused => format!("Run `highwater mirror resume {name}` before the source deletes records"),
+        CopyState::Unknown => "No leader has reported. If that lasts, see `highwater cluster health`".to_owned(),
+        CopyState::Retrying => "It continues by itself once that is put right".to_owned(),
+        CopyState::Failed => format!("`highwater mirror resume {name}` tries again; {keep}; {resync}"),
+        _ => format!("{keep}; {resync}"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The state of a partition, both ends, and its lag in time.
+    type Partition = (CopyState, Option<(i64, i64)>, i64);
+
+    /// A mirror with a topic in this state.
+    fn mirror(state: &str, partitions: &[Partition]) -> Mirror {
+        let mut topic = MirroredTopic::default();
+        (topic.name, topic.state) = ("t".to_owned(), state.to_owned());
+        for (index, (state, ends, lag_ms)) in (0..).zip(partitions) {
+            let mut partition = MirroredPartition::default();
+            (partition.partition, partition.state, partition.lag_ms) = (index, *state, Some(*lag_ms));
+            (partition.copied_end, partition.source_end) = ends.unzip();
+            topic.partitions.push(partition);
+        }
+        let mut mirror = Mirror::default();
+        (mirror.name, mirror.topics) = ("old".to_owned(), vec![topic]);
+        mirror
+    }
+
+    #[test]
+    fn a_partition_without_a_report_makes_the_lag_unknown() {
+        let copying = (CopyState::Copying, Some((5, 8)), 20);
+        let known = mirror("copying", &[copying, copying]);
+        let progress = Progress { state: "copying", lag: Some(6), lag_ms: Some(20), missed_offsets: 0 };
+        assert_eq!((Progress::of_mirror(&known), has_caught_up(&known), warnings(&known)), (progress, true, vec![]));
+
+        let silent = mirror("copying", &[copying, (CopyState::Unknown, None, 0)]);
+        let Progress { state, lag, .. } = Progress::of_mirror(&silent);
+        assert_eq!((state, lag, has_caught_up(&silent)), ("unknown", None, false));
+        assert!(!has_caught_up(&Mirror::default()), "its topics may not be created yet");
+    }
+
+    #[test]
+    fn each_cause_has_one_warning_until_the_promotion() {
+        let diverged = (CopyState::Diverged, Some((9, 9)), 0);
+        let partitions = [(CopyState::Copying, Some((5, 8)), 3_600_000), diverged, diverged];
+        let mut stopped = mirror("copying", &partitions);
+        stopped.topics[0].partitions[0].source_stable_end = Some(5);
+        let [first, second] = warnings(&stopped).try_into().expect("two causes");
+        assert!(first.starts_with("mirror old is diverged in 2 partitions, such as t-1. `highwater mirror"), "{first}");
+        assert!(second.starts_with("mirror old is 60 min behind in t-0. It waits for a transaction"), "{second}");
+
+        let promoted = mirror("promoted", &partitions);
+        assert_eq!((Progress::of_mirror(&promoted).state, warnings(&promoted)), ("promoted", vec![]));
+    }
+}
