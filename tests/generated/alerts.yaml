@@ -94,3 +94,24 @@ tests:
       - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples: [{ labels: '{alertname="HighwaterArchiveLostRecords",topic="b"}', value: 1 }]
+  # One partition of a mirror has stopped, and its lag is no second alert. Later the source is unreachable, and deletes records.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x60 }
+      - { series: 'highwater_mirror_partition_state{job="highwater",mirror="m",topic="t",partition="0",state="diverged"}', values: 1x60 }
+      - { series: 'highwater_mirror_lag_seconds{job="highwater",mirror="m",topic="t",partition="0"}', values: 0+60x60 }
+      - { series: 'highwater_mirror_lag_seconds{job="highwater",mirror="m",topic="t",partition="1"}', values: 0x29 0+60x30 }
+      - { series: 'highwater_mirror_missed_offsets_total{job="highwater",mirror="m",topic="t",partition="1"}', values: 0x44 7x15 }
+      - { series: 'highwater_mirror_findings{job="highwater",mirror="m",severity="warning"}', values: 3x60 }
+      - { series: 'highwater_mirror_findings{job="highwater",mirror="m",severity="blocking"}', values: 0x29 1x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{ labels: '{alertname="HighwaterMirrorStopped"}', value: 1 }]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - { labels: '{alertname="HighwaterMirrorStopped"}', value: 1 }
+          - { labels: '{alertname="HighwaterMirrorBehind"}', value: 1 }
+          - { labels: '{alertname="HighwaterMirrorBlocked"}', value: 1 }
+          - { labels: '{alertname="HighwaterMirrorMissedRecords"}', value: 1 }

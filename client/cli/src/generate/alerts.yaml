@@ -151,6 +151,38 @@ groups:
         annotations:
           summary: "Subscription {{ $labels.subscription }} has stopped delivering records"
           description: "Run `highwater subscription describe` to see why."
+      - alert: HighwaterMirrorStopped
+        expr: >-
+          count by (job, mirror, state)
+          (highwater_mirror_partition_state{job="<job>",state=~"diverged|source-deleted|stale|failed"} == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} has stopped in {{ $value }} partitions: {{ $labels.state }}"
+          description: "Run `highwater mirror status` to see why, and the ways out."
+      # A stopped partition has its own alert. A paused one falls behind like any other.
+      - alert: HighwaterMirrorBehind
+        expr: >-
+          max by (job, mirror) (highwater_mirror_lag_seconds{job="<job>"} unless on (job, mirror, topic, partition)
+          highwater_mirror_partition_state{job="<job>",state=~"diverged|source-deleted|stale|failed"} == 1) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind its source"
+          description: "A forced promotion would lose everything since then. Run `highwater mirror status` to see why."
+      - alert: HighwaterMirrorBlocked
+        expr: max by (job, mirror) (highwater_mirror_findings{job="<job>",severity="blocking"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} cannot copy topics, offsets, ACLs or schemas"
+          description: "Run `highwater mirror status` to see which, and why."
+      - alert: HighwaterMirrorMissedRecords
+        expr: sum by (job, mirror, topic) (increase(highwater_mirror_missed_offsets_total{job="<job>"}[15m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The source of mirror {{ $labels.mirror }} deleted records of {{ $labels.topic }} before they were copied"
+          description: "Raise the retention at the source, or the mirror's --rate."
       # A counter appears with its first event, which `increase` does not see.
       - alert: HighwaterDeadLetters
         expr: >-

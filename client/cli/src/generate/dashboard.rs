@@ -26,7 +26,7 @@ const NUMBERS: [(&str, &str, bool); 8] = [
 ];
 
 /// Charts, three in a row: title, Grafana's unit, query, and legend.
-const CHARTS: [(&str, &str, &str, &str); 27] = [
+const CHARTS: [(&str, &str, &str, &str); 30] = [
     (
         "Records written",
         "cps",
@@ -108,6 +108,14 @@ const CHARTS: [(&str, &str, &str, &str); 27] = [
         "cps",
         "rate(highwater_remote_read_failures_total{}[$__rate_interval])",
         "{{instance}}",
+    ),
+    ("Mirrors: lag in records", "short", "sum by (mirror) (highwater_mirror_lag_records{})", "{{mirror}}"),
+    ("Mirrors: lag in time", "s", "max by (mirror) (highwater_mirror_lag_seconds{})", "{{mirror}}"),
+    (
+        "Mirrors: bytes copied",
+        "binBps",
+        "sum by (mirror) (rate(highwater_mirror_copied_bytes_total{}[$__rate_interval]))",
+        "{{mirror}}",
     ),
 ];
 
