@@ -451,7 +451,7 @@ impl Config {
         }
         match kafka_only::find_kafka_data(&self.dir) {
             Some(found) => Err(ConfigError::BadValue(format!(
-                "the data directory {} has data of Apache Kafka in it ({}), which Highwater cannot read and will not change: use an empty directory or volume, and copy the topics from a running Kafka, for example with MirrorMaker",
+                "the data directory {} has data of Apache Kafka in it ({}), which Highwater cannot read and will not change: use an empty directory or volume, and copy the topics from a running Kafka, with `highwater mirror`",
                 self.dir.display(),
                 found.display()
             ))),

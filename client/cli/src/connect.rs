@@ -1,7 +1,7 @@
 //! The arguments that say how to connect, and the clients made from them.
 
 use std::ffi::OsStr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use highwater_client::{Client, ClientBuilder, ConsumerBuilder, ProducerBuilder, Sasl, ShareConsumerBuilder, Tls};
@@ -12,7 +12,7 @@ use crate::password;
 
 const BOOTSTRAP: &str = "bootstrap.servers";
 /// Stands for the CAs of the operating system.
-const SYSTEM: &str = "system";
+pub(crate) const SYSTEM: &str = "system";
 const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 
 /// How to connect to the cluster.
@@ -155,12 +155,7 @@ impl Connect {
     }
 
     fn tls(&self) -> Option<Tls> {
-        let directory = given(self.tls.as_ref())?;
-        let tls = match directory {
-            system if system.as_os_str() == SYSTEM => Tls::system(),
-            file if file.is_file() => Tls::ca(file),
-            directory => Tls::directory(directory),
-        };
+        let tls = tls_of(given(self.tls.as_ref())?);
         Some(match &self.tls_server_name {
             Some(name) => tls.server_name(name),
             None => tls,
@@ -260,6 +255,15 @@ impl Connect {
         }
         let properties = ClientProperties::read(self.command_config.as_deref(), &self.property)?;
         Ok(self.read.get_or_init(|| properties))
+    }
+}
+
+/// Returns what the value of `--tls` stands for.
+pub(crate) fn tls_of(path: &Path) -> Tls {
+    match path {
+        system if system.as_os_str() == SYSTEM => Tls::system(),
+        file if file.is_file() => Tls::ca(file),
+        directory => Tls::directory(directory),
     }
 }
 

@@ -30,6 +30,7 @@ mod format;
 mod generate;
 mod group;
 mod input;
+mod mirror;
 mod misspelling;
 mod names;
 mod output;
@@ -123,6 +124,9 @@ pub enum Verb {
     Export(apply::ExportArguments),
     /// List the backups in the cluster's bucket, and restore a whole cluster or one topic.
     Restore(restore::RestoreArguments),
+    /// Copy a running Kafka or Highwater cluster into this one with the same offsets, to move in or to keep a standby.
+    #[command(subcommand, alias = "mirrors")]
+    Mirror(Box<mirror::Mirror>),
     /// Find out why a client on this host cannot connect or consume; the exit status is 4 if there are problems.
     Doctor(doctor::DoctorArguments),
     /// Print files for Kubernetes, systemd, Docker Compose, Prometheus and Grafana.
@@ -180,6 +184,7 @@ impl Verb {
             Self::Apply(arguments) => block_on(apply::run(arguments)),
             Self::Export(arguments) => block_on(apply::export(arguments)),
             Self::Restore(arguments) => block_on(restore::run(arguments)),
+            Self::Mirror(command) => block_on(mirror::run(*command)),
             Self::Doctor(arguments) => block_on(doctor::run(arguments)),
             Self::Generate(generate) => generate::run(generate),
             Self::Bench(bench) => bench::run(&bench),

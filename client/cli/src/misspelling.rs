@@ -1,5 +1,5 @@
-//! Adds "did you mean" to the failure of a command that names a topic, group, subscription, transactional id, user or topic
-//! setting that does not exist. The cluster lists only names that the user may see.
+//! Adds "did you mean" to the failure of a command that names a topic, group, subscription, mirror, transactional id, user or
+//! topic setting that does not exist. The cluster lists only names that the user may see.
 
 use std::time::Duration;
 
@@ -27,6 +27,7 @@ enum Kind {
     Topic,
     Group,
     Subscription,
+    Mirror,
     Transaction,
     User,
 }
@@ -85,6 +86,7 @@ impl Named {
                 };
                 (connect, Kind::Subscription, names)
             }
+            Verb::Mirror(command) => command.target().map(|given| (&given.connect, Kind::Mirror, one(&given.name)))?,
             _ => return None,
         };
         Some(Self { connect: connect.clone(), kind, names })
@@ -119,6 +121,7 @@ impl Named {
             Kind::Topic => admin.list_topics().await.ok()?.into_iter().map(|topic| topic.name).collect(),
             Kind::Group => admin.list_groups().await.ok()?.into_iter().map(|listing| listing.group).collect(),
             Kind::Subscription => admin.list_subscriptions().await.ok()?.into_iter().map(|one| one.name).collect(),
+            Kind::Mirror => admin.describe_mirrors().await.ok()?.into_iter().map(|mirror| mirror.name).collect(),
             Kind::Transaction => admin.list_transactions().await.ok()?.into_iter().map(|listing| listing.id).collect(),
             Kind::User => admin.list_users().await.ok()?.into_iter().map(|user| user.name).collect(),
         };

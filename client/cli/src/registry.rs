@@ -34,6 +34,11 @@ pub(crate) struct RegistryFlags {
 }
 
 impl RegistryFlags {
+    /// Returns the flags for a registry that another flag names.
+    pub(crate) fn at(url: Option<&str>) -> Self {
+        Self { registry: url.map(str::to_owned), send_login: false }
+    }
+
     /// Whether the flag or the variable names a registry.
     pub(crate) fn has_url(&self) -> bool {
         self.url().is_some()
@@ -92,7 +97,7 @@ impl RegistryFlags {
 
     /// `-X` wins over the flag, and that over the file. A property belongs to a URL that was named: those of the file only to
     /// the file's own URL, if it has one.
-    fn url_and_properties(&self, all: &[RegistryProperty]) -> Result<(Option<String>, Properties), Failure> {
+    pub(crate) fn url_and_properties(&self, all: &[RegistryProperty]) -> Result<(Option<String>, Properties), Failure> {
         let url_of = |is_flag| {
             let property = all.iter().rfind(|one| one.name == "url" && one.is_flag == is_flag);
             property

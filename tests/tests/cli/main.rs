@@ -9,6 +9,7 @@ mod generate;
 mod groups;
 mod health;
 mod input;
+mod mirror;
 mod names;
 mod queues;
 mod quotas;

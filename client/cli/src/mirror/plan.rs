@@ -1,0 +1,57 @@
+//! Prints what a new mirror copies.
+
+use highwater_client::admin::{MirrorPlan, PlannedTopic};
+use highwater_common::units::human_size;
+use highwater_common::wording::count;
+use serde_json::{Value, json};
+
+use super::{Target, findings};
+use crate::failure::Failure;
+use crate::output;
+
+/// Prints the whole plan for a dry run. Otherwise only its sum and its warnings are of interest.
+pub(super) fn print(target: &Target, plan: &MirrorPlan, dry_run: bool) -> Result<(), Failure> {
+    if target.json {
+        return output::object(&object(target, plan, dry_run));
+    }
+    let (mirror, source) = (target.subject(&[]), output::escaped(&plan.source_cluster_id));
+    if !dry_run {
+        findings::warn(&plan.findings);
+        eprintln!("created {mirror}, which copies from cluster {source}: {}", sum(plan));
+        eprintln!("follow it with `highwater mirror status {}`", output::escaped(&target.name));
+        return Ok(());
+    }
+
+    let row = |topic: &PlannedTopic| {
+        let size = topic.bytes.map_or_else(|| "-".to_owned(), human_size);
+        vec![topic.name.clone(), topic.partitions.to_string(), output::or_dash(topic.records), size]
+    };
+    output::table(&["TOPIC", "PARTITIONS", "RECORDS", "SIZE"], &plan.topics.iter().map(row).collect::<Vec<_>>())?;
+    findings::print(&plan.findings)?;
+    output::line(&format!("\n{mirror} would copy from cluster {source}: {}", sum(plan)))
+}
+
+fn bytes(plan: &MirrorPlan) -> Option<i64> {
+    plan.topics.iter().try_fold(0, |sum: i64, topic| Some(sum.saturating_add(topic.bytes?)))
+}
+
+fn sum(plan: &MirrorPlan) -> String {
+    let size = bytes(plan).map_or_else(|| "of unknown size".to_owned(), |bytes| format!("with {}", human_size(bytes)));
+    let mut parts = vec![format!("{} {size}", count(plan.topics.len(), "topic"))];
+    for (number, noun) in [(plan.groups, "group"), (plan.acls, "ACL"), (plan.quotas, "quota"), (plan.schemas, "schema")]
+    {
+        parts.extend(number.map(|number| count(number, noun)));
+    }
+    let room = plan.free_bytes.map(|bytes| format!(". There is room for {}", human_size(bytes))).unwrap_or_default();
+    format!("{}{room}", parts.join(", "))
+}
+
+fn object(target: &Target, plan: &MirrorPlan, dry_run: bool) -> Value {
+    let topic = |topic: &PlannedTopic| json!({ "topic": topic.name, "partitions": topic.partitions, "records": topic.records, "bytes": topic.bytes });
+    json!({
+        "mirror": target.name, "result": "created", "dry_run": dry_run, "source_cluster_id": plan.source_cluster_id,
+        "topics": plan.topics.iter().map(topic).collect::<Vec<_>>(), "bytes": bytes(plan), "free_bytes": plan.free_bytes,
+        "groups": plan.groups, "acls": plan.acls, "quotas": plan.quotas, "schemas": plan.schemas,
+        "findings": findings::objects(&plan.findings),
+    })
+}

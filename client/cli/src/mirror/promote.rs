@@ -1,0 +1,171 @@
+//! `mirror promote`: repeats the attempt until the source stands still, and says what the source has that this cluster lacks.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use highwater_client::admin::{Admin, PartitionEnd, Promotion, PromotionOutcome};
+use highwater_common::mirror::Progress;
+use highwater_common::{units, wording};
+use serde_json::json;
+
+use super::Target;
+use crate::failure::Failure;
+use crate::{confirm, output};
+
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// How often to say what the promotion waits for.
+const LINE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Arguments of `mirror promote`.
+#[derive(clap::Args, Clone, Debug)]
+pub struct PromoteArguments {
+    #[command(flatten)]
+    pub(super) target: Target,
+    /// Names of topics (default: all).
+    #[arg(value_name = "TOPIC")]
+    topics: Vec<String>,
+    /// Wait up to this long for producers to stop, and for the last records.
+    #[arg(long, value_name = "DURATION", default_value = "2m", value_parser = units::duration)]
+    timeout: Duration,
+    /// Do not ask the source. Records that were not copied are lost.
+    #[arg(long)]
+    force: bool,
+    /// Skip the confirmation prompt of --force.
+    #[arg(short, long)]
+    yes: bool,
+    /// Show what prevents the promotion now, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// Runs `mirror promote`.
+pub(super) async fn run(arguments: PromoteArguments) -> Result<(), Failure> {
+    let PromoteArguments { target, topics, .. } = &arguments;
+    let admin = target.client().await?.admin();
+    if arguments.force && !arguments.dry_run && !arguments.yes {
+        let loss = loss(&admin, target, topics).await?;
+        confirm::destruction(&format!("promote {}{loss}", target.subject(topics)), false)?;
+    }
+
+    let promotion = attempt_until_timeout(&admin, &arguments).await?;
+    // A reader that has gone must not hide that records are missing.
+    let printed = print(&arguments, &promotion);
+    judge(&arguments, &promotion).and(printed)
+}
+
+/// Returns the end of a question that says what a forced promotion loses.
+pub(super) async fn loss(admin: &Admin, target: &Target, topics: &[String]) -> Result<String, Failure> {
+    let mut mirror = admin.describe_mirror(&target.name).await?;
+    mirror.topics.retain(|topic| !topic.is_promoted() && (topics.is_empty() || topics.contains(&topic.name)));
+    if mirror.topics.is_empty() {
+        return Ok(String::new());
+    }
+    let lag = Progress::of_mirror(&mirror).lag;
+    let lag = lag.map_or_else(|| "unknown".to_owned(), |lag| wording::count(lag, "record"));
+    Ok(format!(", and lose what was not copied (the last known lag is {lag})"))
+}
+
+async fn attempt_until_timeout(admin: &Admin, arguments: &PromoteArguments) -> Result<Promotion, Failure> {
+    let PromoteArguments { target, topics, timeout, force, dry_run, .. } = arguments;
+    let (started, mut said) = (Instant::now(), None::<Instant>);
+    loop {
+        let attempt = admin.promote_mirror(&target.name, topics, *force, *dry_run).await;
+        let has_time = !dry_run && started.elapsed() < *timeout;
+        let reason = match attempt {
+            Ok(promotion) if has_time && promotion.outcome == PromotionOutcome::Waiting => reason(&promotion),
+            Err(error) if has_time && error.is_retriable() => wording::client_error(&error),
+            Err(error) if error.is_retriable() => {
+                return Err(Failure::from(error).about("the outcome is unknown, and it is safe to repeat this command"));
+            }
+            attempt => return Ok(attempt?),
+        };
+        if said.is_none_or(|at| at.elapsed() >= LINE_INTERVAL) {
+            said = Some(Instant::now());
+            eprintln!("waiting: {reason}");
+        }
+        tokio::time::sleep(RETRY_INTERVAL).await;
+    }
+}
+
+fn reason(promotion: &Promotion) -> String {
+    output::escaped(promotion.reason.as_deref().unwrap_or("a partition is not ready"))
+}
+
+/// Returns the partitions that an operator has to look at.
+fn troubled(promotion: &Promotion) -> impl Iterator<Item = &PartitionEnd> {
+    promotion.ends.iter().filter(|end| promotion.outcome != PromotionOutcome::Done || !end.is_complete())
+}
+
+fn print(arguments: &PromoteArguments, promotion: &Promotion) -> Result<(), Failure> {
+    let PromoteArguments { target, dry_run, force, .. } = arguments;
+    if target.json {
+        let result = match promotion.outcome {
+            PromotionOutcome::Done => "promoted",
+            PromotionOutcome::Waiting => "waiting",
+            _ => "stopped",
+        };
+        let partition = |end: &PartitionEnd| {
+            json!({
+                "topic": end.topic, "partition": end.partition, "copied_end": end.copied_end, "source_end": end.source_end,
+                "obstacle": end.obstacle,
+            })
+        };
+        return output::object(&json!({
+            "mirror": target.name, "result": result, "reason": promotion.reason, "force": force, "dry_run": dry_run,
+            "partitions": promotion.ends.iter().map(partition).collect::<Vec<_>>(),
+        }));
+    }
+
+    let row = |end: &PartitionEnd| {
+        let missing = match (end.copied_end.unwrap_or(0), end.source_end) {
+            (copied, Some(source)) if source > copied => format!("offsets {copied} to {} are not copied", source - 1),
+            _ => "the end at the source is unknown".to_owned(),
+        };
+        let [copied, source] = [end.copied_end, end.source_end].map(output::or_dash);
+        vec![end.topic.clone(), end.partition.to_string(), copied, source, end.obstacle.clone().unwrap_or(missing)]
+    };
+    let rows: Vec<_> = troubled(promotion).map(row).collect();
+    if rows.is_empty() {
+        return Ok(());
+    }
+    output::table(&["TOPIC", "PARTITION", "COPIED-END", "SOURCE-END", "PROBLEM"], &rows)
+}
+
+/// Says what happened, and returns the exit status.
+fn judge(arguments: &PromoteArguments, promotion: &Promotion) -> Result<(), Failure> {
+    let PromoteArguments { target, topics, dry_run, force, .. } = arguments;
+    let subject = target.subject(topics);
+    match promotion.outcome {
+        PromotionOutcome::Done => {}
+        PromotionOutcome::Waiting if !dry_run => {
+            let advice = "It is safe to repeat this command, also with a longer --timeout";
+            return Err(Failure::TimedOut(format!("{subject} is not promoted yet: {}. {advice}", reason(promotion))));
+        }
+        _ => return Err(Failure::Unhealthy(format!("{subject} cannot be promoted: {}", reason(promotion)))),
+    }
+    if *dry_run {
+        eprintln!("{subject} can be promoted");
+        return Ok(());
+    }
+
+    let promoted: BTreeSet<&str> = promotion.ends.iter().map(|end| end.topic.as_str()).collect();
+    eprintln!("promoted {} of {}", wording::count(promoted.len(), "topic"), target.subject(&[]));
+    let late = troubled(promotion).filter(|end| end.obstacle.is_none() && end.source_end.is_some()).count();
+    if *force {
+        eprintln!("keep producers away from the source: what it gets, or got after the last contact, is not copied");
+    } else if late > 0 {
+        return Err(Failure::Unhealthy(format!(
+            "a producer wrote to {} of the source during the promotion, and those records are not here: stop it, read them there \
+             with `highwater consume TOPIC -p PARTITION -o FIRST_OFFSET -e`, and send them here",
+            wording::count(late, "partition")
+        )));
+    } else if troubled(promotion).next().is_some() {
+        return Err(Failure::error(
+            "the source could not be read after the promotion: repeat this command, to see whether a late producer wrote there",
+        ));
+    }
+    eprintln!(
+        "start the producers with the address of this cluster. Group offsets are copied until you delete the mirror"
+    );
+    Ok(())
+}

@@ -1,0 +1,300 @@
+//! The arguments that say how to reach the source. They become settings of a mirror, or a client for `verify`.
+//!
+//! Nothing that is meant for this cluster is used here, so that its login never goes to the source.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use highwater_client::admin::Mirror;
+use highwater_client::registry::Registry;
+use highwater_client::{Client, ClientBuilder, Prober};
+use percent_encoding::percent_decode_str;
+
+use crate::client_properties::ClientProperties;
+use crate::connect::{SYSTEM, tls_of};
+use crate::failure::Failure;
+use crate::password;
+use crate::registry::RegistryFlags;
+
+/// The settings with the addresses. The names of their client properties begin with these and a dot.
+pub(super) const SOURCE: &str = "source";
+pub(super) const REGISTRY: &str = "registry";
+const PASSWORD_VARIABLE: &str = "HIGHWATER_SOURCE_PASSWORD";
+const BASIC_LOGIN: &str = "basic.auth.user.info";
+/// The longest string of the protocol.
+const MAX_VALUE_BYTES: usize = i16::MAX as usize;
+
+/// Settings of a mirror. `None` removes one.
+pub(super) type Settings = BTreeMap<String, Option<String>>;
+
+/// How to connect to the source.
+#[derive(clap::Args, Clone, PartialEq, Default)]
+#[command(next_help_heading = "The source")]
+pub(super) struct SourceFlags {
+    /// Connect to these brokers of the source first, separated by commas.
+    #[arg(long, value_name = "HOST[:PORT]")]
+    source: Option<String>,
+    /// Read the client properties for the source and its schema registry from this file, as Kafka's tools do.
+    #[arg(long, value_name = "FILE")]
+    source_config: Option<PathBuf>,
+    /// Connect with TLS, and trust the CA in this file; or use ca.crt, tls.crt and tls.key in this directory. `system` trusts the CAs
+    /// of the operating system.
+    #[arg(long, value_name = "PATH", num_args = 0..=1, default_missing_value = SYSTEM)]
+    source_tls: Option<PathBuf>,
+    /// Log in as this user. The password comes from --source-password-file, HIGHWATER_SOURCE_PASSWORD or the terminal.
+    #[arg(long, value_name = "NAME")]
+    source_user: Option<String>,
+    /// Read the password from this file; `-` is standard input.
+    #[arg(long, value_name = "FILE")]
+    source_password_file: Option<PathBuf>,
+}
+
+/// The address may have a password.
+impl std::fmt::Debug for SourceFlags {
+    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        to.debug_struct("SourceFlags").finish_non_exhaustive()
+    }
+}
+
+impl SourceFlags {
+    /// Returns the settings for the source and for its registry, as far as the arguments name them. Files are read here, because a
+    /// node reads none for a client.
+    pub(super) fn settings(&self, registry: Option<&str>) -> Result<Settings, Failure> {
+        let file = self.read_file()?;
+        let mut settings = Settings::new();
+        let mut source = None;
+        if *self != Self::default() {
+            let prober = self.builder(&file.of_file)?.prober().map_err(about_source)?;
+            add(&mut settings, SOURCE, prober.bootstrap().join(","), source_properties(&prober)?);
+            source = Some(prober);
+        }
+
+        let (urls, properties) = RegistryFlags::at(registry).url_and_properties(&file.of_registry)?;
+        if let Some(urls) = urls {
+            let (urls, properties) = registry_properties(&urls, properties, source.as_ref())?;
+            add(&mut settings, REGISTRY, urls, properties);
+        }
+
+        match settings.iter().find(|(_, value)| value.as_ref().is_some_and(|value| value.len() > MAX_VALUE_BYTES)) {
+            Some((name, _)) => Err(Failure::Usage(format!(
+                "{name} would be longer than the limit of {MAX_VALUE_BYTES} bytes: name a file with only the certificates that the \
+                 source needs, or no CA if a public one has signed them"
+            ))),
+            None => Ok(settings),
+        }
+    }
+
+    /// Connects to the source of a mirror. The mirror has what the arguments leave open, except for secrets.
+    pub(super) async fn connect(&self, mirror: &Mirror) -> Result<Client, Failure> {
+        let address = mirror.setting(SOURCE).map(|address| ("bootstrap.servers".to_owned(), address.to_owned()));
+        let mut properties = Vec::from_iter(address);
+        if self.source_config.is_some() {
+            properties.extend(self.read_file()?.of_file);
+        } else {
+            properties.extend(self.stored_properties(mirror)?);
+        }
+
+        let client = self.builder(&properties)?.create_topics(false).connect().await.map_err(about_source)?;
+        let id = client.metadata(Some(&[])).await.map_err(about_source)?.cluster_id.unwrap_or_default();
+        if id != mirror.source_cluster_id {
+            let Mirror { name, source_cluster_id, .. } = mirror;
+            return Err(Failure::error(format!(
+                "the address leads to cluster {id}, and mirror {name} copies cluster {source_cluster_id}: name that with --source"
+            )));
+        }
+        Ok(client)
+    }
+
+    fn stored_properties(&self, mirror: &Mirror) -> Result<Vec<(String, String)>, Failure> {
+        let mut properties = Vec::new();
+        for setting in &mirror.settings {
+            let Some(name) = setting.name.strip_prefix("source.") else { continue };
+            if name == "ssl.key.pem" && !setting.is_default && self.source_tls.is_none() {
+                return Err(Failure::Usage(
+                    "the mirror has a certificate for the source, and never reveals its key: add --source-tls DIR or \
+                     --source-config FILE"
+                        .to_owned(),
+                ));
+            }
+            properties.extend(setting.value.clone().map(|value| (name.to_owned(), value)));
+        }
+        Ok(properties)
+    }
+
+    fn read_file(&self) -> Result<ClientProperties, Failure> {
+        ClientProperties::read(self.source_config.as_deref(), &[])
+    }
+
+    /// Flags win over the properties.
+    fn builder(&self, properties: &[(String, String)]) -> Result<ClientBuilder, Failure> {
+        let property = |name: &str| properties.iter().rfind(|(key, _)| key == name).map(|(_, value)| value);
+        let Some(address) = self.source.as_ref().or(property("bootstrap.servers")) else {
+            return Err(Failure::Usage("name the source with --source HOST:PORT".to_owned()));
+        };
+        let mut builder = Client::builder(address.as_str()).client_id("highwater-cli");
+        for (key, value) in properties {
+            if key != "bootstrap.servers" && Client::properties().contains(&key.as_str()) {
+                builder = builder.set(key, value).map_err(about_source)?;
+            }
+        }
+        if let Some(path) = &self.source_tls {
+            builder = builder.tls(tls_of(path));
+        }
+
+        if let Some(user) = &self.source_user {
+            let protocol = if builder.has_tls() { "SASL_SSL" } else { "SASL_PLAINTEXT" };
+            builder = builder.set("security.protocol", protocol)?.set("sasl.username", user)?;
+        }
+        let has_password = property("sasl.password").or(property("sasl.jaas.config")).is_some();
+        let asked = self.source_user.as_ref().or(property("sasl.username").filter(|_| !has_password));
+        if let Some(password) = read_password(self.source_password_file.as_deref(), asked)? {
+            if !builder.has_login() {
+                return Err(Failure::Usage("--source-password-file needs --source-user".to_owned()));
+            }
+            builder = builder.set("sasl.password", &password)?;
+        }
+        Ok(builder)
+    }
+}
+
+fn about_source(error: highwater_client::Error) -> Failure {
+    Failure::from(error).about("the source")
+}
+
+/// Returns the password in a file, or else finds one for a user who lacks it.
+fn read_password(file: Option<&Path>, user: Option<&String>) -> Result<Option<String>, Failure> {
+    if let Some(file) = file {
+        return password::read(file).map(Some);
+    }
+    let Some(user) = user else { return Ok(None) };
+    if let Some(password) = std::env::var(PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()) {
+        return Ok(Some(password));
+    }
+    password::ask(&format!("{user} at the source")).map(Some).map_err(|_| {
+        Failure::Usage(format!(
+            "give the password of {user} at the source with --source-password-file or {PASSWORD_VARIABLE}"
+        ))
+    })
+}
+
+fn add(settings: &mut Settings, side: &str, address: String, properties: Vec<(String, String)>) {
+    settings.insert(side.to_owned(), Some(address));
+    settings.extend(properties.into_iter().map(|(name, value)| (format!("{side}.{name}"), Some(value))));
+}
+
+fn source_properties(prober: &Prober) -> Result<Vec<(String, String)>, Failure> {
+    let protocol = match (prober.login().is_some(), prober.has_tls()) {
+        (false, false) => "PLAINTEXT",
+        (false, true) => "SSL",
+        (true, false) => "SASL_PLAINTEXT",
+        (true, true) => "SASL_SSL",
+    };
+    let mut properties = vec![("security.protocol".to_owned(), protocol.to_owned())];
+    if prober.has_tls() {
+        properties.extend(prober.tls().as_properties().map_err(about_source)?);
+    }
+    properties.extend(prober.login().iter().flat_map(|login| login.as_properties()));
+    Ok(properties)
+}
+
+/// Returns the URLs without their login, and the properties with that login and with the content of their files.
+fn registry_properties(
+    urls: &str,
+    given: Vec<(String, String)>,
+    source: Option<&Prober>,
+) -> Result<(String, Vec<(String, String)>), Failure> {
+    let is_https = Registry::builder(urls)?.hosts().any(|(_, is_https)| is_https);
+    let (of_tls, mut properties): (Vec<_>, Vec<_>) = given.into_iter().partition(|(name, _)| name.starts_with("ssl."));
+    let origins: Vec<_> = properties.extract_if(.., |(name, _)| name == "basic.auth.credentials.source").collect();
+    properties.retain(|(_, value)| !value.is_empty());
+    if origins.last().is_some_and(|(_, origin)| origin.eq_ignore_ascii_case("SASL_INHERIT")) {
+        let login: BTreeMap<_, _> = source.and_then(Prober::login).iter().flat_map(|it| it.as_properties()).collect();
+        let login = login.get("sasl.username").zip(login.get("sasl.password"));
+        properties.extend(login.map(|(user, password)| (BASIC_LOGIN.to_owned(), format!("{user}:{password}"))));
+    }
+
+    let mut bare_urls = Vec::new();
+    for url in urls.split(',').map(str::trim).filter(|url| !url.is_empty()) {
+        let Some((scheme, (login, rest))) = url.split_once("://").and_then(|(a, b)| Some((a, b.rsplit_once('@')?)))
+        else {
+            bare_urls.push(url.to_owned());
+            continue;
+        };
+        bare_urls.push(format!("{scheme}://{rest}"));
+        properties.clear();
+        properties.push((BASIC_LOGIN.to_owned(), percent_decode_str(login).decode_utf8_lossy().into_owned()));
+    }
+
+    // As for the other commands, a registry without CAs of its own has those of the brokers.
+    let tls = match source {
+        _ if !is_https => None,
+        Some(source) if of_tls.is_empty() => Some(source.tls().for_other_hosts()),
+        _ => {
+            let builder = of_tls.iter().try_fold(Client::builder("localhost"), |it, (key, value)| it.set(key, value));
+            Some(builder?.prober()?.tls())
+        }
+    };
+    if let Some(tls) = tls {
+        properties.extend(tls.as_properties().map_err(|error| Failure::from(error).about("the source's registry"))?);
+    }
+    Ok((bare_urls.join(","), properties))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../keystore/testdata");
+
+    /// Returns the settings for a file of properties, each with the first line of its value.
+    fn settings(properties: &str, registry: Option<&str>) -> Vec<String> {
+        let (reader, mut writer) = std::io::pipe().expect("a pipe");
+        std::io::Write::write_all(&mut writer, properties.as_bytes()).expect("it fits");
+        drop(writer);
+        let file = format!("/dev/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&reader));
+        let flags = SourceFlags { source_config: Some(file.into()), ..SourceFlags::default() };
+        let line = |(name, value): (String, Option<String>)| {
+            format!("{name}={}", value.expect("a value").lines().next().unwrap_or_default())
+        };
+        flags.settings(registry).expect("valid").into_iter().map(line).collect()
+    }
+
+    #[test]
+    fn key_stores_and_login_modules_become_plain_settings() {
+        let properties = format!(
+            "bootstrap.servers=a, b:9093\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\n\
+             sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"u\" password=\"p\";\n\
+             ssl.truststore.location={STORES}/keytool-trust.jks\nssl.truststore.password=changeit\n\
+             ssl.keystore.location={STORES}/keytool.jks\nssl.keystore.password=changeit\ngroup.id=unused\n"
+        );
+        let expected = [
+            "source=a:9092,b:9093",
+            "source.sasl.mechanism=SCRAM-SHA-256",
+            "source.sasl.password=p",
+            "source.sasl.username=u",
+            "source.security.protocol=SASL_SSL",
+            "source.ssl.ca.pem=-----BEGIN CERTIFICATE-----",
+            "source.ssl.certificate.pem=-----BEGIN CERTIFICATE-----",
+            "source.ssl.key.pem=-----BEGIN PRIVATE KEY-----",
+        ];
+        assert_eq!(settings(&properties, None), expected);
+    }
+
+    #[test]
+    fn no_address_keeps_a_password_and_no_registry_gets_that_of_another() {
+        let file = "bootstrap.servers=kafka://u:p@a\nschema.registry.url=http://r\nbasic.auth.user.info=of:file\n";
+        let source = [
+            "source=a:9092",
+            "source.sasl.password=p",
+            "source.sasl.username=u",
+            "source.security.protocol=SASL_PLAINTEXT",
+        ];
+        for (url, registry) in [
+            (None, &["registry=http://r", "registry.basic.auth.user.info=of:file"][..]),
+            (Some("http://other"), &["registry=http://other"]),
+            (Some("http://x:y%40@r/p"), &["registry=http://r/p", "registry.basic.auth.user.info=x:y@"]),
+        ] {
+            assert_eq!(settings(file, url), [registry, &source].concat());
+        }
+    }
+}

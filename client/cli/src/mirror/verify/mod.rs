@@ -1,0 +1,175 @@
+//! `mirror verify`: reads both clusters as a consumer of committed records does, and compares what it gets. It trusts nothing that
+//! the mirror has recorded, except where a promoted partition ended.
+
+mod comparison;
+mod partition;
+mod reader;
+mod report;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use futures_util::{StreamExt, stream};
+use highwater_client::Client;
+use highwater_client::admin::{Mirror, MirroredTopic};
+use highwater_common::units;
+
+use self::comparison::Side;
+use self::partition::{Expectation, Verdict};
+use self::reader::Reader;
+use super::source::SourceFlags;
+use super::{Target, findings};
+use crate::failure::Failure;
+use crate::output;
+use crate::progress::Progress;
+
+/// The most partitions that share a pair of consumers.
+const PARTITIONS_PER_JOB: usize = 100;
+/// The most topics whose settings one request asks for.
+const TOPICS_PER_REQUEST: usize = 100;
+
+/// Arguments of `mirror verify`.
+#[derive(clap::Args, Clone, Debug)]
+#[command(
+    after_help = "This command connects to the source itself, with the mirror's address, CA and user unless you name others. \
+                        The cluster never reveals a password or a key, so give those again."
+)]
+pub struct VerifyArguments {
+    #[command(flatten)]
+    pub(super) target: Target,
+    /// Names of topics (default: all).
+    #[arg(value_name = "TOPIC")]
+    topics: Vec<String>,
+    /// Compare this many partitions at a time.
+    #[arg(long, value_name = "NUMBER", default_value = "8", value_parser = units::number::<u8>(1))]
+    parallel: u8,
+    #[command(flatten)]
+    source: SourceFlags,
+}
+
+/// The result for a partition, or why it could not be compared.
+struct Outcome<'a> {
+    topic: &'a str,
+    partition: i32,
+    verdict: Result<Verdict, String>,
+}
+
+struct Verifier {
+    here: Client,
+    source: Client,
+    /// The number of partitions of each topic at the source.
+    source_partitions: BTreeMap<String, i32>,
+    compacted: BTreeSet<String>,
+    begins_at_time: bool,
+    progress: Progress,
+}
+
+/// Runs `mirror verify`.
+pub(super) async fn run(arguments: VerifyArguments) -> Result<(), Failure> {
+    let here = arguments.target.client().await?;
+    let mut mirror = here.admin().describe_mirror(&arguments.target.name).await?;
+    choose_topics(&mut mirror, &arguments)?;
+    let source = arguments.source.connect(&mirror).await?;
+    let topics = source.admin().list_topics().await.map_err(|error| Failure::from(error).about("the source"))?;
+    let source_partitions = topics.into_iter().map(|topic| (topic.name, count(&topic.partitions))).collect();
+    let compacted = compacted(&[&here, &source], &mirror.topics).await;
+
+    let (progress, line) = Progress::start("records", None);
+    let begins_at_time = mirror.setting("from").is_some();
+    let verifier = Verifier { here, source, source_partitions, compacted, begins_at_time, progress };
+    let parallel = usize::from(arguments.parallel);
+    let jobs = mirror.topics.iter().flat_map(|topic| verifier.jobs(topic, parallel));
+    let jobs = stream::iter(jobs).map(|(topic, partitions)| verifier.run(topic, partitions));
+    let mut outcomes = jobs.buffer_unordered(parallel).concat().await;
+    line.end();
+
+    outcomes.sort_by_key(|outcome| (outcome.topic, outcome.partition));
+    // These name the topics that the mirror lacks altogether.
+    mirror.findings.retain(|finding| finding.kind == "topic" && arguments.topics.is_empty());
+    findings::warn(&mirror.findings);
+    report::print(&outcomes, arguments.target.json)
+}
+
+fn count<T>(partitions: &[T]) -> i32 {
+    i32::try_from(partitions.len()).expect("the index of a partition has 32 bits")
+}
+
+fn choose_topics(mirror: &mut Mirror, VerifyArguments { target, topics, .. }: &VerifyArguments) -> Result<(), Failure> {
+    let subject = target.subject(&[]);
+    let is_mirrored = |name: &String| mirror.topics.binary_search_by(|topic| topic.name.cmp(name)).is_ok();
+    if let Some(name) = topics.iter().find(|name| !is_mirrored(name)) {
+        return Err(Failure::NotFound(format!("{subject} has no topic {}", output::escaped(name))));
+    }
+    if mirror.topics.is_empty() {
+        return Err(Failure::NotFound(format!("{subject} has no topics, so there is nothing to compare")));
+    }
+    let chosen: BTreeSet<&String> = topics.iter().collect();
+    mirror.topics.retain(|topic| chosen.is_empty() || chosen.contains(&topic.name));
+    Ok(())
+}
+
+/// Returns the topics that are compacted on either side. One whose settings cannot be read gets the stricter comparison.
+async fn compacted(clients: &[&Client], topics: &[MirroredTopic]) -> BTreeSet<String> {
+    let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
+    let mut compacted = BTreeSet::new();
+    for client in clients {
+        for names in names.chunks(TOPICS_PER_REQUEST) {
+            let described = client.admin().describe_topic_configs(names).await.unwrap_or_default();
+            for (name, settings) in names.iter().zip(described) {
+                let policy = settings.into_iter().flatten().find(|setting| setting.name == "cleanup.policy");
+                if policy.and_then(|policy| policy.value).is_some_and(|policy| policy.contains("compact")) {
+                    compacted.insert(name.clone());
+                }
+            }
+        }
+    }
+    compacted
+}
+
+impl Verifier {
+    /// Divides the partitions that either side has.
+    fn jobs<'a>(&self, topic: &'a MirroredTopic, parallel: usize) -> Vec<(&'a MirroredTopic, Range<i32>)> {
+        let at_source = self.source_partitions.get(&topic.name).copied().unwrap_or(0);
+        let all: Vec<i32> = (0..count(&topic.partitions).max(at_source)).collect();
+        let size = all.len().div_ceil(parallel).clamp(1, PARTITIONS_PER_JOB);
+        all.chunks(size).map(|chunk| (topic, chunk[0]..chunk[0] + count(chunk))).collect()
+    }
+
+    async fn run<'a>(&self, topic: &'a MirroredTopic, partitions: Range<i32>) -> Vec<Outcome<'a>> {
+        let verdicts = match self.verify(topic, partitions.clone()).await {
+            Ok(verdicts) => verdicts,
+            Err(reason) => partitions.clone().map(|_| Err(reason.clone())).collect(),
+        };
+        let outcome = |(partition, verdict)| Outcome { topic: &topic.name, partition, verdict };
+        partitions.zip(verdicts).map(outcome).collect()
+    }
+
+    async fn verify(
+        &self,
+        topic: &MirroredTopic,
+        partitions: Range<i32>,
+    ) -> Result<Vec<Result<Verdict, String>>, String> {
+        let Some(at_source) = self.source_partitions.get(&topic.name) else {
+            return Err("the source lacks the topic, or hides it from this user".to_owned());
+        };
+        let existing = |count: i32| partitions.start..partitions.end.min(count);
+        let mut here = Reader::new(&self.here, Side::Here, &topic.name, existing(count(&topic.partitions)));
+        let mut source = Reader::new(&self.source, Side::Source, &topic.name, existing(*at_source));
+        let logs = here.logs(partitions.clone()).await?.into_iter().zip(source.logs(partitions.clone()).await?);
+
+        let mut verdicts = Vec::new();
+        for (partition, (ours, theirs)) in partitions.zip(logs) {
+            let mirrored = usize::try_from(partition).ok().and_then(|at| topic.partitions.get(at));
+            let expected = Expectation {
+                partition,
+                is_compacted: self.compacted.contains(&topic.name),
+                promoted_at: topic.is_promoted().then(|| mirrored.and_then(|it| it.copied_end).unwrap_or(0)),
+                may_start_later: self.begins_at_time || topic.is_promoted(),
+                here: ours,
+                source: theirs,
+            };
+            verdicts.push(partition::verify(&expected, &mut source, &mut here, &self.progress).await);
+        }
+        Ok(verdicts)
+    }
+}
