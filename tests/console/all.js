@@ -5,6 +5,7 @@ import { testAccess } from "./access.js";
 import { testFiles } from "./files.js";
 import { testGroups } from "./groups.js";
 import { testMessages } from "./messages.js";
+import { testMirrors } from "./mirrors.js";
 import { testNodes } from "./nodes.js";
 import { testQueues } from "./queues.js";
 import { testSchemas } from "./schemas.js";
@@ -20,6 +21,7 @@ await openShop(cluster[0]);
 describe("the console", { concurrency: true }, () => {
   after(() => browser.close().then(killAll));
   describe("of a node with logins", { concurrency: false }, () => testAccess(secure));
+  describe("of a node with a mirror", testMirrors);
   describe("of a cluster", { concurrency: false }, () => {
     testFiles(cluster[0]);
     testTopics(cluster[0]);

@@ -5,13 +5,14 @@ import type { KafkaRecord } from "./messages/record";
 export type Incomplete = { missing: string[] };
 /** Kafka's names of the operations that ACLs allow the user on something. */
 export type Operations = ("READ" | "WRITE" | "DELETE" | "ALTER" | "DESCRIBE" | "DESCRIBE_CONFIGS" | "ALTER_CONFIGS")[];
-/** `groups` and `transactions`: whether the user may see any. */
+/** `groups`, `mirrors` and `transactions`: whether the user may see any. */
 export type Allowed = {
   cluster: Operations;
   create_topics: boolean;
   create_subscriptions: boolean;
   register_schemas: boolean;
   groups: boolean;
+  mirrors: boolean;
   transactions: boolean;
 };
 export type Problem = { kind: string; cause: string; effects: string[]; advice: string };
@@ -227,6 +228,23 @@ export type Acl = {
 };
 export type Quota = { entity: Record<string, string | null>; limits: Record<string, number> };
 
+export type CopyProgress = { state: string; lag: number | null; lag_ms: number | null };
+export type Mirror = CopyProgress & { name: string; source: string; topic_count: number };
+export type MirroredPartition = CopyProgress & {
+  partition: number;
+  node: number | null;
+  copied_end: string | null;
+  error: string | null;
+};
+export type MirroredTopic = CopyProgress & { name: string; partitions: MirroredPartition[] };
+export type Finding = { severity: "info" | "warning" | "blocking"; kind: string; name: string; message: string };
+export type MirrorDetails = Mirror & {
+  topics: MirroredTopic[];
+  findings: Finding[];
+  settings: Setting[];
+  warnings: string[];
+};
+
 export type Answers = {
   health: Health;
   allowed: Allowed;
@@ -244,6 +262,8 @@ export type Answers = {
     | (Incomplete & { topic: string; letters: Letter[]; has_more: boolean; allowed_on_progress: Operations });
   subscriptions: Incomplete & { subscriptions: Subscription[] };
   subscription: Incomplete & SubscriptionDetails;
+  mirrors: Incomplete & { mirrors: Mirror[] };
+  mirror: Incomplete & MirrorDetails;
   nodes: { nodes: ClusterNode[]; moves: Move[] };
   node: Setting[];
   transactions: Incomplete & { transactions: Transaction[] };

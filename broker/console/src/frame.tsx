@@ -8,6 +8,7 @@ import { AccessPage } from "./pages/access";
 import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
 import { GroupsPage } from "./pages/groups";
+import { MirrorPage, MirrorsPage } from "./pages/mirrors";
 import { NodePage } from "./pages/node";
 import { NodesPage } from "./pages/nodes";
 import { headline, isKnown, OverviewPage } from "./pages/overview";
@@ -34,6 +35,7 @@ const PAGES: [string, string, (allowed: Allowed) => boolean][] = [
   ["Groups", "g", ({ groups }) => groups],
   ["Subscriptions", "s", ({ groups }) => groups],
   ["Transactions", "x", ({ transactions }) => transactions],
+  ["Mirrors", "m", ({ mirrors }) => mirrors],
   ["Nodes", "n", ({ cluster }) => cluster.includes("DESCRIBE")],
   ["Events", "e", ({ cluster }) => cluster.includes("DESCRIBE")],
   ["Access", "a", ({ cluster }) => cluster.includes("DESCRIBE") || cluster.includes("DESCRIBE_CONFIGS")],
@@ -87,6 +89,8 @@ function Page({ path: [page, name, tab], health }: { path: string[]; health: Loa
       return name ? <SubscriptionPage name={name} tab={tab} /> : <SubscriptionsPage />;
     case "transactions":
       return name ? <TransactionPage id={name} /> : <TransactionsPage />;
+    case "mirrors":
+      return name ? <MirrorPage name={name} tab={tab} /> : <MirrorsPage />;
     case "nodes":
       return name ? <NodePage id={name} /> : <NodesPage />;
     case "events":

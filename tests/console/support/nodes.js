@@ -107,6 +107,11 @@ export async function startCluster(count) {
   return Promise.all(ports.map((_, index) => serve([...flags, "--id", `${index + 1}`])));
 }
 
+/** Starts one node without logins, with settings in the form NAME=VALUE. */
+export function startNode(...settings) {
+  return serve(["offsets.topic.num.partitions=1", ...settings].flatMap((setting) => ["-D", setting]));
+}
+
 /** Starts one node with TLS, logins and ACLs. Its commands run as the administrator. */
 export async function startSecureNode() {
   const certificates = join(folder, "tls");

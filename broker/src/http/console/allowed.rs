@@ -22,6 +22,7 @@ pub(super) async fn overview(caller: Caller) -> Json<Value> {
         "create_topics": on_cluster(Operation::Create) || on_any(Operation::Create, ResourceType::Topic),
         "groups": on_cluster(Operation::Describe) || on_any(Operation::Describe, ResourceType::Group),
         "create_subscriptions": on_any(Operation::AlterConfigs, ResourceType::Group) && on_any(Operation::Read, ResourceType::Group),
+        "mirrors": on_cluster(Operation::Describe) && image.mirrors.iter().next().is_some(),
         "register_schemas": on_any(Operation::Write, ResourceType::Topic),
         "transactions": on_any(Operation::Describe, ResourceType::TransactionalId),
     }))

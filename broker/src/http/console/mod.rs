@@ -13,6 +13,7 @@ mod groups;
 mod history;
 mod letters;
 mod limits;
+mod mirrors;
 mod nodes;
 mod progress;
 mod subscriptions;
@@ -69,6 +70,8 @@ pub(super) fn router(port: &Port) -> Router<Port> {
         .route("/subscription", get(subscriptions::describe).post(subscriptions::alter).delete(subscriptions::delete))
         .route("/pause", post(subscriptions::pause).delete(subscriptions::resume))
         .route("/replay", get(subscriptions::preview_replay).post(subscriptions::replay))
+        .route("/mirrors", get(mirrors::list))
+        .route("/mirror", get(mirrors::describe))
         .route("/transactions", get(transactions::list))
         .route("/transaction", get(transactions::describe).delete(transactions::abort))
         .route("/users", get(access::users).post(access::create_user).delete(access::delete_user))
