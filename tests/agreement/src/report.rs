@@ -159,7 +159,7 @@ Kafka's clients and tools work with Highwater unchanged. This page lists what di
 4. **Streams groups and two-phase commit are missing.** Kafka Streams works with classic groups.
    [Tiered storage](../operate/tiering.md) is built in, and takes no plug-ins.
 5. **There is no ZooKeeper, no KRaft and no separate controller.** A node cannot join a cluster of Kafka or read its data directory.
-   Copy topics with MirrorMaker 2.
+   A [mirror](../operate/move-from-kafka.md) copies a running one.
 6. **Java plug-ins and Kerberos do not work.** A node [does not start](../operate/security.md#settings-written-for-kafka) with a class
    for policies, quotas or logins that it would have to run.
 7. **There is no JMX.** Each node serves [metrics](metrics.md) for Prometheus, under the names of kafka_exporter where it has one.
