@@ -11,6 +11,7 @@ use highwater_protocol::message::receive_records_request::ReceiveTopic;
 use highwater_protocol::message::receive_records_response::{LockedRange, ReceivedPartition};
 use highwater_protocol::message::settle_records_request::RecordToSettle;
 use highwater_protocol::message::{ReceiveRecordsRequest, SettleRecordsRequest};
+use highwater_protocol::mirror::CopyState;
 use highwater_protocol::queue::{AcknowledgeType, DELIVER_AT};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -20,7 +21,7 @@ use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::registry::{order, with};
 use highwater_tests::sasl::{self, Scram};
 use highwater_tests::wire::Wire;
-use highwater_tests::{calls, http, wait};
+use highwater_tests::{calls, http, mirror, wait};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -439,6 +440,46 @@ fn write_archive_of_level_8() {
     });
     process.kill();
     pack(dir.path(), "level-8");
+}
+
+/// The archive has the mirror `old`, whose source is gone, with the topic `t`, a copied group, and the promoted topic `done`.
+#[test]
+fn the_mirror_of_level_9_is_complete() {
+    if !archive("level-9").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_of_level_9();
+    }
+    let dir = unpacked("level-9");
+    // Without mirror.allow, it connects to nothing.
+    let process = Process::start(&Start { dir: &dir.path().join("data"), settings: &[], kafka: any_port() });
+    assert_eq!(values(&process, "t"), "1 b, 2 c");
+    assert!(table(&run(&process, &["group", "lag", "billing"])).contains("t 0 2 3 1"));
+    produce_lines(&process, "done", "f\n");
+    assert_eq!(values(&process, "done"), "0 d, 1 e, 2 f");
+
+    let mut wire = Wire::connect(process.kafka()).expect("connects");
+    mirror::wait_for(&mut wire, 0, CopyState::Retrying, 3);
+    run(&process, &["mirror", "promote", "old", "--force", "--yes"]);
+    produce_lines(&process, "t", "g\n");
+    assert_eq!(values(&process, "t"), "1 b, 2 c, 3 g");
+}
+
+fn write_archive_of_level_9() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let settings = &[("mirror.allow", "127.0.0.1:*"), ("offsets.topic.num.partitions", "1")];
+    let [source, mut process] =
+        ["source", "data"].map(|name| Process::start(&Start { dir: &dir.path().join(name), settings, kafka: any_port() }));
+    run(&source, &["topic", "create", "t", "done", "-p", "1", "-c", "retention.ms=-1"]);
+    produce_lines(&source, "t", "a\nb\nc\n");
+    produce_lines(&source, "done", "d\n");
+    run(&source, &["topic", "trim", "t", "-p", "0", "--offset", "1", "--yes"]);
+    run(&source, &["group", "reset", "billing", "-t", "t", "--to", "2", "--yes"]);
+
+    run(&process, &["mirror", "create", "old", "--source", &source.kafka().to_string()]);
+    mirror::wait_for(&mut Wire::connect(process.kafka()).expect("connects"), 0, CopyState::Copying, 3);
+    run(&process, &["mirror", "promote", "old", "done"]);
+    produce_lines(&process, "done", "e\n");
+    process.kill();
+    pack(dir.path(), "level-9");
 }
 
 /// The settings of a topic whose records leave the disk at once.
