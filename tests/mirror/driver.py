@@ -195,7 +195,7 @@ def records(lines: str) -> list[Any]:
 
 
 def rehearse(release: str, tls: Path) -> None:
-    settings = "mirror.allow=127.0.0.1", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3"
+    settings = "mirror.allow=127.0.0.1:*", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3"
     with pipeline(f"mirror-{release}", *settings, nodes=3 if release == "4.4" else 1) as run:
         rehearsal = Rehearsal(run, release, tls)
         rehearsal.set_up_kafka()

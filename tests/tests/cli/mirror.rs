@@ -30,7 +30,7 @@ fn a_move_is_planned_watched_verified_and_finished() {
     source.ok(&["topic", "create", "orders", "-p", "3"], "");
     source.ok(&["produce", "orders", "-p", "0"], "a\nb\nc\n");
     source.ok(&["produce", "orders", "-p", "2"], "d\n");
-    source.ok(&["topic", "trim", "orders", "-p", "0", "--before", "1", "--yes"], "");
+    source.ok(&["topic", "trim", "orders", "-p", "0", "--offset", "1", "--yes"], "");
     let create = format!("create old --source {}", source.process.kafka());
     let plan = mirror(&here, 0, &format!("{create} --dry-run")).remove(0);
     assert_eq!(fields(plan["topics"].as_array().expect("topics"), &["topic", "records"]), json!([["orders", 3]]));

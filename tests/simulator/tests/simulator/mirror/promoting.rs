@@ -32,7 +32,7 @@ fn a_topic_is_read_only_from_its_creation_to_its_promotion() {
 fn nodes_may_lose_power_at_any_moment_of_a_promotion() {
     for ms in [0, 1, 2, 4, 8, 50, 110, 210] {
         check_run(&[], || {
-            let world = &mut begin(World::new(1, 3), &[])?;
+            let world = &mut begin(World::new(1, 3), &[("retention.ms", "-1")])?;
             let mut source = Source::default();
             source.write("a");
             copy(world, &source)?;
