@@ -75,7 +75,7 @@ impl LogReader {
     }
 
     /// Returns complete batches of one segment, from the one that contains `from`, all below `below` and within
-    /// `max_bytes`. With `at_least_one`, the first batch may be larger. Internal frames between them are skipped.
+    /// `max_bytes`. With `at_least_one`, the first batch may be larger. Internal frames and fillers are skipped.
     /// `None` if there is nothing to return. With [`Isolation::ReadCommitted`], `below` must not be above the last stable
     /// offset.
     ///
@@ -423,6 +423,7 @@ fn first_batch(segment: &Arc<Segment>, from: Offset) -> Result<Option<FirstBatch
     segment.walk(start, end, u64::MAX, &mut |at, _| {
         if let Frame::Batch(batch, _) = at.frame
             && batch.next_offset() > from
+            && !batch.is_filler()
         {
             let offset = Offset(batch.base_offset);
             let start = Cursor { position: at.position, index: at.id.index, offset, term: at.id.term };

@@ -472,12 +472,11 @@ impl SegmentContent {
         self.add_aborted(frame);
         match frame {
             Frame::Batch(batch, _) => self.next_offset = batch.next_offset(),
-            Frame::Internal { kind, next_offset, .. } => {
-                if *kind == FrameKind::Gap {
-                    self.next_offset = *next_offset;
-                }
-                self.index.add_internal(InternalFrame { position, length: u32::try_from(total).unwrap_or(u32::MAX) });
-            }
+            Frame::Internal { kind: FrameKind::Gap, next_offset, .. } => self.next_offset = *next_offset,
+            Frame::Internal { .. } => {}
+        }
+        if !matches!(frame, Frame::Batch(batch, _) if !batch.is_filler()) {
+            self.index.add_internal(InternalFrame { position, length: u32::try_from(total).unwrap_or(u32::MAX) });
         }
         self.end = position + total as u64;
         self.next_index = id.index.next();

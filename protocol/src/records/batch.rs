@@ -125,6 +125,9 @@ pub struct BatchHeader {
 }
 
 impl BatchHeader {
+    /// The base sequence of a filler. No producer has it.
+    pub(super) const FILLER_SEQUENCE: i32 = -2;
+
     /// Reads a header. Checks only its magic byte.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordsError> {
         let short = || RecordsError::Truncated { wanted: HEADER_BYTES, left: bytes.len() };
@@ -187,6 +190,11 @@ impl BatchHeader {
     /// Returns whether the batch contains a transaction marker instead of records.
     pub fn is_control(&self) -> bool {
         self.attributes & CONTROL != 0
+    }
+
+    /// Returns whether the batch only takes offsets in a log, and is never sent to a client.
+    pub fn is_filler(&self) -> bool {
+        self.count == 0 && self.base_sequence == Self::FILLER_SEQUENCE
     }
 
     /// Returns whether the base timestamp is the time from which tombstones may be deleted.

@@ -81,11 +81,17 @@ impl BatchBuilder {
 
     /// Builds a batch without records that takes so many offsets, at least one. Consumers skip it, as they do what compaction leaves.
     pub fn empty(offsets: i32) -> BytesMut {
-        let header = Self::new(Compression::None).header;
-        assemble(
-            BatchHeader { last_offset_delta: offsets.saturating_sub(1), base_timestamp: -1, ..header },
-            &Bytes::new(),
-        )
+        Self::without_records(offsets, -1)
+    }
+
+    /// Builds an empty batch that readers of a log leave out.
+    pub fn filler(offsets: i32) -> BytesMut {
+        Self::without_records(offsets, BatchHeader::FILLER_SEQUENCE)
+    }
+
+    fn without_records(offsets: i32, base_sequence: i32) -> BytesMut {
+        let (header, last_offset_delta) = (Self::new(Compression::None).header, offsets.saturating_sub(1));
+        assemble(BatchHeader { last_offset_delta, base_timestamp: -1, base_sequence, ..header }, &Bytes::new())
     }
 
     /// Adds a record with the next offset.

@@ -161,12 +161,13 @@ impl Slice {
     }
 }
 
-/// Checks an internal frame. Returns the offset after it.
+/// Checks an internal frame or a filler. Returns the offset after it.
 fn verify_internal(bytes: &[u8], expected: Offset) -> Result<Offset, String> {
     match parse(bytes).map_err(|error| error.to_string())? {
         Frame::Internal { kind: FrameKind::Gap, next_offset, .. } if next_offset >= expected => Ok(next_offset),
         Frame::Internal { next_offset, .. } if next_offset == expected => Ok(next_offset),
         Frame::Internal { next_offset, .. } => Err(format!("offset {} instead of {}", next_offset.0, expected.0)),
+        Frame::Batch(batch, _) if batch.is_filler() && batch.base_offset == expected.0 => Ok(batch.next_offset()),
         Frame::Batch(..) => Err("a batch instead of an internal entry".to_owned()),
     }
 }

@@ -466,8 +466,8 @@ fn the_mirror_of_level_9_is_complete() {
 fn write_archive_of_level_9() {
     let dir = tempfile::tempdir().expect("a directory");
     let settings = &[("mirror.allow", "127.0.0.1:*"), ("offsets.topic.num.partitions", "1")];
-    let [source, mut process] =
-        ["source", "data"].map(|name| Process::start(&Start { dir: &dir.path().join(name), settings, kafka: any_port() }));
+    let [source, mut process] = ["source", "data"]
+        .map(|name| Process::start(&Start { dir: &dir.path().join(name), settings, kafka: any_port() }));
     run(&source, &["topic", "create", "t", "done", "-p", "1", "-c", "retention.ms=-1"]);
     produce_lines(&source, "t", "a\nb\nc\n");
     produce_lines(&source, "done", "d\n");

@@ -11,7 +11,7 @@ pub struct Copies {
     pub ready: Vec<BytesMut>,
     /// The offset after the ready ones.
     next: Offset,
-    /// The batch that begins there. It ends where the next one begins.
+    /// The batch that begins there, if it is known.
     held: Option<BytesMut>,
 }
 
@@ -27,23 +27,34 @@ impl Copies {
         self.held = Some(batch);
     }
 
-    /// Whether there is a batch that can take the offsets after it.
-    pub(super) fn holds_batch(&self) -> bool {
-        self.held.is_some()
-    }
-
-    /// Makes all offsets below `end` ready. Those without records go to the batch before them. An empty batch takes them only if
-    /// there is none: kafka-go goes back to the start after a response without any other, and KafkaJS does not get past it.
-    pub fn fill_to(&mut self, end: Offset) {
+    /// Makes all offsets below `end` ready. Fillers take those without records, so consumers see a gap, as after compaction.
+    pub(super) fn fill_to(&mut self, end: Offset) {
+        if let Some(batch) = self.held.take() {
+            self.append(batch);
+        }
         while self.next < end {
-            let offsets = i32::try_from(end.0 - self.next.0).unwrap_or(i32::MAX);
-            let mut batch = self.held.take().unwrap_or_else(|| BatchBuilder::empty(offsets));
-            if BatchHeader::decode(&batch).is_ok_and(|header| header.last_offset_delta < offsets - 1) {
-                stamp_last_offset_delta(&mut batch, offsets - 1);
-            }
-            stamp(&mut batch, self.next, LeaderEpoch::default());
-            self.ready.push(batch);
-            self.next.0 += i64::from(offsets);
+            self.append(BatchBuilder::filler(i32::try_from(end.0 - self.next.0).unwrap_or(i32::MAX)));
         }
     }
+
+    /// The same at the end of a log, which consumers reach only by a batch that they get. So the last batch takes the offsets after
+    /// it. An empty one does only if it cannot: kafka-go goes back to the start after a response without any other.
+    pub fn end_at(&mut self, end: Offset) {
+        match (&mut self.held, i32::try_from(end.0 - self.next.0)) {
+            (Some(batch), Ok(offsets)) if offsets_of(batch) < offsets => stamp_last_offset_delta(batch, offsets - 1),
+            (Some(_), Ok(_)) | (None, Ok(..=0)) => {}
+            _ => self.push(Offset(end.0 - 1), BatchBuilder::empty(1)),
+        }
+        self.fill_to(end);
+    }
+
+    fn append(&mut self, mut batch: BytesMut) {
+        stamp(&mut batch, self.next, LeaderEpoch::default());
+        self.next.0 += i64::from(offsets_of(&batch));
+        self.ready.push(batch);
+    }
+}
+
+fn offsets_of(batch: &[u8]) -> i32 {
+    BatchHeader::decode(batch).expect("it was checked or built here").last_offset_delta.saturating_add(1)
 }

@@ -106,7 +106,7 @@ fn only_news_about_the_source_needs_a_command() {
     let mut position = copied(answer(&[batch(0, "a")])).unwrap();
     let mut count = |fetched| position.copy(fetched, &config("compact")).unwrap().len();
     assert_eq!(count(answer(&[])), 0);
-    assert_eq!(count(answer(&[batch(1, "b"), batch(5, "c")])), 2);
+    assert_eq!(count(answer(&[batch(1, "b"), batch(5, "c")])), 3);
     assert_eq!(count(Fetched { log_start: Offset(1), ..answer(&[]) }), 1);
 }
 
@@ -119,10 +119,10 @@ fn the_last_epoch_has_to_reach_the_local_end() {
 
 #[test]
 fn the_last_batch_shows_a_topic_that_was_created_again() {
-    // The empty batch gives its offsets to the one before it.
+    // At the end of the source, the empty batch gives its offsets to the one before it.
     let mut empty = BatchBuilder::empty(3);
     stamp(&mut empty, Offset(6), LeaderEpoch(5));
-    let position = copied(answer(&[batch(4, "ab"), empty])).unwrap();
+    let position = copied(Fetched { last_stable_offset: Offset(9), ..answer(&[batch(4, "ab"), empty]) }).unwrap();
     assert_eq!((position.last_batch_offset(), position.next_offset), (Some(Offset(4)), Offset(9)));
 
     let fits = |records: BytesMut| {

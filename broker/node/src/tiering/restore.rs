@@ -75,7 +75,7 @@ async fn copy_records(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Res
             append(job, leader, std::mem::take(&mut copies.ready)).await?;
         }
     }
-    copies.fill_to(plan.next_offset());
+    copies.end_at(plan.next_offset());
     append(job, leader, copies.ready).await
 }
 

@@ -13,7 +13,7 @@ use crate::data::Copies;
 
 /// Largest batch. It has to fit into a frame between nodes.
 const MAX_BATCH_BYTES: usize = 128 << 20;
-/// Most offsets that one answer may skip. Each 2³¹ of them need an empty batch.
+/// Most offsets that one answer may skip. Each 2³¹ of them need a filler.
 const MAX_SKIPPED_OFFSETS: i64 = 1 << 44;
 
 /// The batches to append for one answer.
@@ -41,6 +41,7 @@ pub(super) fn convert(fetched: &Fetched, next: Offset, last_batch: Option<LastBa
     let mut aborted = Aborted::of(fetched);
     let mut timestamp = last_batch.map(|batch| batch.timestamp);
     let mut records = fetched.records.clone();
+    let mut last_aborted = None;
 
     while let Some(Batch { header, bytes }) = next_batch(&mut records, converted.end)? {
         let base_offset = Offset(header.base_offset);
@@ -59,9 +60,6 @@ pub(super) fn convert(fetched: &Fetched, next: Offset, last_batch: Option<LastBa
 
         if let Some(marker) = marker {
             copies.push(base_offset, rebuilt(marker, timestamp.unwrap_or(header.max_timestamp)));
-        } else if is_aborted && !copies.holds_batch() {
-            // Some clients do not get past an empty batch at the end of a log.
-            copies.push(base_offset, rebuilt(abort_marker(&header), timestamp.unwrap_or(header.max_timestamp)));
         } else if !is_aborted && !header.is_control() && header.count > 0 {
             timestamp = Some(header.claimed_timestamp());
             copies.push(base_offset, BytesMut::from(&bytes[..]));
@@ -69,6 +67,15 @@ pub(super) fn convert(fetched: &Fetched, next: Offset, last_batch: Option<LastBa
         converted.has_holes |= header.next_offset().0 - converted.end.0 != i64::from(header.count);
         converted.source_epoch = Some(header.leader_epoch);
         converted.end = header.next_offset();
+        last_aborted = is_aborted.then_some(header);
+    }
+    if let Some(header) = last_aborted {
+        // A forced promotion may end the log here, and consumers have to reach that end.
+        let marker = rebuilt(abort_marker(&header), timestamp.unwrap_or(header.max_timestamp));
+        copies.push(Offset(converted.end.0 - 1), marker);
+    }
+    if converted.end >= fetched.last_stable_offset {
+        copies.end_at(converted.end);
     }
 
     // Unless the source has no records at all, its first batch may begin below its log start (mirror rule 4).

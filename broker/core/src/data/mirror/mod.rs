@@ -98,7 +98,7 @@ impl DataMachine {
             .is_some_and(|mirror| mirror.end.is_none() && mirror.progress.source_start > self.log_start.0)
     }
 
-    /// Moves the log start towards the source's with each batch, so that no reader sees the empty batches below it.
+    /// Moves the log start towards the source's with each batch.
     fn follow_source_start(&mut self) {
         if let Some(mirror) = &self.mirror {
             self.raise_log_start(Offset(mirror.progress.source_start).min(self.next_offset));

@@ -146,6 +146,28 @@ fn gaps_and_empty_batches_of_the_cleaner_keep_their_offsets() {
     });
 }
 
+/// KafkaJS and sarama cross a batch at one offset for each fetch, and kafka-go panics at two empty batches in a row.
+#[test]
+fn consumers_get_a_hole_as_a_gap_between_unchanged_batches() {
+    check(1, COMPACTED, &[], |world| {
+        let mut source = Source::default();
+        source.write("a");
+        source.end = FAR;
+        source.write("b");
+        copy(world, &source)?;
+
+        let partition = world.node(0).partition(X.0, X.1).unwrap();
+        for (from, expected) in [(0, vec![0..1, FAR..FAR + 1]), (1, Vec::from_iter(Some(FAR..FAR + 1)))] {
+            let slice = partition.reader().read(Offset(from), Offset(FAR + 1), 1 << 20, true, ReadUncommitted);
+            let mut bytes = slice.unwrap().unwrap().read_verified().unwrap();
+            let batches = std::iter::from_fn(|| Batch::split_off(&mut bytes).ok());
+            let found: Vec<_> = batches.map(|batch| batch.header.base_offset..batch.header.next_offset().0).collect();
+            ensure(found == expected, &format!("a fetch at {from} gets {found:?}"))?;
+        }
+        Ok(())
+    });
+}
+
 #[test]
 fn a_log_may_start_far_away_inside_a_batch() {
     check(3, &[], &[(Core::FilledToLogStart.into(), "overlaps")], |world| {
@@ -339,6 +361,9 @@ fn a_mirrored_topic_is_tiered() {
         for start in [FAR, FAR + 1, 2 * FAR] {
             (source.log_start, source.end) = (start, source.end.max(start));
             source.write(&format!("a{start} b{start}"));
+            source.write_in(1, "aborted too");
+            source.end_transaction(1, Marker::Abort);
+            source.write(&format!("c{start}"));
             copy(world, &source)?;
             let has_left = world.wait(30_000, |world| world.local_offsets(0, X).start.0 == source.end)?;
             ensure(has_left, "the records stay on the disk")?;
