@@ -326,7 +326,7 @@ pub(crate) const MIRROR_LONGEST_PAUSE: Duration = Duration::from_secs(5);
 pub(crate) const MIRROR_QUIET_FAILURES: u32 = 7;
 /// A source without topic ids has deleted a topic once it has lacked it for this long.
 pub(crate) const MIRROR_GONE_TIME: Duration = Duration::from_secs(60);
-/// Last batches that are fetched again at once from such a source.
+/// Last batches that are fetched again at once.
 pub(crate) const MIRROR_COMPARISONS: usize = 8;
 /// Ends of the source that a lagging partition remembers with their times.
 pub(crate) const MIRROR_LAG_SAMPLES: usize = 64;

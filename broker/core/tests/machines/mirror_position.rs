@@ -65,7 +65,7 @@ fn copied(fetched: Fetched) -> Result<Position, Stop> {
         assert_eq!(decide(&mut machine, request), Reply::Noted);
     }
     let found = position(&mut machine);
-    let public = |of: &Position| (of.next_offset, of.log_start, of.source_epoch, of.last_batch_offset());
+    let public = |of: &Position| (of.next_offset, of.log_start, of.source_epoch, of.last_batch_offset(Offset(0)));
     assert_eq!(public(&found), public(&expected));
     Ok(found)
 }
@@ -123,7 +123,10 @@ fn the_last_batch_shows_a_topic_that_was_created_again() {
     let mut empty = BatchBuilder::empty(3);
     stamp(&mut empty, Offset(6), LeaderEpoch(5));
     let position = copied(Fetched { last_stable_offset: Offset(9), ..answer(&[batch(4, "ab"), empty]) }).unwrap();
-    assert_eq!((position.last_batch_offset(), position.next_offset), (Some(Offset(4)), Offset(9)));
+    assert_eq!((position.last_batch_offset(Offset(0)), position.next_offset), (Some(Offset(4)), Offset(9)));
+    assert_eq!([5, 6].map(|start| position.last_batch_offset(Offset(start))), [Some(Offset(5)), None]);
+    let stop = position.clone().copy(answer(&[batch(8, "xy")]), &config("delete")).unwrap_err();
+    assert_eq!(stop.reason(), StopReason::Diverged);
 
     let fits = |records: BytesMut| {
         let records = Bytes::from(records);

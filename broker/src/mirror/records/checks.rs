@@ -120,12 +120,9 @@ impl Checks<'_> {
         Ok(())
     }
 
-    /// A fetch by name may reach another topic of that name, so the last batch must still be there.
+    /// The last batch must still be there: a source that is started from a copy of its disks repeats ids and epochs.
     async fn compare_last_batches(&mut self) -> highwater_client::Result<()> {
         let version = fetch::version(self.connection, self.passed.iter().map(|following| &following.partition))?;
-        if version >= fetch::BY_ID {
-            return Ok(());
-        }
         let mut outcomes = Vec::new();
         for some in self.passed.chunks(MIRROR_COMPARISONS) {
             let comparisons: Vec<_> =
@@ -234,7 +231,13 @@ fn check_offsets(
 
 async fn compare_last_batch(connection: &BrokerConnection, version: i16, following: &Following) -> Result<(), Setback> {
     let Following { partition, position, start, .. } = following;
-    let Some(offset) = position.last_batch_offset().filter(|offset| offset >= start) else { return Ok(()) };
+    let Some(offset) = position.last_batch_offset(*start) else { return Ok(()) };
     let records = fetch::one_batch(connection, version, partition, offset).await?;
-    Ok(position.check_last_batch(&records, &partition.progress.replica.config())?)
+    match position.check_last_batch(&records, &partition.progress.replica.config()) {
+        // A new leader, or a read from remote storage, may need a moment. That shows nothing about the batch.
+        Err(_) if records.is_empty() => {
+            Err(Setback::Retry(format!("the source sends no records at offset {}", offset.0)))
+        }
+        checked => Ok(checked?),
+    }
 }

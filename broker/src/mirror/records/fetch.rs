@@ -20,7 +20,7 @@ use crate::base::limits::{MIRROR_FETCH_BYTES, MIRROR_FETCH_WAIT};
 
 pub(super) const READ_COMMITTED: i8 = 1;
 /// First version with topic ids instead of names.
-pub(super) const BY_ID: i16 = 13;
+const BY_ID: i16 = 13;
 
 /// A partition that is being fetched.
 pub(super) struct Following {
@@ -73,7 +73,6 @@ impl Session {
         let version = version.map_err(|error| error.to_string())?;
         let mut request = request(max_bytes as i32);
         (request.session_id, request.session_epoch) = (self.id, self.epoch);
-        request.max_wait_ms = MIRROR_FETCH_WAIT.as_millis() as i32;
         for following in partitions {
             let offset = following.position.next_offset.max(following.start);
             if following.sent.replace(offset) != Some(offset) || self.epoch == 0 {
@@ -154,15 +153,13 @@ pub(super) async fn one_batch(
     add(&mut request, partition, offset);
     let response = connection.call(&request, version).await.map_err(|error| Setback::Retry(error.to_string()))?;
     check_code(response.error_code)?;
-    match Answers::of(response.responses, version).take(partition)? {
-        // A new leader, or a read from remote storage, may need a moment. That shows nothing about the batch.
-        Some(fetched) if !fetched.records.is_empty() => Ok(fetched.records),
-        _ => Err(Setback::Retry(format!("the source sends no records at offset {}", offset.0))),
-    }
+    let fetched = Answers::of(response.responses, version).take(partition)?;
+    fetched.map(|fetched| fetched.records).ok_or_else(|| Setback::Retry("the source throttles the mirror".to_owned()))
 }
 
 fn request(max_bytes: i32) -> FetchRequest {
-    FetchRequest { min_bytes: 1, max_bytes, isolation_level: READ_COMMITTED, ..FetchRequest::default() }
+    let max_wait_ms = MIRROR_FETCH_WAIT.as_millis() as i32;
+    FetchRequest { min_bytes: 1, max_wait_ms, max_bytes, isolation_level: READ_COMMITTED, ..FetchRequest::default() }
 }
 
 /// Adds a partition at the end. The source serves them in this order, so a topic may appear more than once.

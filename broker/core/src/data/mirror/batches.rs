@@ -53,6 +53,13 @@ pub(super) fn convert(fetched: &Fetched, next: Offset, last_batch: Option<LastBa
         if header.next_offset() <= next {
             continue;
         }
+        if base_offset < next && converted.end == next {
+            let why = format!(
+                "the source's batch at offset {} overlaps the offsets below {}, which were copied",
+                base_offset.0, next.0
+            );
+            return Err(Stop::new(StopReason::Diverged, why));
+        }
         if base_offset < converted.end {
             return Err(failed(base_offset, &format!("it overlaps the offsets below {}", converted.end.0)));
         }

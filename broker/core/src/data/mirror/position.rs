@@ -116,13 +116,15 @@ impl Position {
         Err(Stop::new(StopReason::Diverged, format!("{difference}, and was copied up to offset {next}")))
     }
 
-    /// Returns the offset of the last batch with records, unless it was deleted.
-    pub fn last_batch_offset(&self) -> Option<Offset> {
-        self.last_batch.map(|batch| Offset(batch.base_offset)).filter(|offset| *offset >= self.log_start)
+    /// Returns an offset at which the source still has the last batch with records, unless that was deleted on either side.
+    pub fn last_batch_offset(&self, source_start: Offset) -> Option<Offset> {
+        let LastBatch { base_offset, count, .. } = self.last_batch?;
+        let offset = Offset(base_offset).max(self.log_start).max(source_start);
+        (offset.0 < base_offset + i64::from(count)).then_some(offset)
     }
 
-    /// Compares that batch with what the source now has at its offset. For a source without topic ids, nothing else shows that a
-    /// topic was created again.
+    /// Compares that batch with what the source now has there. Nothing else shows that the source was started from an older copy of
+    /// its disks, or that one without topic ids has created the topic again.
     pub fn check_last_batch(&self, records: &Bytes, config: &TopicConfig) -> Result<(), Stop> {
         let Some(own) = self.last_batch else { return Ok(()) };
         let Some(batch) = next_batch(&mut records.clone(), Offset(own.base_offset))? else {
