@@ -319,6 +319,8 @@ pub(crate) const MIRROR_FETCH_WAIT: Duration = Duration::from_millis(500);
 pub(crate) const MIRROR_IDLE_PAUSE: Duration = Duration::from_millis(10);
 /// How often the position of a partition without new records learns that it is complete.
 pub(crate) const MIRROR_IDLE_NOTICE: Duration = Duration::from_secs(1);
+/// How long a source may send none of the records that it reports, before the partition says so.
+pub(crate) const MIRROR_STALL_TIME: Duration = Duration::from_secs(30);
 /// How soon a node begins to copy a partition that it leads, and how often it looks for partitions to try again.
 pub(crate) const MIRROR_CHECK: Duration = Duration::from_millis(100);
 /// The longest pause after a failure, and the failures in a row after which the node warns.

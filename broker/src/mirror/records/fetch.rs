@@ -32,11 +32,13 @@ pub(super) struct Following {
     sent: Option<Offset>,
     /// The last answer without its records, and when the position was told of it.
     pub(super) last: Option<(Fetched, Instant)>,
+    /// Since when the source has more, and sends nothing.
+    pub(super) stalled_since: Option<Instant>,
 }
 
 impl Following {
     pub(super) fn new(partition: LedPartition, position: Position) -> Self {
-        Self { partition, position, start: Offset(0), sent: None, last: None }
+        Self { partition, position, start: Offset(0), sent: None, last: None, stalled_since: None }
     }
 }
 
@@ -55,6 +57,8 @@ pub(super) struct Answers {
     is_by_id: bool,
     /// Whether the partitions that it leaves out have not changed. A throttled response leaves out all.
     pub(super) is_complete: bool,
+    pub(super) is_throttled: bool,
+    pub(super) has_records: bool,
 }
 
 impl Session {
@@ -90,10 +94,11 @@ impl Session {
             }
             code => return Err(format!("the source answers a fetch with {code}")),
         }
-        let is_complete = self.epoch != 0 && response.session_id != 0 && response.throttle_time_ms == 0;
+        let is_throttled = response.throttle_time_ms > 0;
+        let is_complete = self.epoch != 0 && response.session_id != 0 && !is_throttled;
         self.id = response.session_id;
         self.epoch = if self.id == 0 { 0 } else { self.epoch.checked_add(1).unwrap_or(1) };
-        Ok(Answers { is_complete, ..Answers::of(response.responses, version) })
+        Ok(Answers { is_complete, is_throttled, ..Answers::of(response.responses, version) })
     }
 }
 
@@ -102,6 +107,9 @@ impl Answers {
         let mut answers = Self { is_by_id: version >= BY_ID, ..Self::default() };
         for FetchableTopicResponse { topic, topic_id, partitions } in topics {
             let name: Arc<str> = topic.into();
+            let bytes =
+                |data: &PartitionData| data.records.as_ref().and_then(|records| records.bytes()).map_or(0, Bytes::len);
+            answers.has_records |= partitions.iter().any(|data| bytes(data) > 0);
             let keyed = |data: PartitionData| ((topic_id, Arc::clone(&name), data.partition_index), data);
             answers.partitions.extend(partitions.into_iter().map(keyed));
         }

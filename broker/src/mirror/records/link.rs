@@ -16,7 +16,7 @@ use super::appends::Appends;
 use super::checks::check;
 use super::fetch::{Answers, Following, Session};
 use super::partition::{LedPartition, Setback};
-use crate::base::limits::{MIRROR_BYTES, MIRROR_FETCH_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE};
+use crate::base::limits::{MIRROR_BYTES, MIRROR_FETCH_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE, MIRROR_STALL_TIME};
 use crate::mirror::Source;
 use crate::shell::Shell;
 
@@ -84,6 +84,8 @@ struct Link<'a> {
     appends: Appends,
     /// The connected links of the node hold this, and share its memory equally.
     links: Arc<()>,
+    /// How often the size of a fetch is halved. Before 2.5, Kafka never answers one that is larger than 10 s of its quota.
+    halvings: u32,
 }
 
 /// One fetch.
@@ -105,6 +107,7 @@ impl<'a> Link<'a> {
             session: Session::default(),
             appends: Appends::default(),
             links,
+            halvings: 0,
         }
     }
 
@@ -144,12 +147,18 @@ impl<'a> Link<'a> {
     async fn copy_once(&mut self) -> Result<(), String> {
         let memory = MIRROR_BYTES / (Arc::strong_count(&self.links) - 1);
         let rate = self.shared.source.settings.rate.map_or(usize::MAX, |rate| rate as usize);
-        let max_bytes = (memory.min(rate) / FETCHES).clamp(MIRROR_FETCH_BYTES.0, MIRROR_FETCH_BYTES.1);
+        let max_bytes =
+            ((memory.min(rate) / FETCHES).min(MIRROR_FETCH_BYTES.1) >> self.halvings).max(MIRROR_FETCH_BYTES.0);
         // A response is in memory twice while it is appended.
         self.appends.settle(memory.saturating_sub(2 * max_bytes)).await;
 
         let (started, asked_at) = (Instant::now(), self.shared.shell.clock().wall);
         let answers = self.session.fetch(&self.connection, &mut self.partitions, max_bytes).await?;
+        if answers.has_records {
+            self.halvings = self.halvings.saturating_sub(1);
+        } else if answers.is_throttled && max_bytes > MIRROR_FETCH_BYTES.0 {
+            self.halvings += 1;
+        }
         let mut round = Round { answers, asked_at, answered_at: Instant::now(), bytes: 0 };
         let has_advanced = self.append_all(&mut round).await;
 
@@ -187,7 +196,8 @@ impl<'a> Link<'a> {
     }
 
     async fn append(&mut self, following: &mut Following, round: &mut Round) -> Result<(), Setback> {
-        let (shell, Following { partition, position, start, last, .. }) = (&self.shared.shell, following);
+        let (shell, Following { partition, position, start, last, stalled_since, .. }) =
+            (&self.shared.shell, following);
         self.appends.check(partition)?;
         let (fetched, is_unchanged) = match (round.answers.take(partition)?, &*last) {
             (Some(fetched), _) => (fetched, false),
@@ -213,6 +223,21 @@ impl<'a> Link<'a> {
         let requests = position.copy(fetched, &partition.progress.replica.config())?;
         if !requests.is_empty() {
             self.appends.submit(shell, partition, requests, bytes).await;
+        }
+
+        let wanted = position.next_offset.max(*start);
+        if bytes > 0 && stalled_since.take().is_some() {
+            partition.set_state(CopyState::Copying, None);
+        } else if !round.answers.has_records
+            && wanted < last_stable_offset
+            && stalled_since.get_or_insert(round.answered_at).elapsed() >= MIRROR_STALL_TIME
+        {
+            // Kafka's cleaner may have removed the last batch. An empty answer does not prove that.
+            let why = format!(
+                "the source sends no records at offset {}: check its quotas, or write one record to the partition there",
+                wanted.0
+            );
+            partition.set_state(CopyState::Retrying, Some(&why));
         }
 
         if position.missed_offsets > missed {
