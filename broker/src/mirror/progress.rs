@@ -40,7 +40,7 @@ struct Status {
 impl Progress {
     pub(super) fn new(replica: Arc<Replica<DataMachine>>) -> Self {
         let described = MirroredPartition { partition: replica.key().partition, ..MirroredPartition::default() };
-        let lag = Lag { complete_at: Instant::now(), ends: VecDeque::new() };
+        let lag = Lag { complete_at: Instant::now(), earlier_ms: None, ends: VecDeque::new() };
         Self { replica, status: Mutex::new(Status { described, state: CopyState::Unknown, lag }) }
     }
 
@@ -63,6 +63,11 @@ impl Progress {
         status.lag.advance(copied_end);
     }
 
+    /// Begins with the lag that the log shows, so that an election does not hide an outage of the source.
+    pub(super) fn begin_with_lag(&self, ms: i64) {
+        self.status.lock().lag.earlier_ms.get_or_insert(ms.max(0));
+    }
+
     pub(super) fn add_copied_bytes(&self, bytes: usize) {
         self.status.lock().described.copied_bytes += bytes as i64;
     }
@@ -75,7 +80,7 @@ impl Progress {
         let copied_end = self.replica.serving()?.view.high_watermark.0;
         let mut status = self.status.lock();
         status.lag.advance(copied_end);
-        let lag_ms = status.lag.complete_at.elapsed().as_millis() as i64;
+        let lag_ms = status.lag.complete_at.elapsed().as_millis() as i64 + status.lag.earlier_ms.unwrap_or(0);
         Some(MirroredPartition {
             state: status.state.name().to_owned(),
             copied_end,
@@ -88,6 +93,8 @@ impl Progress {
 /// When the source last reported an end that we have.
 struct Lag {
     complete_at: Instant,
+    /// The lag that a new leader has found at that time.
+    earlier_ms: Option<i64>,
     /// The ends that we lack, each with the time of its last report.
     ends: VecDeque<(i64, Instant)>,
 }
@@ -104,7 +111,7 @@ impl Lag {
 
     fn advance(&mut self, copied_end: i64) {
         while let Some((_, reported_at)) = self.ends.pop_front_if(|(end, _)| *end <= copied_end) {
-            self.complete_at = reported_at;
+            (self.complete_at, self.earlier_ms) = (reported_at, Some(0));
         }
     }
 }
@@ -120,7 +127,7 @@ mod tests {
     fn the_lag_counts_from_the_last_report_of_an_end_that_was_copied() {
         let start = Instant::now();
         let at = |second: i64| start + Duration::from_secs(second.unsigned_abs());
-        let mut lag = Lag { complete_at: start, ends: VecDeque::new() };
+        let mut lag = Lag { complete_at: start, earlier_ms: None, ends: VecDeque::new() };
         for second in 1..1000 {
             lag.add(second, at(second));
             lag.advance(second - 3);

@@ -9,6 +9,8 @@ use crate::{units, wording};
 
 /// A partition with less lag has caught up. While producers write, it is never 0 everywhere at once.
 const CAUGHT_UP_MS: i64 = 1000;
+/// A source that has said nothing for this long may have got records since.
+const SILENT_MS: i64 = 3000;
 /// More lag is worth a warning.
 const FAR_BEHIND_MS: i64 = 10 * 60 * 1000;
 const PROMOTING: &str = "promoting";
@@ -76,7 +78,8 @@ pub fn partition_state(topic: &MirroredTopic, partition: &MirroredPartition) -> 
 /// Whether a mirror has topics, and all that are not promoted follow their source closely.
 pub fn has_caught_up(mirror: &Mirror) -> bool {
     let follows = |partition: &MirroredPartition| {
-        let is_close = |lag| lag == 0 || partition.lag_ms.is_some_and(|lag_ms| lag_ms < CAUGHT_UP_MS);
+        let is_close =
+            |lag| partition.lag_ms.is_some_and(|lag_ms| lag_ms < if lag == 0 { SILENT_MS } else { CAUGHT_UP_MS });
         partition.state == CopyState::Copying && partition.lag().is_some_and(is_close)
     };
     !mirror.topics.is_empty() && copied_partitions(&mirror.topics).all(|(_, partition)| follows(partition))

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use highwater_client::admin::{Admin, PartitionEnd, Promotion, PromotionOutcome};
-use highwater_common::mirror::Progress;
+use highwater_common::mirror::{Progress, lag_time};
 use highwater_common::{units, wording};
 use serde_json::json;
 
@@ -42,9 +42,12 @@ pub struct PromoteArguments {
 pub(super) async fn run(arguments: PromoteArguments) -> Result<(), Failure> {
     let PromoteArguments { target, topics, .. } = &arguments;
     let admin = target.client().await?.admin();
-    if arguments.force && !arguments.dry_run && !arguments.yes {
-        let loss = loss(&admin, target, topics).await?;
-        confirm::destruction(&format!("promote {}{loss}", target.subject(topics)), false)?;
+    if arguments.force && !arguments.dry_run {
+        let action = |loss| format!("promote {}{loss}", target.subject(topics));
+        match loss(&admin, target, topics).await {
+            loss if arguments.yes => eprintln!("about to {}", action(loss.unwrap_or_default())),
+            loss => confirm::destruction(&action(loss?), false)?,
+        }
     }
 
     let promotion = attempt_until_timeout(&admin, &arguments).await?;
@@ -60,9 +63,10 @@ pub(super) async fn loss(admin: &Admin, target: &Target, topics: &[String]) -> R
     if mirror.topics.is_empty() {
         return Ok(String::new());
     }
-    let lag = Progress::of_mirror(&mirror).lag;
+    let Progress { lag, lag_ms, .. } = Progress::of_mirror(&mirror);
     let lag = lag.map_or_else(|| "unknown".to_owned(), |lag| wording::count(lag, "record"));
-    Ok(format!(", and lose what was not copied (the last known lag is {lag})"))
+    let time = lag_ms.map(|ms| format!("; the source's last {} may be missing", lag_time(ms))).unwrap_or_default();
+    Ok(format!(", and lose what was not copied (the last known lag is {lag}{time})"))
 }
 
 async fn attempt_until_timeout(admin: &Admin, arguments: &PromoteArguments) -> Result<Promotion, Failure> {

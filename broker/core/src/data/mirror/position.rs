@@ -101,6 +101,12 @@ impl Position {
         Ok(requests)
     }
 
+    /// Returns the last time at which the log shows that the partition had everything, if it has begun.
+    pub fn last_complete(&self) -> Option<Timestamp> {
+        let newest = self.last_batch.map_or(0, |batch| batch.timestamp);
+        (self.complete_at > 0).then(|| Timestamp(self.complete_at.max(newest)))
+    }
+
     /// Checks the source's answer to the question where [`Self::source_epoch`] ends (mirror rule 5).
     pub fn check_epoch(&self, epoch: i32, end: Offset) -> Result<(), Stop> {
         if planted!(SourceEpochIgnored) {
