@@ -9,17 +9,20 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::DescribeMirrorsRequest;
-use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
+use highwater_protocol::message::describe_mirrors_response::{DescribedMirror, MirrorFinding, MirroredPartition};
+use highwater_protocol::mirror::Severity;
 
 use super::Source;
+use super::settings::SOURCE;
+use super::state::concerns;
 use crate::base::limits::PROMOTION_REPORT_WAIT;
 use crate::shell::Shell;
 
 /// Something for each topic and partition.
 pub(super) type ByPartition<T> = BTreeMap<(String, i32), T>;
 
-/// Returns what the leaders report. The partitions of a node that does not answer are missing.
-pub(super) async fn local_reports(shell: &Shell, mirror: &Mirror) -> Result<ByPartition<MirroredPartition>, String> {
+/// Returns what each node that answers says about a mirror.
+async fn descriptions(shell: &Shell, mirror: &Mirror) -> Result<Vec<DescribedMirror>, String> {
     let client = shell.own_client().await?;
     let request = |_| DescribeMirrorsRequest { name: Some(mirror.name.clone()), include_partitions: true };
     let ask = |node: i32| {
@@ -27,10 +30,22 @@ pub(super) async fn local_reports(shell: &Shell, mirror: &Mirror) -> Result<ByPa
     };
     let nodes: Vec<i32> = shell.image().brokers.keys().copied().filter(|node| shell.node.is_alive(*node)).collect();
     let responses = join_all(nodes.into_iter().map(ask).collect::<Vec<_>>()).await;
+    Ok(responses.into_iter().flatten().flatten().flat_map(|response| response.mirrors).collect())
+}
 
+/// Fails if the last passes have left out something that these topics need.
+pub(super) async fn check_findings(shell: &Shell, mirror: &Mirror, topics: &[String]) -> Result<(), String> {
+    let mut findings = descriptions(shell, mirror).await?.into_iter().flat_map(|mirror| mirror.findings);
+    let blocks = |one: &MirrorFinding| {
+        (one.severity == Severity::Blocking.number() || one.kind == SOURCE) && concerns(&one.name, &one.kind, topics)
+    };
+    findings.find(blocks).map_or(Ok(()), |finding| Err(finding.message))
+}
+
+/// Returns what the leaders report. The partitions of a node that does not answer are missing.
+pub(super) async fn local_reports(shell: &Shell, mirror: &Mirror) -> Result<ByPartition<MirroredPartition>, String> {
     let mut reports = ByPartition::new();
-    let mirrors = responses.into_iter().flatten().flatten().flat_map(|response| response.mirrors);
-    for topic in mirrors.flat_map(|mirror| mirror.topics) {
+    for topic in descriptions(shell, mirror).await?.into_iter().flat_map(|mirror| mirror.topics) {
         reports.extend(topic.partitions.into_iter().map(|report| ((topic.name.clone(), report.partition), report)));
     }
     Ok(reports)

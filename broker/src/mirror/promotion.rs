@@ -14,7 +14,7 @@ use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
 use highwater_protocol::mirror::CopyState;
 use tokio::time::{Instant, sleep};
 
-use super::ends::{ByPartition, local_reports, source_ends, uncopied_topics};
+use super::ends::{ByPartition, check_findings, local_reports, source_ends, uncopied_topics};
 use super::settings::REGISTRY;
 use super::{Rejection, Source, edit, state};
 use crate::base::limits::{CONTROLLER_CHECK, MIRROR_ERROR_CHARACTERS, PROMOTION_QUIET, PROMOTION_WAIT};
@@ -83,14 +83,16 @@ impl Attempt<'_> {
                 format!("run `highwater mirror resume {}`, or promote what it has with --force", self.mirror.name);
             return Err((ErrorCode::PolicyViolation, format!("topic {} is paused: {advice}", topic.name)));
         }
-        if !self.is_dry_run {
-            state::copy_topics(self.shell, self.mirror, source).await.map_err(|why| (NOT_YET, why))?;
-        }
+        let prepared = match self.is_dry_run {
+            true => check_findings(self.shell, self.mirror, self.topics).await,
+            false => state::copy_topics(self.shell, self.mirror, source, self.topics).await,
+        };
+        prepared.map_err(|why| (NOT_YET, why))?;
         let before = self.check_complete(source, &self.shell.image(), None).await?;
 
         sleep(PROMOTION_QUIET).await;
         if !self.is_dry_run {
-            state::copy_now(self.shell, self.mirror, source).await.map_err(|why| (NOT_YET, why))?;
+            state::copy_now(self.shell, self.mirror, source, self.topics).await.map_err(|why| (NOT_YET, why))?;
         }
         let image = self.shell.image();
         self.check_complete(source, &image, Some(&before)).await?;

@@ -32,6 +32,11 @@ impl PartialOrd for Finding {
     }
 }
 
+/// Whether a finding matters to some topics. None stands for all.
+pub(crate) fn concerns(name: &str, kind: &str, topics: &[String]) -> bool {
+    kind != "topic" || topics.is_empty() || topics.iter().any(|topic| topic == name)
+}
+
 /// The findings of one pass. Of each severity and kind it keeps the first in their order, and counts the others.
 #[derive(Default)]
 pub(super) struct Findings(BTreeMap<(Severity, &'static str), (BTreeSet<Finding>, usize)>);

@@ -25,7 +25,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-pub(crate) use self::findings::Finding;
+pub(crate) use self::findings::{Finding, concerns};
 use self::pass::Pass;
 pub(crate) use self::report::{Report, dry_run};
 pub(crate) use self::schemas::fetch_schema;
@@ -58,19 +58,29 @@ pub(crate) fn findings(shell: &Shell, mirror_id: Uuid) -> Vec<Finding> {
     findings
 }
 
-/// Copies ACLs, topics, partitions and settings once. Fails unless all of them are here afterwards.
-pub(crate) async fn copy_topics(shell: &Arc<Shell>, mirror: &Mirror, source: &Source) -> Result<(), String> {
+/// Copies ACLs, topics, partitions and settings once. Fails unless what `topics` need of them is here afterwards.
+pub(crate) async fn copy_topics(
+    shell: &Arc<Shell>,
+    mirror: &Mirror,
+    source: &Source,
+    topics: &[String],
+) -> Result<(), String> {
     let pass = Pass::new(shell, mirror, source);
     pass.copy_topics().await?;
-    pass.check_complete()
+    pass.check_complete(topics)
 }
 
-/// Copies everything once. Fails unless all that a promotion needs is here afterwards.
-pub(crate) async fn copy_now(shell: &Arc<Shell>, mirror: &Mirror, source: &Source) -> Result<(), String> {
+/// Copies everything once. Fails unless all that a promotion of `topics` needs is here afterwards.
+pub(crate) async fn copy_now(
+    shell: &Arc<Shell>,
+    mirror: &Mirror,
+    source: &Source,
+    topics: &[String],
+) -> Result<(), String> {
     let pass = Pass::new(shell, mirror, source);
     pass.copy_topics().await?;
     pass.copy_quotas().await?;
     pass.copy_schemas(&schemas::Compared::default()).await?;
     pass.copy_offsets(&mut offsets::LocalRanges::default()).await?;
-    pass.check_complete()
+    pass.check_complete(topics)
 }

@@ -10,7 +10,7 @@ use highwater_core::controller::mirrors::{Action, Mirror};
 use highwater_protocol::mirror::Severity;
 use parking_lot::Mutex;
 
-use super::findings::{Finding, Findings};
+use super::findings::{Finding, Findings, concerns};
 use crate::base::limits::MIRROR_STATE_REQUESTS;
 use crate::mirror::source::Source;
 use crate::shell::Shell;
@@ -53,9 +53,10 @@ impl<'a> Pass<'a> {
         self.failure.lock().take()
     }
 
-    /// Fails if something is left out that a promotion needs.
-    pub(super) fn check_complete(&self) -> Result<(), String> {
-        let blocking = self.findings().into_iter().rfind(|finding| finding.severity == Severity::Blocking);
+    /// Fails if something is left out that these topics need. None stands for all.
+    pub(super) fn check_complete(&self, topics: &[String]) -> Result<(), String> {
+        let blocks = |one: &Finding| one.severity == Severity::Blocking && concerns(&one.name, one.kind, topics);
+        let blocking = self.findings().into_iter().rfind(blocks);
         blocking.map(|finding| finding.message).or(self.take_failure()).map_or(Ok(()), Err)
     }
 

@@ -32,7 +32,10 @@ impl Pass<'_> {
             let Reply::CreateTopics(response) = reply else { continue };
             for result in response.topics.iter().filter(|result| result.error_code != 0) {
                 let why = result.error_message.as_deref().unwrap_or_default();
-                let message = format!("topic {} is not copied as it is on the source: {why}", result.name);
+                let message = format!(
+                    "topic {} is not copied as it is on the source: {why}. A setting that you change here is no longer copied",
+                    result.name
+                );
                 self.note(Severity::Blocking, "topic", &result.name, &message);
             }
         }
