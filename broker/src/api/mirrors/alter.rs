@@ -130,10 +130,13 @@ async fn resume(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirr
     apply(shell, request, mirror, Action::Put(Mirror { revision: mirror.revision + 1, ..mirror.clone() })).await
 }
 
-/// Deletes topics here. The mirror then creates them again, as it does any topic that it lacks.
+/// Deletes topics here, and creates them again, as the mirror does with any topic that it lacks.
 async fn resync(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirror) -> Result<(), Rejection> {
     let kept = |why: String| (ErrorCode::PolicyViolation, format!("nothing was deleted, because {why}"));
     let source = Source::new(shell, mirror).map_err(kept)?;
+    if mirror.is_paused {
+        return Err(kept(format!("mirror {} is paused, and would not copy it again: resume it first", mirror.name)));
+    }
     for name in &request.topics {
         if !own_topic(&shell.image(), mirror, name)?.is_copied() {
             return Err(kept(format!("topic {name} was promoted, and may have records of its own")));
@@ -154,7 +157,19 @@ async fn resync(shell: &Arc<Shell>, request: &AlterMirrorsRequest, mirror: &Mirr
         |error: highwater_client::Error| (error.code().unwrap_or(ErrorCode::NotController), error.to_string());
     let admin = shell.own_client().await.map_err(kept)?.admin();
     let results = admin.delete_topics(&request.topics).await.map_err(rejected)?;
-    results.into_iter().try_for_each(|result| result.map_err(rejected))
+    results.into_iter().try_for_each(|result| result.map_err(rejected))?;
+
+    // Until they are back, `status` would not miss them.
+    let later = |why| {
+        (
+            ErrorCode::PolicyViolation,
+            format!("the topics are deleted, and the mirror creates them again when it can: {why}"),
+        )
+    };
+    if !crate::registry::catch_up(shell).await {
+        return Err(later("the controller does not answer".to_owned()));
+    }
+    mirror::state::copy_topics(shell, mirror, &source, &request.topics).await.map_err(later)
 }
 
 impl ChangeRequest for AlterMirrorsRequest {

@@ -70,7 +70,10 @@ pub(super) fn begin(image: &Image, mirror: &Mirror, wanted: &Promotion) -> Resul
         if let Some(topic) = left.find(|topic| !wanted.topics.contains_key(&topic.name)) {
             return Err((CONFLICT, format!("mirror {} has just got topic {}: try again", mirror.name, topic.name)));
         }
-        changes.push(Mirror { is_promoted: true, revision: mirror.revision + 1, ..mirror.clone() }.into());
+        // The offsets of groups are still copied.
+        changes.push(
+            Mirror { is_promoted: true, is_paused: false, revision: mirror.revision + 1, ..mirror.clone() }.into(),
+        );
     }
     if wanted.skips_schema_ids && !changes.is_empty() {
         changes.push(image.registry.skip_ids(SKIPPED_IDS.cast_signed()));
