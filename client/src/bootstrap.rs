@@ -69,6 +69,7 @@ impl Bootstrap {
     /// may be a URL such as `kafka+tls://user:password@host:port`.
     pub(crate) fn parse(list: &str) -> Result<Self> {
         let (protocol, login, list) = url(list.trim())?;
+        let is_url = protocol.is_some();
         let mut all = Self { protocol, login, addresses: Vec::new() };
         for part in list.split(',').map(str::trim).filter(|part| !part.is_empty()) {
             let (protocol, host) = split_protocol(part)?;
@@ -76,7 +77,7 @@ impl Bootstrap {
             if protocol.is_some() && protocol != all.protocol {
                 return Err(wrong(part, "all addresses need the same protocol"));
             }
-            all.addresses.push(address(part, host)?);
+            all.addresses.push(address(part, host).map_err(|error| if is_url { form() } else { error })?);
         }
         if all.addresses.is_empty() {
             return Err(Error::new(Kind::Config, "no bootstrap address: write host:port, separated by commas"));
@@ -89,9 +90,12 @@ fn wrong(address: &str, why: &str) -> Error {
     Error::new(Kind::Config, format!("bootstrap address {address}: {why}"))
 }
 
+fn form() -> Error {
+    Error::new(Kind::Config, "write the URL as kafka+tls://user:password@host:port, with %25 for %")
+}
+
 /// Splits `kafka+tls://user:password@hosts` into its parts. Errors must not show the password.
 fn url(text: &str) -> Result<(Option<Protocol>, Option<Login>, &str)> {
-    let form = || Error::new(Kind::Config, "write the URL as kafka+tls://user:password@host:port, with %25 for %");
     let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
     let has_tls = match scheme.to_ascii_lowercase().as_str() {
         "kafka" => false,

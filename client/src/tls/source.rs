@@ -27,6 +27,9 @@ impl Source {
 impl Display for Source {
     fn fmt(&self, to: &mut Formatter<'_>) -> std::fmt::Result {
         match self {
+            Self::File(file) if file.to_string_lossy().contains("-----BEGIN") => {
+                to.write_str("the PEM text in a property for a file's name (it belongs into one that ends in .pem)")
+            }
             Self::File(file) => Display::fmt(&file.display(), to),
             Self::Text(_) => to.write_str("the PEM text in a property"),
         }

@@ -180,7 +180,9 @@ impl ChangeRequest for AlterMirrorsRequest {
         let mut words = vec![operation.name().to_owned()];
         words.extend(self.force.then(|| "--force".to_owned()));
         words.extend(self.topics.iter().cloned());
-        words.extend(self.settings.iter().map(without_secrets));
+        // A long entry is cut, so the client properties come last.
+        let (properties, own): (Vec<_>, Vec<_>) = self.settings.iter().partition(|setting| setting.name.contains('.'));
+        words.extend(own.into_iter().chain(properties).map(without_secrets));
         vec![change(format!("mirror:{}", self.name), words.join(" "), response.map(|response| response.error_code))]
     }
 }
