@@ -38,7 +38,8 @@ impl Source {
     /// Returns the client. The first call that succeeds connects it.
     pub(crate) async fn client(&self) -> Result<Client, String> {
         let client = self.client.get_or_try_init(|| self.builder.clone().connect()).await;
-        client.cloned().map_err(|error| error.to_string())
+        // The client's advice is for the commands of this cluster.
+        client.cloned().map_err(|error| error.to_string().replace("--tls", "--source-tls"))
     }
 
     pub(crate) fn registry(&self) -> Option<&Registry> {

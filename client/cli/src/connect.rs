@@ -96,26 +96,8 @@ impl Connect {
         Ok(builder)
     }
 
-    /// As in Kafka's clients, properties for TLS and for the login turn on neither.
     fn warn_of_unused_security(&self, builder: &ClientBuilder) -> Result<(), Failure> {
-        let properties = self.properties()?;
-        let mut warnings = Vec::new();
-        for (prefix, is_used, advice) in [
-            ("ssl.", builder.has_tls(), "connects without TLS: set security.protocol to SSL or SASL_SSL"),
-            (
-                "sasl.",
-                builder.has_login(),
-                "sends no password or token: set security.protocol to SASL_SSL or SASL_PLAINTEXT",
-            ),
-        ] {
-            if !is_used
-                && let Some((key, _)) =
-                    properties.all().find(|(key, value)| key.starts_with(prefix) && !value.is_empty())
-            {
-                warnings.push(format!("highwater: {key} has no effect, and this command {advice}"));
-            }
-        }
-
+        let warnings = unused_security(&self.properties()?.all().cloned().collect::<Vec<_>>(), builder, "this command");
         if !warnings.is_empty() && self.warned.set(()).is_ok() {
             eprintln!("{}", warnings.join("\n"));
         }
@@ -256,6 +238,24 @@ impl Connect {
         let properties = ClientProperties::read(self.command_config.as_deref(), &self.property)?;
         Ok(self.read.get_or_init(|| properties))
     }
+}
+
+/// Returns warnings about a connection. As in Kafka's clients, properties for TLS and for the login turn on neither.
+pub(crate) fn unused_security(properties: &[(String, String)], builder: &ClientBuilder, who: &str) -> Vec<String> {
+    let parts = [
+        ("ssl.", builder.has_tls(), "connects without TLS: set security.protocol to SSL or SASL_SSL"),
+        (
+            "sasl.",
+            builder.has_login(),
+            "sends no password or token: set security.protocol to SASL_SSL or SASL_PLAINTEXT",
+        ),
+    ];
+    let warning = |(prefix, is_used, advice): (&str, bool, &str)| {
+        let (key, _) =
+            properties.iter().find(|(key, value)| !is_used && key.starts_with(prefix) && !value.is_empty())?;
+        Some(format!("highwater: {key} has no effect, and {who} {advice}"))
+    };
+    parts.into_iter().filter_map(warning).collect()
 }
 
 /// Returns what the value of `--tls` stands for.

@@ -11,7 +11,7 @@ use highwater_client::{Client, ClientBuilder, Prober};
 use percent_encoding::percent_decode_str;
 
 use crate::client_properties::ClientProperties;
-use crate::connect::{SYSTEM, tls_of};
+use crate::connect::{SYSTEM, tls_of, unused_security};
 use crate::failure::Failure;
 use crate::password;
 use crate::registry::RegistryFlags;
@@ -64,7 +64,11 @@ impl SourceFlags {
         let mut settings = Settings::new();
         let mut source = None;
         if *self != Self::default() {
-            let prober = self.builder(&file.of_file)?.prober().map_err(about_source)?;
+            let builder = self.builder(&file.of_file)?;
+            for warning in unused_security(&file.of_file, &builder, "the mirror") {
+                eprintln!("{warning}");
+            }
+            let prober = builder.prober().map_err(about_source)?;
             add(&mut settings, SOURCE, prober.bootstrap().join(","), source_properties(&prober)?);
             source = Some(prober);
         }

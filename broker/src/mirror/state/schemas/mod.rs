@@ -39,7 +39,7 @@ struct Subject {
 impl Pass<'_> {
     pub(super) async fn copy_schemas(&self, compared: &Compared) -> Result<(), String> {
         let Some(pass) = SchemaPass::new(self, compared, false) else { return Ok(()) };
-        pass.copy_all().await.map(drop).map_err(|error| error.to_string())
+        pass.copy_all().await.map(drop).map_err(explained)
     }
 
     /// Notes what could not be copied, and returns the number of versions.
@@ -51,8 +51,13 @@ impl Pass<'_> {
                            source does not have writable, set its mode to READWRITE";
             self.note(Severity::Warning, "schema", "", message);
         }
-        pass.copy_all().await.map(Some).map_err(|error| error.to_string())
+        pass.copy_all().await.map(Some).map_err(explained)
     }
+}
+
+/// The client's advice is for the commands of this cluster.
+fn explained(error: RegistryError) -> String {
+    error.to_string().replace("--tls DIR or ssl.ca.location", "schema.registry.ssl.ca.location in --source-config")
 }
 
 impl<'a> SchemaPass<'a> {
