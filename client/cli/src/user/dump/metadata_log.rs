@@ -32,6 +32,8 @@ pub(super) struct MetadataLog {
     segments: Vec<Range<i64>>,
     /// The last change of each password in the segments.
     changes: Changes,
+    /// The time of the newest batch, in ms since 1970.
+    pub(super) written_at: Option<i64>,
 }
 
 /// Passwords as in [`Passwords`], each with the first offset of its batch. Records have no offsets with `--skip-record-metadata`.
@@ -84,6 +86,7 @@ impl MetadataLog {
         let Some(part) = &mut self.part else { return Ok(false) };
         if line.starts_with("baseOffset: ") {
             part.add_batch(line)?;
+            self.written_at = self.written_at.max(number(line, "Time: "));
         } else if let Some((_, payload)) = line.split_once("payload: ") {
             part.add_record(payload)?;
         }
@@ -175,7 +178,7 @@ impl Part {
     fn add_batch(&mut self, line: &str) -> Result<(), String> {
         self.batch.check_whole()?;
         let fields = ["baseOffset: ", "lastOffset: ", "count: "].map(|name| number(line, name));
-        let [Some(base_offset), Some(last_offset), Some(count)] = fields else {
+        let ([Some(base_offset), Some(last_offset), Some(count)], true) = (fields, line.contains(" isvalid: ")) else {
             return Err("the head of a batch is damaged: make the dump again".to_owned());
         };
         if base_offset != self.offsets.end {
@@ -196,6 +199,9 @@ impl Part {
         let Some((kind, _)) = payload.strip_prefix(r#"{"type":""#).and_then(|rest| rest.split_once('"')) else {
             return Ok(());
         };
+        if !payload.ends_with("}}") {
+            return Err("the record is cut off: make the dump again".to_owned());
+        }
         self.batch.missing = self.batch.missing.saturating_sub(1);
         let is_removal = match kind {
             "USER_SCRAM_CREDENTIAL_RECORD" => false,

@@ -43,6 +43,10 @@ pub(super) fn read(files: &[PathBuf]) -> Result<Users, Failure> {
         let (name, source) = input::open(file, true)?;
         dump.add(source).map_err(|reason| Failure::error(reason).about(name))?;
     }
+    // A dump that ends between two batches looks whole.
+    if let Some(time) = dump.metadata_log.written_at.and_then(|ms| jiff::Timestamp::from_second(ms / 1000).ok()) {
+        eprintln!("the dump ends at {time}: what Kafka has changed since is not in it");
+    }
     dump.users().map_err(Failure::error)
 }
 

@@ -90,3 +90,11 @@ fn a_dump_that_may_lack_a_change_is_rejected() {
         assert!(error.contains(why) && !error.contains("=="), "{error}");
     }
 }
+
+#[test]
+fn a_dump_that_is_cut_inside_a_line_is_rejected() {
+    for end in [r#"{"type":"FEATURE_LEVEL_RECORD","version":0"#, "isControl: false"] {
+        let error = users(&[&KAFKA_4_4[..KAFKA_4_4.rfind(end).expect(end) + end.len()]]).expect_err(end);
+        assert!(error.starts_with("line ") && error.contains("make the dump again"), "{error}");
+    }
+}
