@@ -39,7 +39,7 @@ pub(super) fn choose(
     left_out: &mut LeftOut,
 ) -> Chosen {
     let mut chosen = Chosen { settings: Settings::new(), is_compacted: false };
-    for ConfigEntry { name, value, source, is_default, .. } in entries {
+    for ConfigEntry { name, value, source, is_default, .. } in &with_timestamp_limits(entries) {
         let Some(value) = value else { continue };
         let mut leave_out = |reason| left_out.0.entry((name.clone(), reason)).or_default().push(topic.to_owned());
         match name.as_str() {
@@ -68,6 +68,21 @@ pub(super) fn choose(
         }
     }
     chosen
+}
+
+/// Before 4.0, one setting limits timestamps in both directions, unless a newer one is set. Its default is no limit; ours has one.
+fn with_timestamp_limits(entries: &[ConfigEntry]) -> Vec<ConfigEntry> {
+    let mut entries = entries.to_vec();
+    let Some(both) = entries.extract_if(.., |entry| entry.name == "message.timestamp.difference.max.ms").last() else {
+        return entries;
+    };
+    for name in ["message.timestamp.before.max.ms", "message.timestamp.after.max.ms"] {
+        if entries.iter().all(|entry| entry.name != name || entry.is_default) {
+            entries.retain(|entry| entry.name != name);
+            entries.push(ConfigEntry { name: name.to_owned(), ..both.clone() });
+        }
+    }
+    entries
 }
 
 fn is_old_format(version: &str) -> bool {
@@ -127,6 +142,7 @@ pub(super) mod tests {
             ("default retention.ms=604800000", false, ""),
             ("topic retention.ms=604800000", true, ""),
             ("topic min.insync.replicas=2", false, ""),
+            ("default message.timestamp.difference.max.ms=9223372036854775807", true, ""),
             ("topic flush.mode=os", false, ""),
             ("topic segment.jitter.ms=5", false, ""),
             ("default max.decompressed.message.bytes=2147483639", false, ""),
