@@ -253,7 +253,7 @@ fn obstacle(end: &PartitionEnd, report: Option<&MirroredPartition>, has_grown: b
     Some(match state {
         _ if state.is_stopped() => {
             format!(
-                "it is {}, because {error}: copy it again with `mirror resync`, or keep it with --force",
+                "it is {}, because {error}: copy it again with `mirror resync`, delete it here, or keep it by promoting only this topic with --force",
                 state.name()
             )
         }

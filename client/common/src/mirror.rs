@@ -129,7 +129,7 @@ pub fn warnings(mirror: &Mirror) -> Vec<String> {
 
 /// Says that a mirror cannot copy something that it needs, if that is so.
 pub fn blocked(mirror: &Mirror) -> Option<String> {
-    let finding = mirror.findings.iter().find(|finding| finding.severity == Severity::Blocking)?;
+    let finding = mirror.findings.iter().find(|one| one.severity == Severity::Blocking || one.kind == "source")?;
     let (name, message) = (&mirror.name, finding.message.trim_end_matches('.'));
     Some(format!("mirror {name} is blocked: {message}. See `highwater mirror status {name}`"))
 }
@@ -155,6 +155,11 @@ fn advice(state: CopyState, name: &str) -> Option<String> {
         CopyState::Unknown => "No leader has reported. If that lasts, see `highwater cluster health`".to_owned(),
         CopyState::Retrying => "It continues by itself once that is put right".to_owned(),
         CopyState::Failed => format!("`highwater mirror resume {name}` tries again; {keep}; {resync}"),
+        CopyState::SourceDeleted => {
+            format!(
+                "`highwater topic delete TOPIC` deletes it here, too, and a new topic of that name is then copied; {keep}"
+            )
+        }
         _ => format!("{keep}; {resync}"),
     })
 }

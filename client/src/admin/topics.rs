@@ -264,9 +264,9 @@ impl Admin {
             for result in response.topics.into_iter().flat_map(|topic| topic.partitions) {
                 let index = result.partition_index;
                 let detail = match ErrorCode::from_number(result.error_code) {
-                    ErrorCode::PolicyViolation => {
-                        Some("a compacted topic keeps its records unless its cleanup.policy also has delete")
-                    }
+                    ErrorCode::PolicyViolation => Some(
+                        "a compacted topic keeps its records unless its cleanup.policy also has delete, and a mirrored topic follows its source",
+                    ),
                     ErrorCode::OffsetOutOfRange => Some("the partition ends before this offset"),
                     _ => None,
                 };

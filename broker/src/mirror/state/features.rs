@@ -43,7 +43,8 @@ impl Pass<'_> {
     pub(super) async fn check_features(&self, client: &Client) -> Result<(), String> {
         for name in subscriptions(client).await.map_err(|error| error.to_string())?.unwrap_or_default() {
             let message = format!(
-                "subscription {name} is not copied, or each record would be pushed twice: create it here when you stop it on the source"
+                "subscription {name} is not copied, or each record would be pushed twice: create it here when you stop it on the source, \
+                 with a --start before its oldest unfinished record"
             );
             self.note(Severity::Info, "subscription", &name, &message);
         }

@@ -88,7 +88,8 @@ impl Pass<'_> {
         };
         for id in &response.moved {
             let message = format!(
-                "group {id} has been used here, so its own offsets stay, and those of the source are not copied over them"
+                "group {id} has been used here, so its own offsets stay, and those of the source are not copied over them. If that was only a \
+                 test, delete the group here"
             );
             self.note(Severity::Info, "group", id, &message);
         }

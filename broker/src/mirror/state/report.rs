@@ -53,7 +53,8 @@ pub(crate) async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source
     report.free_bytes = pass.optional("the free space of this cluster", sizes::free_bytes(shell).await);
 
     pass.check_space(&report);
-    if topics.is_empty() {
+    pass.check_subscriptions(&topics);
+    if topics.is_empty() && pass.check_complete(&[]).is_ok() {
         let message = "no topic would be copied now: --topics takes regular expressions for the whole name, as in 'orders.*', and the \
                        mirror's login sees only topics that it may DESCRIBE";
         pass.note(Severity::Warning, "topic", "", message);
@@ -103,6 +104,20 @@ impl Pass<'_> {
         let mut groups = self.read_groups(client).await?;
         groups.retain(|group| group.offsets.iter().any(|one| names.contains(&one.topic)));
         Ok(groups.len())
+    }
+
+    /// A former active site may still have its subscriptions.
+    fn check_subscriptions(&self, topics: &[Topic]) {
+        let names: BTreeSet<&String> = topics.iter().map(|topic| &topic.name).collect();
+        for one in self.shell.image().subscriptions().filter(|one| !one.is_paused) {
+            if let Some(topic) = one.topics.iter().find(|topic| names.contains(topic)) {
+                let message = format!(
+                    "subscription {} would push all copied records of {topic}: pause or delete it here",
+                    one.name
+                );
+                self.note(Severity::Blocking, "subscription", &one.name, &message);
+            }
+        }
     }
 
     fn check_space(&self, report: &Report) {

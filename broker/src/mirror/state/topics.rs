@@ -58,6 +58,21 @@ impl Pass<'_> {
             self.fail(format_args!("the source answers {code} for topic {name}"));
         }
 
+        for (name, theirs) in &metadata.topics {
+            let message = match self.own_topic(&image, name) {
+                Some(own) if own.is_copied() && !self.source.settings.wants_topic(name) => {
+                    format!(
+                        "topic {name} no longer matches --topics, and is copied until you promote it or delete it here"
+                    )
+                }
+                Some(own) if !own.is_copied() && !is_same_topic(own, theirs.id) => {
+                    format!("topic {name} was promoted, so the source's new topic of that name is not copied")
+                }
+                _ => continue,
+            };
+            self.note(Severity::Warning, "topic", name, &message);
+        }
+
         let mut topics: Vec<Topic> = metadata.topics.into_values().filter(|topic| is_wanted(&topic.name)).collect();
         topics.retain(|topic| !topic.partitions.is_empty() && self.fits(&image, topic));
         topics.sort_by(|one, other| one.name.cmp(&other.name));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use highwater_client::admin::{Admin, PartitionEnd, Promotion, PromotionOutcome};
+use highwater_client::admin::{Admin, Mirror, MirroredTopic, PartitionEnd, Promotion, PromotionOutcome};
 use highwater_common::mirror::{Progress, lag_time};
 use highwater_common::{units, wording};
 use serde_json::json;
@@ -53,7 +53,13 @@ pub(super) async fn run(arguments: PromoteArguments) -> Result<(), Failure> {
     let promotion = attempt_until_timeout(&admin, &arguments).await?;
     // A reader that has gone must not hide that records are missing.
     let printed = print(&arguments, &promotion);
-    judge(&arguments, &promotion).and(printed)
+    judge(&arguments, &promotion).and(printed)?;
+
+    let is_over = |mirror: Mirror| mirror.topics.iter().all(MirroredTopic::is_promoted);
+    if !topics.is_empty() && !arguments.dry_run && admin.describe_mirror(&target.name).await.is_ok_and(is_over) {
+        eprintln!("the mirror has no other topic, and copies no more topics, ACLs, quotas or schemas");
+    }
+    Ok(())
 }
 
 /// Returns the end of a question that says what a forced promotion loses.
@@ -159,8 +165,8 @@ fn judge(arguments: &PromoteArguments, promotion: &Promotion) -> Result<(), Fail
         eprintln!("keep producers away from the source: what it gets, or got after the last contact, is not copied");
     } else if late > 0 {
         return Err(Failure::Unhealthy(format!(
-            "a producer wrote to {} of the source during the promotion, and those records are not here: stop it, read them there \
-             with `highwater consume TOPIC -p PARTITION -o FIRST_OFFSET -e`, and send them here",
+            "a producer wrote to {} of the source during or after the promotion, and those records are not here: stop it, read them there \
+             with `highwater consume TOPIC -b SOURCE -p PARTITION -o FIRST_OFFSET -e`, and send them here",
             wording::count(late, "partition")
         )));
     } else if troubled(promotion).next().is_some() {

@@ -84,6 +84,6 @@ pub(super) async fn obstacle(registry: &Registry, subject: &str, is_import: bool
     };
     Ok(mode.filter(|mode| mode.starts_with("READONLY") || mode == IMPORT && !is_import).map(|mode| {
         let command = format!("highwater schema mode {}", acl::quoted(subject));
-        output::escaped(&format!("{subject} has the mode {mode}: `{command}` shows and changes that"))
+        output::escaped(&format!("{subject} has the mode {mode}: `{command}` shows and changes that. If a mirror copies this registry, use its source"))
     }))
 }
