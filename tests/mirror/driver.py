@@ -149,7 +149,8 @@ class Rehearsal:
             theirs, ours = (sorted(text.splitlines()) for text in (self.kafka.admin(*listing), self.run.highwater(*listing)))
             check(theirs and theirs == ours, f"{' '.join(listing)} differs: {theirs} on Kafka, {ours} here")
         check("unrelated" not in self.run.highwater("topic", "list"), "a topic outside --topics was copied")
-        check("retention.ms=-1" in self.run.highwater("export").replace(": ", "=").replace('"', ""), "Kafka's default retention was not copied")
+        settings = [line.split()[:2] for line in self.run.highwater("topic", "describe", "shop.orders", "--configs").splitlines()]
+        check(["retention.ms", "-1"] in settings, "Kafka's default retention was not copied")
 
     def check_results(self) -> None:
         self.writers.stop()
