@@ -81,6 +81,27 @@ fn without_topic_ids_the_last_batch_shows_another_topic() {
     assert_eq!(target.wait_for_error(CopyState::Diverged, "no longer has the batch").copied_end, 2);
 }
 
+/// It has the same ids, and repeats its epochs.
+#[test]
+fn a_source_that_is_started_from_an_old_copy_has_diverged() {
+    let mut source = Node::with_topic(1);
+    source.produce(0, "a");
+    let (address, dir) = source.kill();
+    let copy = tempfile::tempdir().expect("a directory");
+    let copied = std::process::Command::new("cp").arg("-a").arg(dir.path().join(".")).arg(copy.path()).status();
+    assert!(copied.expect("cp runs").success());
+
+    let mut source = Node::start_at(address, dir, SETTINGS);
+    source.produce(0, "lost");
+    let mut target = Node::mirroring(address, &[]);
+    target.pause_at(2);
+    let mut source = Node::start_at(source.kill().0, copy, SETTINGS);
+    source.produce(0, "new");
+    source.produce(0, "newer");
+    target.operate(MirrorOperation::Resume);
+    assert_eq!(target.wait_for_error(CopyState::Diverged, "no longer has the batch").copied_end, 2);
+}
+
 /// The source's address comes to lead to another cluster, with a longer topic of the same name.
 #[test]
 fn another_cluster_at_the_address_is_not_copied() {

@@ -69,7 +69,7 @@ impl<'a> SchemaPass<'a> {
 
     /// Returns the number of versions on the source.
     async fn copy_all(&self) -> Result<usize, RegistryError> {
-        if self.registry.schema_types().await.is_err_and(|error| error.kind() == RegistryErrorKind::Unsupported) {
+        if self.registry.formats().await.is_err_and(|error| error.kind() == RegistryErrorKind::Unsupported) {
             let message = "the registry is older than Confluent's 5.5, and does not list soft-deleted versions: records that name one \
                            cannot be decoded here. Upgrade the registry first";
             self.pass.note(Severity::Warning, "schema", "", message);

@@ -2,7 +2,7 @@
 
 use highwater_core::data::mirror::StopReason;
 use highwater_protocol::ids::{Offset, Timestamp};
-use highwater_protocol::records::batch::{OUTSIDE_CRC, stamp_log_append_time};
+use highwater_protocol::records::batch::{Batch, OUTSIDE_CRC, stamp_log_append_time};
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_simulator::bucket_plan::BucketPlan;
