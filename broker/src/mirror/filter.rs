@@ -1,8 +1,14 @@
 //! Selects topics or groups by their names.
 
+use std::collections::BTreeSet;
+
 use regex::{Regex, RegexSet, RegexSetBuilder};
 
 use crate::base::limits::MIRROR_FILTER_BYTES;
+
+/// What makes a pattern match whole names.
+const OPEN: &str = "^(?s:";
+const CLOSE: &str = ")$";
 
 /// Regular expressions for whole names, separated by commas. One that begins with `!` excludes names.
 pub(super) struct Filter {
@@ -28,6 +34,19 @@ impl Filter {
     pub(super) fn matches(&self, name: &str) -> bool {
         self.included.is_match(name) && !self.excluded.is_match(name)
     }
+
+    /// Returns the patterns that match none of these names.
+    pub(super) fn unmatched<'a>(&self, names: impl Iterator<Item = &'a str>) -> Vec<String> {
+        let names: Vec<&str> = names.collect();
+        let mut unmatched = Vec::new();
+        for (set, sign) in [(&self.included, ""), (&self.excluded, "!")] {
+            let matched: BTreeSet<usize> = names.iter().flat_map(|name| set.matches(name)).collect();
+            let others = set.patterns().iter().enumerate().filter(|(place, _)| !matched.contains(place));
+            unmatched
+                .extend(others.map(|(_, whole)| format!("{sign}{}", &whole[OPEN.len()..whole.len() - CLOSE.len()])));
+        }
+        unmatched
+    }
 }
 
 /// Splits at each comma that is not part of a pattern, as those in `a{1,3}`, `[,;]` and `\,` are.
@@ -51,9 +70,11 @@ fn split(list: &str) -> impl Iterator<Item = &str> {
 fn compile(patterns: &[&str]) -> Result<RegexSet, String> {
     // Each is checked alone, because `a)|(b` would be valid between the parentheses below.
     if let Some(wrong) = patterns.iter().find(|pattern| Regex::new(pattern).is_err()) {
-        return Err(format!("{wrong:.200} is not a regular expression: write it like orders.* or (eu|us)-orders"));
+        return Err(format!(
+            "{wrong:.200} is not a regular expression: write it like orders.* or (eu|us)-orders, and !_.* in place of a look-ahead"
+        ));
     }
-    let whole = patterns.iter().map(|pattern| format!("^(?s:{pattern})$"));
+    let whole = patterns.iter().map(|pattern| format!("{OPEN}{pattern}{CLOSE}"));
     let built = RegexSetBuilder::new(whole).size_limit(MIRROR_FILTER_BYTES).build();
     built.map_err(|_| {
         format!("the patterns need more than {} MiB: write fewer or simpler ones", MIRROR_FILTER_BYTES >> 20)
@@ -63,6 +84,12 @@ fn compile(patterns: &[&str]) -> Result<RegexSet, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_pattern_that_matches_nothing_is_named() {
+        let filter = Filter::parse("orders.*, paymnets, !secret*").expect("valid");
+        assert_eq!(filter.unmatched(["orders-eu", "payments", "secret-pay"].into_iter()), ["paymnets", "!secret*"]);
+    }
 
     #[test]
     fn patterns_match_whole_names() {

@@ -7,6 +7,21 @@ use highwater_protocol::message::describe_mirrors_response::MirrorSetting;
 
 use super::filter::Filter;
 
+/// The beginnings of the topics that brokers and their tools keep for themselves. Those of applications may begin with `__`, too, as
+/// the offsets of Connect often do.
+const OF_THE_CLUSTER: [&str; 10] = [
+    "__cluster_metadata",
+    "__consumer_offsets",
+    "__remote_log_metadata",
+    "__share_group_state",
+    "__transaction_state",
+    "__amazon_msk_",
+    "__CruiseControl",
+    "__KafkaCruiseControl",
+    "__redpanda",
+    "__strimzi",
+];
+
 /// The addresses of the source's brokers and of its registry. Each is also the prefix of its client's properties.
 pub(crate) const SOURCE: &str = "source";
 pub(crate) const REGISTRY: &str = "registry";
@@ -86,7 +101,12 @@ impl MirrorSettings {
     }
 
     pub(crate) fn wants_topic(&self, name: &str) -> bool {
-        !name.starts_with("__") && name != "_schemas" && self.topics.matches(name)
+        !OF_THE_CLUSTER.iter().any(|start| name.starts_with(start)) && name != "_schemas" && self.topics.matches(name)
+    }
+
+    /// Returns the patterns of `topics` that match none of these names.
+    pub(crate) fn unmatched_patterns<'a>(&self, names: impl Iterator<Item = &'a str>) -> Vec<String> {
+        self.topics.unmatched(names)
     }
 
     pub(crate) fn wants_group(&self, id: &str) -> bool {

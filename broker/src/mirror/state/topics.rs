@@ -58,6 +58,12 @@ impl Pass<'_> {
             self.fail(format_args!("the source answers {code} for topic {name}"));
         }
 
+        for pattern in self.source.settings.unmatched_patterns(metadata.topics.keys().map(String::as_str)) {
+            let message = format!(
+                "{pattern} matches no topic of the source: a pattern is a regular expression for the whole name, as in orders.*"
+            );
+            self.note(Severity::Warning, "pattern", &pattern, &message);
+        }
         for (name, theirs) in &metadata.topics {
             let message = match self.own_topic(&image, name) {
                 Some(own) if own.is_copied() && !self.source.settings.wants_topic(name) => {
