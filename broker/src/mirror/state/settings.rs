@@ -11,6 +11,8 @@ use highwater_protocol::mirror::Severity;
 const OF_THE_CLUSTER: [&str; 5] = ["min.insync.replicas", "flush.", "remote.", "local.retention.", "confluent.tier."];
 /// Kafka has no limit by default. Ours protects the memory of a node.
 const ONLY_IF_SET: &str = "max.decompressed.message.bytes";
+/// A first copy or an outage may well take longer than this.
+const SHORT_TOMBSTONES_MS: i64 = 3_600_000;
 /// Topics that a finding names.
 const EXAMPLES: usize = 3;
 
@@ -28,6 +30,7 @@ enum Reason {
     Unknown,
     Invalid(String),
     OldFormat,
+    ShortTombstones,
     Tiered,
 }
 
@@ -38,14 +41,19 @@ pub(super) fn choose(
     defaults: &BrokerSettings<'_>,
     left_out: &mut LeftOut,
 ) -> Chosen {
-    let mut chosen = Chosen { settings: Settings::new(), is_compacted: false };
+    let is_compacted = entries.iter().any(|entry| {
+        entry.name == "cleanup.policy" && entry.value.as_ref().is_some_and(|value| value.contains("compact"))
+    });
+    let mut chosen = Chosen { settings: Settings::new(), is_compacted };
     for ConfigEntry { name, value, source, is_default, .. } in &with_timestamp_limits(entries) {
         let Some(value) = value else { continue };
         let mut leave_out = |reason| left_out.0.entry((name.clone(), reason)).or_default().push(topic.to_owned());
         match name.as_str() {
-            "cleanup.policy" => chosen.is_compacted = value.contains("compact"),
             "remote.storage.enable" if value == "true" => leave_out(Reason::Tiered),
             "message.format.version" if is_old_format(value) => leave_out(Reason::OldFormat),
+            "delete.retention.ms" if is_compacted && value.parse().is_ok_and(|ms: i64| ms < SHORT_TOMBSTONES_MS) => {
+                leave_out(Reason::ShortTombstones);
+            }
             _ => {}
         }
         if OF_THE_CLUSTER.iter().any(|start| name.starts_with(start)) || name == "message.format.version" {
@@ -103,6 +111,10 @@ impl LeftOut {
                 Reason::OldFormat => (
                     Severity::Warning,
                     format!("{name} of {of} is below 0.11, and such records cannot be copied: raise it on the source, and start with --from after that time"),
+                ),
+                Reason::ShortTombstones => (
+                    Severity::Warning,
+                    format!("{name} of {of} is below an hour, and a partition that lags for longer stops as stale: raise it on the source"),
                 ),
                 Reason::Tiered => (
                     Severity::Info,

@@ -174,7 +174,7 @@ impl Position {
         }
         let message = format!(
             "the partition is {lag_ms} ms behind at offset {}, and delete.retention.ms is {kept_ms}: the source may have \
-             removed tombstones of keys that are still here",
+             removed tombstones of keys that are still here. Raise that setting on the source above the time of a copy, before you copy it again",
             self.next_offset.0
         );
         Err(Stop::new(StopReason::Stale, message))
