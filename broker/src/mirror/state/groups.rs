@@ -3,9 +3,10 @@
 use std::collections::{BTreeSet, HashMap};
 
 use highwater_client::embedded::{self, Target, call};
-use highwater_client::{Client, Error};
+use highwater_client::{Client, Error, StartFrom};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use highwater_protocol::message::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponseGroup as QueueGroup;
 use highwater_protocol::message::list_groups_response::ListedGroup;
 use highwater_protocol::message::offset_fetch_request::OffsetFetchRequestGroup;
 use highwater_protocol::message::{
@@ -130,11 +131,12 @@ impl Pass<'_> {
 
         let mut groups = Vec::new();
         for ids in ids.chunks(MIRROR_FETCHED_GROUPS) {
-            let group = |id: &String| DescribeShareGroupOffsetsRequestGroup { group_id: id.clone(), topics: None };
-            let request = |_| DescribeShareGroupOffsetsRequest { groups: ids.iter().map(group).collect() };
             // Delayed records are read on both sides of the starts, because one may be put off or become due in between.
             let before = self.first_delayed(client, broker, ids, subscriptions.is_some()).await?;
-            let answers = call(client, Target::Broker(broker), WITHOUT_LAG, request).await?.groups;
+            let answers = match subscriptions {
+                Some(_) => queue_starts(client, broker, ids, WITHOUT_LAG).await?,
+                None => starts_in_kafka(client, broker, ids).await?,
+            };
             let after = self.first_delayed(client, broker, ids, subscriptions.is_some()).await?;
 
             for answer in answers.into_iter().filter(|answer| self.is_answered(&answer.group_id, answer.error_code)) {
@@ -200,6 +202,38 @@ impl Pass<'_> {
         }
         false
     }
+}
+
+async fn queue_starts(client: &Client, broker: i32, ids: &[String], highest: i16) -> Result<Vec<QueueGroup>, Error> {
+    let group = |id: &String| DescribeShareGroupOffsetsRequestGroup { group_id: id.clone(), topics: None };
+    let request = |_| DescribeShareGroupOffsetsRequest { groups: ids.iter().map(group).collect() };
+    Ok(call(client, Target::Broker(broker), highest, request).await?.groups)
+}
+
+/// Kafka's stored start is one acknowledgement behind. A queue without lag has finished all below an end that was read before.
+async fn starts_in_kafka(client: &Client, broker: i32, ids: &[String]) -> Result<Vec<QueueGroup>, Error> {
+    let first = queue_starts(client, broker, ids, i16::MAX).await?;
+    let mut drained = BTreeSet::new();
+    for topic in first.iter().flat_map(|group| &group.topics) {
+        let partitions = topic.partitions.iter().filter(|one| one.lag == 0);
+        drained.extend(partitions.map(|one| (topic.topic_name.clone(), one.partition_index)));
+    }
+    if drained.is_empty() {
+        return Ok(first);
+    }
+    let wanted: Vec<_> =
+        drained.iter().map(|(topic, partition)| (topic.clone(), *partition, StartFrom::Latest)).collect();
+    let ends: HashMap<_, _> = drained.into_iter().zip(client.admin().list_offsets_each(&wanted).await?).collect();
+
+    let mut groups = queue_starts(client, broker, ids, i16::MAX).await?;
+    for topic in groups.iter_mut().flat_map(|group| &mut group.topics) {
+        for one in topic.partitions.iter_mut().filter(|one| one.lag == 0 && one.start_offset >= 0) {
+            if let Some(Ok(end)) = ends.get(&(topic.topic_name.clone(), one.partition_index)) {
+                one.start_offset = one.start_offset.max(end.offset);
+            }
+        }
+    }
+    Ok(groups)
 }
 
 /// Returns the names of the source's push subscriptions, or nothing if it is no Highwater.
