@@ -13,6 +13,9 @@ use uuid::Uuid;
 
 use crate::base::limits::{MIRROR_ERROR_CHARACTERS, MIRROR_LAG_SAMPLES};
 
+/// The least lag of a new leader, which does not know yet how far the source is.
+const FIRST_LAG_MS: i64 = 1000;
+
 /// The progress of each partition, by our topic id and its number.
 #[derive(Default)]
 pub(crate) struct ProgressTable(pub(super) Mutex<BTreeMap<(Uuid, i32), Arc<Progress>>>);
@@ -65,7 +68,7 @@ impl Progress {
 
     /// Begins with the lag that the log shows, so that an election does not hide an outage of the source.
     pub(super) fn begin_with_lag(&self, ms: i64) {
-        self.status.lock().lag.earlier_ms.get_or_insert(ms.max(0));
+        self.status.lock().lag.earlier_ms.get_or_insert(ms.max(FIRST_LAG_MS));
     }
 
     pub(super) fn add_copied_bytes(&self, bytes: usize) {
