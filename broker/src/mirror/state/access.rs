@@ -83,25 +83,49 @@ impl Pass<'_> {
             let message = "the source has ACLs, and this cluster enforces none, so everybody could read the copies: start all nodes with --tls \
                            or authorizer.class.name, or accept that with --no-acls";
             self.note(Severity::Blocking, "acl", "", message);
+        } else if !is_enforced {
+            let message = "the source checks rights, and this cluster does not, so everybody can read the copies";
+            self.note(Severity::Warning, "acl", "", message);
         } else if !all.is_empty() && security.allows_without_rules {
             let message = "allow.everyone.if.no.acl.found is true here, so everybody may use a topic without ACLs: check that the source has \
                            the same setting";
             self.note(Severity::Info, "acl", "", message);
         }
         let mut read = self.storable(all);
+        self.check_local_rules(&read.acls);
         read.is_safe &= !is_open;
         Ok(Some(read))
+    }
+
+    /// A former active site still has its rules, also those that were revoked since.
+    fn check_local_rules(&self, theirs: &[Acl]) {
+        let (image, theirs) = (self.shell.image(), theirs.iter().collect::<BTreeSet<_>>());
+        for acl in image.security.acls.iter().filter(|acl| acl.permission == Permission::Allow && !theirs.contains(acl))
+        {
+            let message = format!(
+                "{} is only here, and the mirror removes only its own: see `highwater acl list`",
+                described(&acl)
+            );
+            self.note(Severity::Warning, "local acl", &acl.principal, &message);
+        }
     }
 
     fn storable(&self, all: Vec<Acl>) -> SourceAcls {
         let mut read = SourceAcls { acls: Vec::new(), is_safe: true };
         for acl in all {
             let Err(why) = acl.check() else {
+                if acl.permission == Permission::Allow && acl.host.contains('/') {
+                    let message = format!(
+                        "{} names the network {}, which matches nobody in older releases of Kafka",
+                        described(&acl),
+                        acl.host
+                    );
+                    self.note(Severity::Warning, "acl", &acl.principal, &message);
+                }
                 read.acls.push(acl);
                 continue;
             };
-            let Acl { permission, operation, principal, resource_type, resource_name, .. } = &acl;
-            let rule = format!("the ACL {permission} {operation} for {principal} on {resource_type} {resource_name}");
+            let (Acl { permission, principal, .. }, rule) = (&acl, described(&acl));
             // Without its only ALLOW, a resource may be open to all.
             if *permission == Permission::Deny || self.shell.config.security.allows_without_rules {
                 let message = format!("{rule} cannot be copied ({why}): replace it on the source, or {WITHOUT_ACLS}");
@@ -203,7 +227,7 @@ impl Pass<'_> {
             let missing: Vec<&str> = missing.map(ScramMechanism::name).collect();
             if !missing.is_empty() {
                 let message = format!(
-                    "user {} has no password for {} here, and no source reveals one: see `highwater user import`",
+                    "user {} has no password for {} here, and no source reveals one: see `highwater user import` for Kafka, or `user create`",
                     user.name,
                     missing.join(" and ")
                 );
@@ -232,4 +256,8 @@ fn storable_quota(
     }
     let key = QuotaKey::from_name(key).ok_or("Highwater has no such quota")?;
     check_quota(image, &entity, key, value).map(|()| (entity, key, value))
+}
+
+fn described(Acl { permission, operation, principal, resource_type, resource_name, .. }: &Acl) -> String {
+    format!("the ACL {permission} {operation} for {principal} on {resource_type} {resource_name}")
 }
