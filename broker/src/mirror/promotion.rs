@@ -15,7 +15,6 @@ use highwater_protocol::mirror::CopyState;
 use tokio::time::{Instant, sleep};
 
 use super::ends::{ByPartition, check_findings, local_reports, source_ends, uncopied_topics};
-use super::settings::REGISTRY;
 use super::{Rejection, Source, edit, state};
 use crate::base::limits::{CONTROLLER_CHECK, MIRROR_ERROR_CHARACTERS, PROMOTION_QUIET, PROMOTION_WAIT};
 use crate::shell::Shell;
@@ -186,9 +185,8 @@ impl Attempt<'_> {
         let count = |topic: &MirroredTopic| image.topic(&topic.name).map_or(0, |local| local.partitions.len() as u32);
         let topics = self.copied_topics(image)?.into_iter().map(|topic| (topic.name.clone(), count(topic)));
         let is_final = self.is_final(image);
-        // Copied records may name schemas that could not be copied.
-        let skips_schema_ids = is_final && self.mirror.settings.contains_key(REGISTRY);
-        Ok(Promotion { topics: topics.collect(), is_final, skips_schema_ids })
+        // Copied records may name schemas that were not copied, with or without a registry.
+        Ok(Promotion { topics: topics.collect(), is_final, skips_schema_ids: is_final })
     }
 
     /// Whether the promotion leaves no topic to copy. The mirror then takes no new ones either.

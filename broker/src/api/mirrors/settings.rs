@@ -8,7 +8,7 @@ use highwater_protocol::message::alter_mirrors_response::AlterFinding;
 use highwater_protocol::message::{AlterMirrorsRequest, AlterMirrorsResponse};
 use highwater_protocol::mirror::Severity;
 
-use crate::mirror::settings::{self, SOURCE, side_of};
+use crate::mirror::settings::{self, REGISTRY, SOURCE, side_of};
 use crate::mirror::state::{self, Finding, Report};
 use crate::mirror::{self, Rejection, Source};
 use crate::shell::Shell;
@@ -63,6 +63,10 @@ pub(super) async fn alter(
     let source = checked(shell, &mirror)?;
     if !request.force && response.changed.iter().any(|name| side_of(name) == SOURCE) {
         cluster_id(&source).await?;
+    }
+    let is_changed = !request.force && response.changed.iter().any(|name| side_of(name) == REGISTRY);
+    if let Some(registry) = source.registry().filter(|_| is_changed) {
+        registry.subjects(None, false).await.map_err(|error| unusable(error.to_string()))?;
     }
     if response.changed.is_empty() { Ok(()) } else { put(shell, request, mirror).await }
 }

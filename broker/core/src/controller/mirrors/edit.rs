@@ -10,6 +10,7 @@ use super::{CONFLICT, Mirror, MirrorChange, MirroredTopic, Phase, check_level, n
 use crate::config::Settings;
 use crate::controller::change::Change;
 use crate::controller::image::Image;
+use crate::controller::recovery::SKIPPED_IDS;
 use crate::controller::topics::check_topic_name;
 use crate::controller::{Rejection, Reply, error_fields};
 
@@ -144,6 +145,10 @@ fn put(image: &Image, new: Mirror) -> Result<Vec<Change>, Rejection> {
             let (was, is) = (&old.source_cluster_id, &new.source_cluster_id);
             let message = format!("mirror {name} copies cluster {was}, not {is}: create another mirror for that one");
             Err((ErrorCode::InconsistentClusterId, message))
+        }
+        // The registry becomes writable, and records may name schemas that were not copied.
+        Some(old) if old.copies_schemas() && !new.copies_schemas() => {
+            Ok(vec![new.into(), image.registry.skip_ids(SKIPPED_IDS.cast_signed())])
         }
         Some(_) => Ok(vec![new.into()]),
     }
