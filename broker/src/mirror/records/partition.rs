@@ -103,7 +103,9 @@ impl LedPartition {
 
     /// Checks that this node and the others have room for records.
     pub(super) fn check_room(&self, shell: &Shell) -> Result<(), Setback> {
-        shell.node.why_no_room(self.progress.replica.key()).map_or(Ok(()), |why| Err(Setback::Retry(why)))
+        let Some(why) = shell.node.why_no_room(self.progress.replica.key()) else { return Ok(()) };
+        let advice = "A mirrored topic follows the retention of its source: use `mirror alter --tier`, or leave it out with --topics and delete it";
+        Err(Setback::Retry(format!("{}. {advice}", why.trim_end_matches('.'))))
     }
 }
 

@@ -1,8 +1,9 @@
 //! Creates the source's topics here, and keeps their partitions and settings up to date.
 
+use highwater_client::admin::ConfigEntry;
 use highwater_client::{Client, Kind, Topic, embedded};
 use highwater_core::controller::Reply;
-use highwater_core::controller::image::Image;
+use highwater_core::controller::image::{Image, ResourceType};
 use highwater_core::controller::mirrors::{Action, MirroredTopic, SourceTopic, SourceTopics, TOPICS_PER_EDIT};
 use highwater_protocol::mirror::Severity;
 
@@ -113,6 +114,7 @@ impl Pass<'_> {
                 if was_tiered || self.source.settings.is_tiered && !is_compacted {
                     settings.insert(TIERING.to_owned(), "true".to_owned());
                 }
+                self.check_retention(&image, name, &entries);
                 planned.push(SourceTopic {
                     name: name.clone(),
                     source_id: id.as_bytes().to_vec(),
@@ -127,6 +129,21 @@ impl Pass<'_> {
             self.note(severity, "setting", name, &message);
         }
         Ok(planned)
+    }
+
+    /// Retention that is set on a copy has no effect at first, and is easily forgotten.
+    fn check_retention(&self, image: &Image, topic: &str, theirs: &[ConfigEntry]) {
+        let Some(own) = self.own_topic(image, topic) else { return };
+        for (name, value) in image.settings(ResourceType::Topic, topic) {
+            let is_theirs = own.settings.get(name) == Some(value)
+                || theirs.iter().any(|entry| entry.name == *name && entry.value.as_ref() == Some(value));
+            if !is_theirs && ["retention.ms", "retention.bytes", "cleanup.policy"].contains(&name.as_str()) {
+                let message = format!(
+                    "{name}={value} is set on topic {topic} only here, and may delete records once it is promoted: unset it to follow the source"
+                );
+                self.note(Severity::Warning, "retention", topic, &message);
+            }
+        }
     }
 
     fn own_topic<'i>(&self, image: &'i Image, name: &str) -> Option<&'i MirroredTopic> {

@@ -50,6 +50,11 @@ pub(super) async fn run(arguments: PromoteArguments) -> Result<(), Failure> {
         }
     }
 
+    let findings = admin.describe_mirror(&target.name).await.map(|mirror| mirror.findings).unwrap_or_default();
+    for finding in findings.iter().filter(|finding| finding.kind == "retention") {
+        eprintln!("warning: {}", output::escaped(&finding.message));
+    }
+
     let promotion = attempt_until_timeout(&admin, &arguments).await?;
     // A reader that has gone must not hide that records are missing.
     let printed = print(&arguments, &promotion);

@@ -133,7 +133,7 @@ impl SourceFlags {
     fn builder(&self, properties: &[(String, String)]) -> Result<ClientBuilder, Failure> {
         let property = |name: &str| properties.iter().rfind(|(key, _)| key == name).map(|(_, value)| value);
         let Some(address) = self.source.as_ref().or(property("bootstrap.servers")) else {
-            return Err(Failure::Usage("name the source with --source HOST:PORT".to_owned()));
+            return Err(Failure::Usage("name the source with --source HOST:PORT, and give all its options together: they replace the earlier ones".to_owned()));
         };
         let mut builder = Client::builder(address.as_str()).client_id("highwater-cli");
         for (key, value) in properties {
