@@ -128,7 +128,8 @@ impl MetadataLog {
 
     /// Returns the passwords at the end of the log.
     pub(super) fn passwords(self) -> Result<Passwords, String> {
-        let snapshot = self.snapshot.unwrap_or_default();
+        // What a node was formatted with counts only if a leader has copied it into the log.
+        let snapshot = self.snapshot.filter(|snapshot| snapshot.snapshot_end > Some(0)).unwrap_or_default();
         let snapshot_end = snapshot.snapshot_end.unwrap_or(0);
         check_continuous(self.segments, snapshot_end)?;
 
@@ -164,7 +165,6 @@ fn check_continuous(mut segments: Vec<Range<i64>>, snapshot_end: i64) -> Result<
 
 impl Part {
     fn begun_by(line: &str) -> Option<Self> {
-        // What a cluster was formatted with. Its first leader has copied that into the log.
         if line == "KRaft bootstrap snapshot" {
             return Some(Self { snapshot_end: Some(0), ..Self::default() });
         }
