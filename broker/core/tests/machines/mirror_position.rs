@@ -125,7 +125,7 @@ fn the_last_batch_shows_a_topic_that_was_created_again() {
     let position = copied(Fetched { last_stable_offset: Offset(9), ..answer(&[batch(4, "ab"), empty]) }).unwrap();
     assert_eq!((position.last_batch_offset(Offset(0)), position.next_offset), (Some(Offset(4)), Offset(9)));
     assert_eq!([5, 6].map(|start| position.last_batch_offset(Offset(start))), [Some(Offset(5)), None]);
-    let stop = position.clone().copy(answer(&[batch(8, "xy")]), &config("delete")).unwrap_err();
+    let stop = position.clone().copy(answer(&[batch(8, "xy")]), &config("delete")).err().unwrap();
     assert_eq!(stop.reason(), StopReason::Diverged);
 
     let fits = |records: BytesMut| {
