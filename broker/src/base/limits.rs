@@ -317,6 +317,8 @@ pub(crate) const MIRROR_FETCH_BYTES: (usize, usize) = (16 << 10, 8 << 20);
 /// How long the source may wait for records, and the shortest time between two fetches that bring none.
 pub(crate) const MIRROR_FETCH_WAIT: Duration = Duration::from_millis(500);
 pub(crate) const MIRROR_IDLE_PAUSE: Duration = Duration::from_millis(10);
+/// Each fetch costs both sides some work for each idle partition. So those that bring little are this far apart for each.
+pub(crate) const MIRROR_PARTITION_PAUSE: Duration = Duration::from_micros(5);
 /// How often the position of a partition without new records learns that it is complete.
 pub(crate) const MIRROR_IDLE_NOTICE: Duration = Duration::from_secs(1);
 /// How long a source may send none of the records that it reports, before the partition says so.

@@ -35,7 +35,7 @@ pub(crate) type Rejection = (ErrorCode, String);
 pub(crate) struct Mirrors {
     guard: Arc<Guard>,
     pub(crate) progress: ProgressTable,
-    /// Each connection that fetches records holds this, so it counts them.
+    /// Each connection that gets records holds this, so it counts them.
     links: Arc<()>,
     state: state::State,
 }

@@ -16,7 +16,9 @@ use super::appends::Appends;
 use super::checks::check;
 use super::fetch::{Answers, Following, Session};
 use super::partition::{LedPartition, Setback};
-use crate::base::limits::{MIRROR_BYTES, MIRROR_FETCH_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE, MIRROR_STALL_TIME};
+use crate::base::limits::{
+    MIRROR_BYTES, MIRROR_FETCH_BYTES, MIRROR_IDLE_NOTICE, MIRROR_IDLE_PAUSE, MIRROR_PARTITION_PAUSE, MIRROR_STALL_TIME,
+};
 use crate::mirror::Source;
 use crate::shell::Shell;
 
@@ -82,8 +84,8 @@ struct Link<'a> {
     partitions: Vec<Following>,
     session: Session,
     appends: Appends,
-    /// The connected links of the node hold this, and share its memory equally.
-    links: Arc<()>,
+    /// The links of the node that got records with their last fetch hold this, and share its memory equally.
+    busy: Option<Arc<()>>,
     /// How often the size of a fetch is halved. Before 2.5, Kafka never answers one that is larger than 10 s of its quota.
     halvings: u32,
 }
@@ -99,14 +101,13 @@ struct Round {
 
 impl<'a> Link<'a> {
     fn new(shared: &'a Shared, connection: BrokerConnection) -> Self {
-        let links = Arc::clone(&shared.shell.mirrors.links);
         Self {
             shared,
             connection,
             partitions: Vec::new(),
             session: Session::default(),
             appends: Appends::default(),
-            links,
+            busy: None,
             halvings: 0,
         }
     }
@@ -145,7 +146,10 @@ impl<'a> Link<'a> {
     }
 
     async fn copy_once(&mut self) -> Result<(), String> {
-        let memory = MIRROR_BYTES / (Arc::strong_count(&self.links) - 1);
+        let memory = self
+            .busy
+            .as_ref()
+            .map_or(FETCHES * MIRROR_FETCH_BYTES.0, |links| MIRROR_BYTES / (Arc::strong_count(links) - 1));
         let rate = self.shared.source.settings.rate.map_or(usize::MAX, |rate| rate as usize);
         let max_bytes =
             ((memory.min(rate) / FETCHES).min(MIRROR_FETCH_BYTES.1) >> self.halvings).max(MIRROR_FETCH_BYTES.0);
@@ -154,6 +158,7 @@ impl<'a> Link<'a> {
 
         let (started, asked_at) = (Instant::now(), self.shared.shell.clock().wall);
         let answers = self.session.fetch(&self.connection, &mut self.partitions, max_bytes).await?;
+        self.busy = answers.has_records.then(|| Arc::clone(&self.shared.shell.mirrors.links));
         if answers.has_records {
             self.halvings = self.halvings.saturating_sub(1);
         } else if answers.is_throttled && max_bytes > MIRROR_FETCH_BYTES.0 {
@@ -162,7 +167,8 @@ impl<'a> Link<'a> {
         let mut round = Round { answers, asked_at, answered_at: Instant::now(), bytes: 0 };
         let has_advanced = self.append_all(&mut round).await;
 
-        let earliest = if has_advanced { started } else { started + MIRROR_IDLE_PAUSE };
+        let pause = MIRROR_PARTITION_PAUSE * if round.bytes < max_bytes / 2 { self.partitions.len() as u32 } else { 0 };
+        let earliest = started + if has_advanced { pause } else { pause.max(MIRROR_IDLE_PAUSE) };
         let next_at = self.shared.charge(round.bytes, started).max(earliest);
         drop(round);
         if next_at > Instant::now() {
