@@ -72,15 +72,16 @@ impl Pass<'_> {
         }
 
         let mut groups = Vec::new();
-        for ids in consumers.chunks(MIRROR_FETCHED_GROUPS) {
-            let (fetched, takes_several) = self.fetch_offsets(client, broker, ids).await?;
+        let (chunks, mut singles) = (consumers.chunks(MIRROR_FETCHED_GROUPS), Vec::new());
+        let requests = chunks.clone().map(|ids| self.fetch_offsets(client, broker, ids)).collect();
+        for (ids, answer) in chunks.zip(concurrently(requests).await) {
+            let (fetched, takes_several) = answer?;
             groups.extend(fetched);
-            if !takes_several {
-                let requests = ids[1..].chunks(1).map(|id| self.fetch_offsets(client, broker, id)).collect();
-                for answer in concurrently(requests).await {
-                    groups.extend(answer?.0);
-                }
-            }
+            singles.extend(ids[1..].chunks(1).filter(|_| !takes_several));
+        }
+        for answer in concurrently(singles.into_iter().map(|id| self.fetch_offsets(client, broker, id)).collect()).await
+        {
+            groups.extend(answer?.0);
         }
         if !shares.is_empty() {
             groups.extend(self.read_queues(client, broker, shares).await?);

@@ -60,8 +60,11 @@ impl Pass<'_> {
     /// Keeps the offsets in topics that this mirror has copied, and gives them the ids of the copies.
     async fn in_local_topics(&self, client: &Client, groups: Vec<SourceGroup>) -> Result<Vec<SavedGroup>, String> {
         let image = self.shell.image();
-        let names: Vec<&str> = image.mirrors.topics_of(&self.mirror.name).map(|own| own.name.as_str()).collect();
-        if groups.is_empty() || names.is_empty() {
+        let used: BTreeSet<&str> =
+            groups.iter().flat_map(|group| &group.offsets).map(|one| one.topic.as_str()).collect();
+        let own = image.mirrors.topics_of(&self.mirror.name).map(|own| own.name.as_str());
+        let names: Vec<&str> = own.filter(|name| used.contains(name)).collect();
+        if names.is_empty() {
             return Ok(Vec::new());
         }
         // The ids are read after the offsets, so that none of those belongs to a topic that was created again.
