@@ -341,6 +341,9 @@ pub(crate) const MIRROR_FILTER_BYTES: usize = 4 << 20;
 /// How often a mirror copies offsets, and everything else but records.
 pub(crate) const MIRROR_OFFSETS_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) const MIRROR_STATE_INTERVAL: Duration = Duration::from_secs(10);
+/// That interval for each topic whose settings are read, or for each schema, and its limit.
+pub(crate) const MIRROR_ITEM_INTERVAL: Duration = Duration::from_millis(30);
+pub(crate) const MIRROR_LONGEST_INTERVAL: Duration = Duration::from_secs(600);
 /// How soon the controller's leader begins with that for a new mirror, and how soon it repeats a pass that failed.
 pub(crate) const MIRROR_STATE_CHECK: Duration = Duration::from_millis(200);
 pub(crate) const MIRROR_STATE_RETRY: Duration = Duration::from_millis(500);
@@ -356,6 +359,8 @@ pub(crate) const MIRROR_FINDING_BYTES: usize = 4096;
 /// How long the source must stand still before a promotion, and how long a request waits for the partitions after it.
 pub(crate) const PROMOTION_QUIET: Duration = Duration::from_secs(5);
 pub(crate) const PROMOTION_WAIT: Duration = Duration::from_secs(20);
+/// How long an attempt may compare both sides. With the wait above, that is less than the client waits.
+pub(crate) const PROMOTION_CHECK_TIME: Duration = Duration::from_secs(110);
 /// How long a promotion waits for the report of a node.
 pub(crate) const PROMOTION_REPORT_WAIT: Duration = Duration::from_secs(3);
 

@@ -12,11 +12,13 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::alter_mirrors_response::PartitionEnd;
 use highwater_protocol::message::describe_mirrors_response::MirroredPartition;
 use highwater_protocol::mirror::CopyState;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::ends::{ByPartition, check_findings, local_reports, source_ends, uncopied_topics};
 use super::{Rejection, Source, edit, state};
-use crate::base::limits::{CONTROLLER_CHECK, MIRROR_ERROR_CHARACTERS, PROMOTION_QUIET, PROMOTION_WAIT};
+use crate::base::limits::{
+    CONTROLLER_CHECK, MIRROR_ERROR_CHARACTERS, PROMOTION_CHECK_TIME, PROMOTION_QUIET, PROMOTION_WAIT,
+};
 use crate::shell::Shell;
 
 /// The error that says that a later attempt may succeed.
@@ -40,7 +42,13 @@ impl Attempt<'_> {
         let is_begun =
             self.copied_topics(&self.shell.image())?.is_empty() && (self.mirror.is_promoted || !self.topics.is_empty());
         if !is_begun {
-            let promotion = self.wait_for_standstill(&source).await?;
+            // Nothing may be promoted once the client has given up.
+            let promotion =
+                timeout(PROMOTION_CHECK_TIME, self.wait_for_standstill(&source)).await.map_err(|_| {
+                    let advice =
+                        "if its registry is large, run `mirror alter --unset registry` once the producers have stopped";
+                    (NOT_YET, format!("the source has not been read within {PROMOTION_CHECK_TIME:?}: {advice}"))
+                })??;
             self.begin(promotion).await?;
         }
         if self.is_dry_run {

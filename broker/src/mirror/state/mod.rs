@@ -20,6 +20,7 @@ mod topics;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::Mirror;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -28,9 +29,11 @@ use uuid::Uuid;
 pub(crate) use self::findings::{Finding, concerns};
 use self::pass::Pass;
 pub(crate) use self::report::{Report, dry_run};
+use self::schemas::Compared;
 pub(crate) use self::schemas::fetch_schema;
 use self::supervisor::Part;
 pub(crate) use self::supervisor::run;
+use super::settings::REGISTRY;
 use super::source::Source;
 use crate::base::limits::MIRROR_STATE_REQUESTS;
 use crate::shell::Shell;
@@ -39,13 +42,24 @@ use crate::shell::Shell;
 pub(crate) struct State {
     /// What the last pass of each part has found, by the id of its mirror. Only the controller's leader has any.
     findings: Mutex<BTreeMap<Uuid, BTreeMap<Part, Vec<Finding>>>>,
+    /// What is compared of each mirror's registry, by the id of the mirror and the registry's URLs.
+    compared: Mutex<BTreeMap<(Uuid, Option<String>), Arc<Compared>>>,
     /// Limits how many unknown schemas are looked for at once.
     lookups: Semaphore,
 }
 
 impl Default for State {
     fn default() -> Self {
-        Self { findings: Mutex::default(), lookups: Semaphore::new(MIRROR_STATE_REQUESTS) }
+        Self { findings: Mutex::default(), compared: Mutex::default(), lookups: Semaphore::new(MIRROR_STATE_REQUESTS) }
+    }
+}
+
+impl State {
+    fn compared(&self, image: &Image, mirror: &Mirror) -> Arc<Compared> {
+        let key = |mirror: &Mirror| (mirror.uuid(), mirror.settings.get(REGISTRY).cloned());
+        let mut all = self.compared.lock();
+        all.retain(|known, _| image.mirrors.iter().any(|mirror| mirror.copies_schemas() && key(mirror) == *known));
+        Arc::clone(all.entry(key(mirror)).or_default())
     }
 }
 
@@ -58,7 +72,7 @@ pub(crate) fn findings(shell: &Shell, mirror_id: Uuid) -> Vec<Finding> {
     findings
 }
 
-/// Copies ACLs, topics, partitions and settings once. Fails unless what `topics` need of them is here afterwards.
+/// Copies ACLs, and new topics and partitions, once. Fails unless what `topics` need of them is here afterwards.
 pub(crate) async fn copy_topics(
     shell: &Arc<Shell>,
     mirror: &Mirror,
@@ -79,8 +93,9 @@ pub(crate) async fn copy_now(
 ) -> Result<(), String> {
     let pass = Pass::new(shell, mirror, source);
     pass.copy_topics().await?;
+    pass.copy_settings().await?;
     pass.copy_quotas().await?;
-    pass.copy_schemas(&schemas::Compared::default()).await?;
+    pass.copy_schemas(&shell.mirrors.state.compared(&shell.image(), mirror)).await?;
     pass.copy_offsets(&mut offsets::LocalRanges::default()).await?;
     pass.check_complete(topics)
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_protocol::mirror::Severity;
 use tokio::task::JoinSet;
@@ -13,8 +14,10 @@ use uuid::Uuid;
 use super::findings::Finding;
 use super::offsets::LocalRanges;
 use super::pass::Pass;
-use super::schemas::Compared;
-use crate::base::limits::{MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL, MIRROR_STATE_RETRY};
+use crate::base::limits::{
+    MIRROR_ITEM_INTERVAL, MIRROR_LONGEST_INTERVAL, MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL,
+    MIRROR_STATE_RETRY,
+};
 use crate::mirror::source::Source;
 use crate::shell::Shell;
 
@@ -25,6 +28,7 @@ const LONGEST_PAUSE: u32 = 6;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Part {
     Topics,
+    Settings,
     Clients,
     Schemas,
     Offsets,
@@ -33,15 +37,23 @@ pub(super) enum Part {
 impl Part {
     fn name(self) -> &'static str {
         match self {
-            Self::Topics => "topics, settings and ACLs",
+            Self::Topics => "topics and ACLs",
+            Self::Settings => "the settings of topics",
             Self::Clients => "quotas",
             Self::Schemas => "schemas",
             Self::Offsets => "the offsets of groups",
         }
     }
 
-    fn interval(self) -> Duration {
-        if self == Self::Offsets { MIRROR_OFFSETS_INTERVAL } else { MIRROR_STATE_INTERVAL }
+    /// The more there is to read, the less often it is read.
+    fn interval(self, image: &Image, mirror: &Mirror) -> Duration {
+        let items = match self {
+            Self::Offsets => return MIRROR_OFFSETS_INTERVAL,
+            Self::Topics | Self::Clients => 0,
+            Self::Settings => image.mirrors.topics_of(&mirror.name).count(),
+            Self::Schemas => image.registry.schema_count(),
+        };
+        MIRROR_ITEM_INTERVAL.saturating_mul(items as u32).clamp(MIRROR_STATE_INTERVAL, MIRROR_LONGEST_INTERVAL)
     }
 
     /// Consumers may move after the promotion. All else is this cluster's own from then on.
@@ -49,7 +61,7 @@ impl Part {
         match (mirror.is_paused, mirror.is_promoted) {
             (true, _) => &[],
             (false, true) => &[Self::Offsets],
-            (false, false) => &[Self::Topics, Self::Clients, Self::Schemas, Self::Offsets],
+            (false, false) => &[Self::Topics, Self::Settings, Self::Clients, Self::Schemas, Self::Offsets],
         }
     }
 }
@@ -85,18 +97,19 @@ fn start(shell: &Arc<Shell>, mirror: &Arc<Mirror>) -> JoinSet<()> {
 }
 
 async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, part: Part) {
-    let (mut ranges, compared) = (LocalRanges::default(), Compared::default());
+    let (mut ranges, compared) = (LocalRanges::default(), shell.mirrors.state.compared(&shell.image(), &mirror));
     let mut failing_since: Option<Instant> = None;
     loop {
         let (pass, began) = (Pass::new(&shell, &mirror, &source), Instant::now());
         let result = match part {
             Part::Topics => pass.copy_topics().await,
+            Part::Settings => pass.copy_settings().await,
             Part::Clients => pass.copy_clients().await,
             Part::Schemas => pass.copy_schemas(&compared).await,
             Part::Offsets => pass.copy_offsets(&mut ranges).await,
         };
 
-        let mut interval = part.interval();
+        let mut interval = part.interval(&shell.image(), &mirror);
         match result.err().or(pass.take_failure()) {
             None => {
                 failing_since = None;

@@ -15,16 +15,29 @@ pub(super) const LEAVE_OUT: &str = "leave the topic out with --topics";
 const TIERING: &str = "remote.storage.enable";
 
 impl Pass<'_> {
+    /// Creates topics and partitions.
     pub(super) async fn copy_topics(&self) -> Result<(), String> {
         let client = self.source.client().await?;
         let mut listed = self.list_topics(&client).await?;
         // The ACLs are read after the topics and stored before them, so no topic is ever here without those that it began with.
-        if !self.copy_acls(&client).await {
-            let image = self.shell.image();
-            listed.retain(|topic| self.own_topic(&image, &topic.name).is_some());
-        }
+        let may_create = self.copy_acls(&client).await;
+        let image = self.shell.image();
+        listed.retain(|theirs| {
+            image.topic(&theirs.name).map_or(may_create, |ours| ours.partitions.len() < theirs.partitions.len())
+        });
+        self.put_topics(&client, &listed).await
+    }
 
-        let mut topics = self.plan_topics(&client, &listed).await?;
+    /// Updates the topics that are here.
+    pub(super) async fn copy_settings(&self) -> Result<(), String> {
+        let client = self.source.client().await?;
+        let (mut listed, image) = (self.list_topics(&client).await?, self.shell.image());
+        listed.retain(|topic| self.own_topic(&image, &topic.name).is_some());
+        self.put_topics(&client, &listed).await
+    }
+
+    async fn put_topics(&self, client: &Client, listed: &[Topic]) -> Result<(), String> {
+        let mut topics = self.plan_topics(client, listed).await?;
         let image = self.shell.image();
         topics.retain(|topic| !topic.is_copied(&image, self.mirror));
         for topics in topics.chunks(TOPICS_PER_EDIT) {
