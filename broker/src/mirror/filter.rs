@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use regex::{Regex, RegexSet, RegexSetBuilder};
+use regex::bytes::{RegexBuilder, RegexSet, RegexSetBuilder};
 
 use crate::base::limits::MIRROR_FILTER_BYTES;
 
@@ -10,7 +10,8 @@ use crate::base::limits::MIRROR_FILTER_BYTES;
 const OPEN: &str = "^(?s:";
 const CLOSE: &str = ")$";
 
-/// Regular expressions for whole names, separated by commas. One that begins with `!` excludes names.
+/// Regular expressions for whole names, separated by commas. One that begins with `!` excludes names. As in Java, classes such
+/// as `\w` are ASCII, which keeps them small.
 pub(super) struct Filter {
     included: RegexSet,
     excluded: RegexSet,
@@ -32,7 +33,7 @@ impl Filter {
     }
 
     pub(super) fn matches(&self, name: &str) -> bool {
-        self.included.is_match(name) && !self.excluded.is_match(name)
+        self.included.is_match(name.as_bytes()) && !self.excluded.is_match(name.as_bytes())
     }
 
     /// Returns the patterns that match none of these names.
@@ -40,7 +41,7 @@ impl Filter {
         let names: Vec<&str> = names.collect();
         let mut unmatched = Vec::new();
         for (set, sign) in [(&self.included, ""), (&self.excluded, "!")] {
-            let matched: BTreeSet<usize> = names.iter().flat_map(|name| set.matches(name)).collect();
+            let matched: BTreeSet<usize> = names.iter().flat_map(|name| set.matches(name.as_bytes())).collect();
             let others = set.patterns().iter().enumerate().filter(|(place, _)| !matched.contains(place));
             unmatched
                 .extend(others.map(|(_, whole)| format!("{sign}{}", &whole[OPEN.len()..whole.len() - CLOSE.len()])));
@@ -69,13 +70,13 @@ fn split(list: &str) -> impl Iterator<Item = &str> {
 
 fn compile(patterns: &[&str]) -> Result<RegexSet, String> {
     // Each is checked alone, because `a)|(b` would be valid between the parentheses below.
-    if let Some(wrong) = patterns.iter().find(|pattern| Regex::new(pattern).is_err()) {
+    if let Some(wrong) = patterns.iter().find(|pattern| RegexBuilder::new(pattern).unicode(false).build().is_err()) {
         return Err(format!(
             "{wrong:.200} is not a regular expression: write it like orders.* or (eu|us)-orders, and !_.* in place of a look-ahead"
         ));
     }
     let whole = patterns.iter().map(|pattern| format!("{OPEN}{pattern}{CLOSE}"));
-    let built = RegexSetBuilder::new(whole).size_limit(MIRROR_FILTER_BYTES).build();
+    let built = RegexSetBuilder::new(whole).unicode(false).size_limit(MIRROR_FILTER_BYTES).build();
     built.map_err(|_| {
         format!("the patterns need more than {} MiB: write fewer or simpler ones", MIRROR_FILTER_BYTES >> 20)
     })
@@ -89,6 +90,7 @@ mod tests {
     fn a_pattern_that_matches_nothing_is_named() {
         let filter = Filter::parse("orders.*, paymnets, !secret*").expect("valid");
         assert_eq!(filter.unmatched(["orders-eu", "payments", "secret-pay"].into_iter()), ["paymnets", "!secret*"]);
+        assert!(Filter::parse(r"[\w.-]{1,249}, grün.*").expect("valid").matches("grün-ü"));
     }
 
     #[test]

@@ -94,6 +94,7 @@ impl Change {
             ("quotas", self.no_quotas.then(|| false.to_string())),
         ];
         settings.extend(given.into_iter().filter(|(_, value)| value.is_some()).map(|(name, it)| (name.to_owned(), it)));
+        super::source::check_lengths(&settings)?;
         Ok(settings)
     }
 }

@@ -79,13 +79,7 @@ impl SourceFlags {
             add(&mut settings, REGISTRY, urls, properties);
         }
 
-        match settings.iter().find(|(_, value)| value.as_ref().is_some_and(|value| value.len() > MAX_VALUE_BYTES)) {
-            Some((name, _)) => Err(Failure::Usage(format!(
-                "{name} would be longer than the limit of {MAX_VALUE_BYTES} bytes: name a file with only the certificates that the \
-                 source needs, or no CA if a public one has signed them"
-            ))),
-            None => Ok(settings),
-        }
+        Ok(settings)
     }
 
     /// Connects to the source of a mirror. The mirror has what the arguments leave open, except for secrets.
@@ -159,6 +153,19 @@ impl SourceFlags {
         }
         Ok(builder)
     }
+}
+
+/// Checks that each setting fits into a request.
+pub(super) fn check_lengths(settings: &Settings) -> Result<(), Failure> {
+    let is_long = |value: &Option<String>| value.as_ref().is_some_and(|value| value.len() > MAX_VALUE_BYTES);
+    let Some((name, _)) = settings.iter().find(|(_, value)| is_long(value)) else { return Ok(()) };
+    let advice = match name.ends_with(".pem") {
+        true => {
+            "name a file with only the certificates that the source needs, or no CA if a public one has signed them"
+        }
+        false => "write patterns in place of names",
+    };
+    Err(Failure::Usage(format!("{name} would be longer than the limit of {MAX_VALUE_BYTES} bytes: {advice}")))
 }
 
 fn about_source(error: highwater_client::Error) -> Failure {
