@@ -31,7 +31,8 @@ pub(super) async fn describe(caller: Caller, query: Query) -> Answer {
     });
     let settings = mirror.settings.iter().map(|one| {
         let source = if one.is_default { "default" } else { "mirror" };
-        json!({ "name": one.name, "value": one.value, "source": source, "documentation": null, "is_secret": one.is_secret })
+        let value = one.value.as_deref().map(|value| if one.name.ends_with(".pem") { "(PEM text)" } else { value });
+        json!({ "name": one.name, "value": value, "source": source, "documentation": null, "is_secret": one.is_secret })
     });
 
     let mut answer = summary(&mirror);

@@ -114,10 +114,15 @@ async fn sizes(client: &Client) -> Result<ByPartition, Error> {
 pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
     const DEFAULT_REPLICAS: i64 = 3;
     let (node, image, admin) = (&shell.node, shell.image(), shell.own_client().await?.admin());
+    let floor = shell.setting("log.free.space.floor.bytes").parse().unwrap_or(0);
     let (mut free, mut nodes) = (0_i64, 0);
     for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {
         let dirs = admin.describe_log_dirs(broker.node_id).await.map_err(|error| error.to_string())?;
-        free = dirs.iter().filter_map(|dir| dir.usable_bytes).fold(free, i64::saturating_add);
+        free = dirs
+            .iter()
+            .filter_map(|dir| dir.usable_bytes)
+            .map(|bytes| (bytes - floor).max(0))
+            .fold(free, i64::saturating_add);
         nodes += 1;
     }
     let set = image.broker_settings(node.identity().node_id, node.static_config()).get("default.replication.factor");
