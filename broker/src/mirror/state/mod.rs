@@ -38,12 +38,15 @@ use super::source::Source;
 use crate::base::limits::MIRROR_STATE_REQUESTS;
 use crate::shell::Shell;
 
+/// The id of a mirror, and the URLs of its registry.
+type RegistryKey = (Uuid, Option<String>);
+
 /// What a node keeps between passes.
 pub(crate) struct State {
     /// What the last pass of each part has found, by the id of its mirror. Only the controller's leader has any.
     findings: Mutex<BTreeMap<Uuid, BTreeMap<Part, Vec<Finding>>>>,
-    /// What is compared of each mirror's registry, by the id of the mirror and the registry's URLs.
-    compared: Mutex<BTreeMap<(Uuid, Option<String>), Arc<Compared>>>,
+    /// What is compared of each mirror's registry.
+    compared: Mutex<BTreeMap<RegistryKey, Arc<Compared>>>,
     /// Limits how many unknown schemas are looked for at once.
     lookups: Semaphore,
 }
