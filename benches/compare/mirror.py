@@ -109,11 +109,15 @@ def mirrormaker(source: Broker, target: Broker) -> Iterator[int | None]:
         yield child.pid
 
 
-def records(broker: Broker) -> int:
-    """Returns the sum of the topic's ends, or 0 while it cannot be read."""
+def ends(broker: Broker) -> list[int]:
+    """Returns the ends of those partitions of the topic that can be read."""
     command = [Build.program("highwater"), "topic", "offsets", TOPIC, "--json", *broker.client]
     lines = subprocess.run(command, capture_output=True, check=False).stdout.splitlines()
-    return sum(json.loads(line)["end_offset"] or 0 for line in lines)
+    return [end for line in lines if (end := json.loads(line)["end_offset"]) is not None]
+
+
+def records(broker: Broker) -> int:
+    return sum(ends(broker))
 
 
 def wait_for(target: Broker, count: int) -> tuple[float, int]:
@@ -135,6 +139,10 @@ def peak_mib(pid: int) -> float:
 
 def fill(broker: Broker, partitions: int) -> dict[str, float]:
     create(broker, TOPIC, partitions)
+    # Kafka answers before its partitions have leaders.
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while len(ends(broker)) < partitions and time.monotonic() < deadline:
+        time.sleep(POLL_SECONDS)
     return stream(broker, broker.seconds, "65536", 5, partitions=partitions)
 
 
