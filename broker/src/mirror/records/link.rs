@@ -153,8 +153,8 @@ impl<'a> Link<'a> {
         let rate = self.shared.source.settings.rate.map_or(usize::MAX, |rate| rate as usize);
         let max_bytes =
             ((memory.min(rate) / FETCHES).min(MIRROR_FETCH_BYTES.1) >> self.halvings).max(MIRROR_FETCH_BYTES.0);
-        // A response is in memory twice while it is appended.
-        self.appends.settle(memory.saturating_sub(2 * max_bytes)).await;
+        // Records are in memory twice while they are appended.
+        self.appends.settle((memory / 2).saturating_sub(2 * max_bytes)).await;
 
         let (started, asked_at) = (Instant::now(), self.shared.shell.clock().wall);
         let answers = self.session.fetch(&self.connection, &mut self.partitions, max_bytes).await?;
