@@ -351,6 +351,8 @@ pub(crate) const MIRROR_STATE_RETRY: Duration = Duration::from_millis(500);
 pub(crate) const MIRROR_STATE_REQUESTS: usize = 8;
 pub(crate) const MIRROR_DESCRIBED_TOPICS: usize = 200;
 pub(crate) const MIRROR_FETCHED_GROUPS: usize = 100;
+/// How long a broker of the source that stands still may hold up the offsets of the others.
+pub(crate) const MIRROR_GROUPS_WAIT: Duration = Duration::from_secs(5);
 /// How long a reader of an unknown schema waits for the look at the sources.
 pub(crate) const MIRROR_SCHEMA_WAIT: Duration = Duration::from_secs(5);
 /// Findings of one severity and kind that are listed, and the bytes of each one's name and message.

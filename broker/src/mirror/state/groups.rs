@@ -14,9 +14,10 @@ use highwater_protocol::message::{
     OffsetFetchRequest,
 };
 use highwater_protocol::mirror::Severity;
+use tokio::time::timeout;
 
 use super::pass::{Pass, concurrently, is_unsupported};
-use crate::base::limits::MIRROR_FETCHED_GROUPS;
+use crate::base::limits::{MIRROR_FETCHED_GROUPS, MIRROR_GROUPS_WAIT};
 
 /// The first version of OffsetFetch that takes several groups.
 const WITH_GROUPS: i16 = 8;
@@ -50,7 +51,14 @@ impl Pass<'_> {
     }
 
     async fn read_coordinator(&self, client: &Client, broker: i32) -> Result<Vec<SourceGroup>, Error> {
-        let listed = call(client, Target::Broker(broker), i16::MAX, |_| ListGroupsRequest::default()).await?;
+        let listing = call(client, Target::Broker(broker), i16::MAX, |_| ListGroupsRequest::default());
+        let Ok(listed) = timeout(MIRROR_GROUPS_WAIT, listing).await else {
+            self.fail(format_args!(
+                "broker {broker} of the source has not listed its groups within {MIRROR_GROUPS_WAIT:?}"
+            ));
+            return Ok(Vec::new());
+        };
+        let listed = listed?;
         if listed.error_code != 0 {
             let code = ErrorCode::from_number(listed.error_code);
             self.fail(format_args!("broker {broker} of the source answers {code} when asked for its groups"));
