@@ -8,6 +8,7 @@ use highwater_client::{Client, Topic};
 use highwater_common::units::human_size;
 use highwater_core::controller::mirrors::Mirror;
 use highwater_protocol::acl::Operation;
+use highwater_protocol::capacity::{MAX_ACLS, MAX_QUOTAS, MAX_REPLICAS_PER_BROKER};
 use highwater_protocol::message::MetadataRequest;
 use highwater_protocol::message::alter_mirrors_response::PlannedTopic;
 use highwater_protocol::mirror::Severity;
@@ -53,6 +54,7 @@ pub(crate) async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source
     report.free_bytes = pass.optional("the free space of this cluster", sizes::free_bytes(shell).await);
 
     pass.check_space(&report);
+    pass.check_counts(&report, &topics);
     pass.check_subscriptions(&topics);
     if topics.is_empty() && pass.check_complete(&[]).is_ok() {
         let message = "no topic would be copied now: --topics takes regular expressions for the whole name, as in 'orders.*', and the \
@@ -116,6 +118,29 @@ impl Pass<'_> {
                     one.name
                 );
                 self.note(Severity::Blocking, "subscription", &one.name, &message);
+            }
+        }
+    }
+
+    /// Compares with the limits of this cluster.
+    fn check_counts(&self, report: &Report, topics: &[Topic]) {
+        let image = self.shell.image();
+        let (nodes, partitions) =
+            (image.brokers.len(), topics.iter().map(|topic| topic.partitions.len()).sum::<usize>());
+        let replicas = partitions * sizes::replicas(self.shell).min(nodes)
+            + image
+                .topics()
+                .flat_map(|topic| &topic.partitions)
+                .map(|partition| partition.nodes().count())
+                .sum::<usize>();
+        for (what, count, limit, advice) in [
+            ("replicas", replicas, MAX_REPLICAS_PER_BROKER * nodes, "add nodes, or use fewer --topics"),
+            ("ACLs", report.acls.unwrap_or(0), MAX_ACLS, "use --no-acls"),
+            ("quotas", report.quotas.unwrap_or(0), MAX_QUOTAS, "use --no-quotas"),
+        ] {
+            if count > limit {
+                let message = format!("this cluster would have {count} {what}, and the limit is {limit}: {advice}");
+                self.note(Severity::Blocking, "limit", what, &message);
             }
         }
     }

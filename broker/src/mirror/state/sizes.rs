@@ -112,8 +112,7 @@ async fn sizes(client: &Client) -> Result<ByPartition, Error> {
 
 /// Returns the free space of all nodes, divided by the replicas that a new topic gets.
 pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
-    const DEFAULT_REPLICAS: i64 = 3;
-    let (node, image, admin) = (&shell.node, shell.image(), shell.own_client().await?.admin());
+    let (image, admin) = (shell.image(), shell.own_client().await?.admin());
     let floor = shell.setting("log.free.space.floor.bytes").parse().unwrap_or(0);
     let (mut free, mut nodes) = (0_i64, 0);
     for broker in image.brokers.values().filter(|broker| !broker.is_fenced) {
@@ -125,9 +124,15 @@ pub(super) async fn free_bytes(shell: &Shell) -> Result<i64, String> {
             .fold(free, i64::saturating_add);
         nodes += 1;
     }
+    Ok(free / replicas(shell).min(nodes).max(1) as i64)
+}
+
+/// Returns the replicas of a new topic, if there are enough nodes.
+pub(super) fn replicas(shell: &Shell) -> usize {
+    const DEFAULT_REPLICAS: usize = 3;
+    let (node, image) = (&shell.node, shell.image());
     let set = image.broker_settings(node.identity().node_id, node.static_config()).get("default.replication.factor");
-    let replicas = set.and_then(|value| value.trim().parse().ok()).unwrap_or(DEFAULT_REPLICAS);
-    Ok(free / replicas.min(nodes).max(1))
+    set.and_then(|value| value.trim().parse().ok()).unwrap_or(DEFAULT_REPLICAS)
 }
 
 #[cfg(test)]
