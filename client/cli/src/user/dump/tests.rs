@@ -81,7 +81,7 @@ fn a_dump_that_may_lack_a_change_is_rejected() {
         (vec![&log.replace("storedKey", "other")], "line 4: the record of a password is damaged"),
         (vec![&ZOOKEEPER.replace("server_key=", "server_key=!")], "line 3: the keys for SCRAM-SHA-256 are missing"),
         (vec![ZOOKEEPER, KAFKA_3_9], "import one at a time"),
-        (vec![&without(KAFKA_3_9, "ffset")], "not the whole output"),
+        (vec![&without(&without(KAFKA_3_9, "ffset"), "KRaft")], "not the whole output"),
         (vec!["SCRAM credential configs for user-principal 'a' are SCRAM-SHA-512=iterations=4096"], "prints no keys"),
         (vec![KAFKA_3_9, ""], "not the whole output"),
         (vec!["\0\0\0\0"], "line 1: it is not text"),
