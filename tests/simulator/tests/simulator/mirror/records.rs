@@ -356,7 +356,10 @@ fn retention_waits_for_the_promotion() {
 fn a_mirrored_topic_is_tiered() {
     check_run(&[], || {
         let settings = [("remote.storage.enable", "true"), ("retention.ms", "-1"), ("local.retention.ms", "1000")];
-        let world = &mut begin(World::new(1, 1).with_bucket(BucketPlan::default()), &settings)?;
+        let world = &mut begin(
+            World::new(1, 1).with_bucket(BucketPlan { delete_delay_ms: 60_000, ..BucketPlan::default() }),
+            &settings,
+        )?;
         let mut source = Source::starting_at(FAR);
         for start in [FAR, FAR + 1, 2 * FAR] {
             (source.log_start, source.end) = (start, source.end.max(start));
