@@ -63,7 +63,7 @@ fn cut_off(cluster: &Cluster, node: usize) {
 /// In the end all disks have been replaced.
 #[test]
 fn no_record_is_lost_when_every_disk_is_replaced_in_turn() {
-    if skips(Size::Full, "ten seconds or more") {
+    if skips(Size::Long, "forty seconds of a processor") {
         return;
     }
     let mut cluster = start(3);
