@@ -22,12 +22,13 @@ export function testMirrors() {
 
       await page.getByRole("link", { name: "old", exact: true }).click();
       await see(row(page, "orders"), "copying");
-      await node.run("mirror pause old");
-      await see(page, "highwater mirror resume old");
-      await inspect(page, "mirror");
       await visit(page, "mirrors/old/findings");
       await row(page, "billing").waitFor();
       await inspect(page, "mirror-findings");
+      await node.run("mirror pause old");
+      await visit(page, "mirrors/old");
+      await see(page, "highwater mirror resume old");
+      await inspect(page, "mirror");
       await visit(page, "mirrors/old/settings");
       await row(page, source.kafka).waitFor();
 
