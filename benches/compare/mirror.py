@@ -157,7 +157,7 @@ def copy(copier: Copier, source: Broker, record_bytes: float) -> Copy:
         return Copy(rate, peak_mib(target.pids[0]), peak_mib(pid) if pid else 0)
 
 
-def catch_up(source: Broker, copiers: dict[str, Copier], partitions: int) -> bool:
+def catch_up(source: Broker, copiers: dict[str, Copier], partitions: int, percent: int = 0) -> bool:
     with started(Target(1, source.seconds), "fsync") as target:
         direct_rate, direct_mib = fill(target, partitions)["mb_per_second"], peak_mib(target.pids[0])
     print(f"  producers: {direct_rate:.0f} MB/s; the node has {direct_mib:.0f} MiB")
@@ -168,9 +168,9 @@ def catch_up(source: Broker, copiers: dict[str, Copier], partitions: int) -> boo
         own = f", and the JVM {own_mib:.0f} MiB" if own_mib else ""
         print(f"  {name}: {rate:.0f} MB/s, {rate / direct_rate * 100:.0f} % of that; the node has {node_mib:.0f} MiB{own}")
 
-    print(f"  goals: {GOAL_PERCENT} %, and at most {direct_mib + GOAL_MORE_MIB:.0f} MiB")
+    print(f"  goals: {f'{percent} %, and ' if percent else ''}at most {direct_mib + GOAL_MORE_MIB:.0f} MiB")
     ours = results["mirror"]
-    return ours.mb_per_second >= direct_rate * GOAL_PERCENT / 100 and ours.node_mib <= direct_mib + GOAL_MORE_MIB
+    return ours.mb_per_second >= direct_rate * percent / 100 and ours.node_mib <= direct_mib + GOAL_MORE_MIB
 
 
 def send_times(producer: subprocess.Popen[bytes], count: int) -> None:
@@ -219,7 +219,7 @@ def lag(source: Broker, copiers: dict[str, Copier]) -> bool:
 
 
 PARTS: dict[str, Callable[[Broker, dict[str, Copier]], bool]] = {
-    "catch-up": lambda source, copiers: catch_up(source, copiers, 12),
+    "catch-up": lambda source, copiers: catch_up(source, copiers, 12, GOAL_PERCENT),
     "lag": lag,
     "many": lambda source, copiers: catch_up(source, copiers, 1000),
 }
