@@ -85,13 +85,9 @@ pub(super) fn note_ends(image: &Image, report: Ends) -> Vec<Change> {
     let mut changed: BTreeMap<&str, MirroredTopic> = BTreeMap::new();
     for PartitionEnd { topic_id, partition, end } in report.ends {
         let topic = image.topic_by_id(uuid_of(&topic_id)).and_then(|topic| image.mirrors.topic(&topic.name));
-        let Some(topic) = topic.filter(|topic| topic.phase() == Phase::Promoting && topic.end(partition).is_none())
-        else {
-            continue;
-        };
-        let ends = &mut changed.entry(&topic.name).or_insert_with(|| MirroredTopic::clone(topic)).ends;
-        if let Some(known) = usize::try_from(partition).ok().and_then(|partition| ends.get_mut(partition)) {
-            *known = end;
+        let (Some(topic), Ok(place)) = (topic, usize::try_from(partition)) else { continue };
+        if topic.phase() == Phase::Promoting && topic.ends.get(place).is_some_and(|known| *known < 0) {
+            changed.entry(&topic.name).or_insert_with(|| MirroredTopic::clone(topic)).ends[place] = end;
         }
     }
 
