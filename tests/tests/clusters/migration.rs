@@ -50,7 +50,7 @@ fn restart_with_tls(cluster: &mut Cluster, certificates: &Certificates, more: &[
 
 #[test]
 fn a_live_cluster_changes_over_to_tls_without_an_error() {
-    if skips(Size::Full, "ten seconds or more") {
+    if skips(Size::Long, "twenty seconds of a processor or more") {
         return;
     }
     let (mut cluster, certificates) = start_without_tls();
