@@ -168,7 +168,7 @@ impl Attempt<'_> {
             }
             if Instant::now() >= deadline {
                 let obstacle = Some(
-                    "the promotion has begun, and waits for a leader here: see `highwater cluster health`".to_owned(),
+                    "the promotion has started, and waits for a leader here: see `highwater cluster health`".to_owned(),
                 );
                 let waiting = unfinished.into_values().filter(|end| end.copied_end < 0);
                 self.ends.extend(waiting.map(|end| PartitionEnd { obstacle: obstacle.clone(), ..end }));
@@ -211,7 +211,7 @@ impl Attempt<'_> {
         }
     }
 
-    /// Returns the named topics whose promotion has not begun.
+    /// Returns the named topics whose promotion has not started.
     fn copied_topics<'i>(&'i self, image: &'i Image) -> Result<Vec<&'i MirroredTopic>, Rejection> {
         Ok(self.named_topics(image)?.into_iter().filter(|topic| topic.is_copied()).collect())
     }
@@ -255,7 +255,7 @@ fn obstacle(end: &PartitionEnd, report: Option<&MirroredPartition>, has_grown: b
         return Some(why.to_owned());
     };
     let PartitionEnd { copied_end, source_end, .. } = *end;
-    let (state, error) = (state_of(report), report.error.as_deref().unwrap_or("its leader has just begun"));
+    let (state, error) = (state_of(report), report.error.as_deref().unwrap_or("its leader has just started"));
     Some(match state {
         _ if state.is_stopped() => {
             format!(

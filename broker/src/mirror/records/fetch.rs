@@ -30,7 +30,7 @@ pub(super) struct Following {
     pub(super) start: Offset,
     /// The offset that the session has.
     sent: Option<Offset>,
-    /// The last answer without its records, and when the position was told of it.
+    /// The last response without its records, and when it was applied to the position.
     pub(super) last: Option<(Fetched, Instant)>,
     /// Since when the source has more, and sends nothing.
     pub(super) stalled_since: Option<Instant>,

@@ -54,7 +54,7 @@ impl LedPartition {
         self.wanted.strong_count() > 0
     }
 
-    /// Does nothing once the partition has begun again elsewhere.
+    /// Does nothing if a newer job has taken over the partition.
     pub(super) fn set_state(&self, state: CopyState, error: Option<&str>) {
         if self.is_wanted() {
             self.progress.set_state(state, error);

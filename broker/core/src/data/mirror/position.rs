@@ -101,7 +101,7 @@ impl Position {
         Ok(requests)
     }
 
-    /// Returns the last time at which the log shows that the partition had everything, if it has begun.
+    /// Returns the last time at which the log shows that the partition was caught up. `None` before the first copy.
     pub fn last_complete(&self) -> Option<Timestamp> {
         let newest = self.last_batch.map_or(0, |batch| batch.timestamp);
         (self.complete_at > 0).then(|| Timestamp(self.complete_at.max(newest)))
