@@ -192,9 +192,7 @@ impl Attempt<'_> {
     fn promotion(&self, image: &Image) -> Result<Promotion, Rejection> {
         let count = |topic: &MirroredTopic| image.topic(&topic.name).map_or(0, |local| local.partitions.len() as u32);
         let topics = self.copied_topics(image)?.into_iter().map(|topic| (topic.name.clone(), count(topic)));
-        let is_final = self.is_final(image);
-        // Copied records may name schemas that were not copied, with or without a registry.
-        Ok(Promotion { topics: topics.collect(), is_final, skips_schema_ids: is_final })
+        Ok(Promotion { topics: topics.collect(), is_final: self.is_final(image) })
     }
 
     /// Whether the promotion leaves no topic to copy. The mirror then takes no new ones either.

@@ -20,9 +20,6 @@ pub struct Promotion {
     /// Whether these are all topics that are left, and the mirror gets no more.
     #[prost(bool, tag = "2")]
     pub is_final: bool,
-    /// Whether copied records may name schemas that were not copied, so that new ones need higher ids.
-    #[prost(bool, tag = "3")]
-    pub skips_schema_ids: bool,
 }
 
 /// The report of one node.
@@ -74,8 +71,7 @@ pub(super) fn begin(image: &Image, mirror: &Mirror, wanted: &Promotion) -> Resul
         changes.push(
             Mirror { is_promoted: true, is_paused: false, revision: mirror.revision + 1, ..mirror.clone() }.into(),
         );
-    }
-    if wanted.skips_schema_ids && !changes.is_empty() {
+        // Copied records may name schemas that were not copied, with or without a registry.
         changes.push(image.registry.skip_ids(SKIPPED_IDS.cast_signed()));
     }
     Ok(changes)

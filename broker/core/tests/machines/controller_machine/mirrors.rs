@@ -58,7 +58,6 @@ pub(super) fn run(bench: &mut TestController, command: &Command<'_>, parts: &[Co
                 .map(|(name, count)| (name.to_owned(), count.parse().unwrap()))
                 .collect(),
             is_final: command.has("final"),
-            skips_schema_ids: false,
         })),
         "mirror-topics" => {
             let topics: Vec<_> = parts[1..].iter().map(|part| topic(bench, part)).collect();

@@ -141,7 +141,7 @@ fn copy(world: &mut World, source: &Source) -> Verdict {
 }
 
 fn promotion(partitions: u32) -> Action {
-    Action::Promote(Promotion { topics: [(TOPIC.to_owned(), partitions)].into(), is_final: true, ..Default::default() })
+    Action::Promote(Promotion { topics: [(TOPIC.to_owned(), partitions)].into(), is_final: true })
 }
 
 fn promote(world: &mut World) -> Verdict {
