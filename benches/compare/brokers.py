@@ -1,9 +1,12 @@
 """Starts and stops the two brokers and the bare server, each with one or three nodes on this host."""
 
+import contextlib
+import copy
 import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -14,6 +17,7 @@ TLS = DATA / "tls"
 FIRST_PORT = int(os.environ.get("KAFKA_PORT", 19092))
 # The same for both brokers. TLS 1.3 is the only version that has it.
 CIPHER = "TLS_AES_256_GCM_SHA384"
+FLUSHED_KAFKA = "kafka flushed"
 TICKS = os.sysconf("SC_CLK_TCK")
 
 
@@ -30,18 +34,25 @@ class Build:
 
 
 class Broker:
-    """Node ids start at 1. Addresses and process ids are in the order of the ids. Clients use TLS or not."""
+    """Node ids start at 1. Addresses and process ids are in the order of the ids. Clients use TLS or not.
+
+    A server starts with a flush mode: "fsync", "os", or "defaults", which is "os" for Kafka and "fsync" for the others.
+    """
 
     name: str
     port: int
     directory: pathlib.Path
-    pids: list[int]
     is_profiled = False
+    # The topic that `load.topic` creates.
+    topic = "bench"
+    topic_settings: tuple[str, ...] = ()
 
     def __init__(self, nodes, seconds, has_tls=False):
         self.nodes = nodes
         self.seconds = seconds
         self.has_tls = has_tls
+        self.pids: list[int] = []
+        self.topics: set[str] = set()
         # Kafka's nodes have a listener without TLS, too.
         first = self.port + 50 if has_tls else self.port
         self.addresses = [f"127.0.0.1:{first + number}" for number in range(nodes)]
@@ -58,20 +69,29 @@ class Broker:
 class Process(Broker):
     """A program of this project, which prints a line when it is ready."""
 
+    processes: tuple[subprocess.Popen, ...] = ()
+
     def launch(self, commands):
-        log = open(DATA / f"{self.name}.log", "ab")
-        self.processes = [subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log) for command in commands]
+        path = DATA / f"{self.name}.log"
+        with open(path, "ab") as log:
+            self.processes = tuple(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log) for command in commands)
         self.ready_lines = []
         for process in self.processes:
             assert process.stdout
             self.ready_lines.append(process.stdout.readline())
+            if not self.ready_lines[-1]:
+                raise RuntimeError(f"{self.name} did not start; {path} ends with: {path.read_text()[-300:].strip()}")
         self.pids = [process.pid for process in self.processes]
 
     def stop(self):
         for process in self.processes:
             process.terminate()
         for process in self.processes:
-            process.wait(60)
+            try:
+                process.wait(60)
+            except subprocess.TimeoutExpired:
+                process.kill()
+                process.wait()
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
@@ -85,7 +105,7 @@ class Ceiling(Process):
     def start(self, flush):
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir()
-        flags = ["--flush"] if flush == "fsync" else []
+        flags = [] if flush == "os" else ["--flush"]
         commands = [[Build.program("ceiling"), "serve", address, self.directory / address, *flags] for address in self.addresses]
         if self.nodes > 1:
             commands[0] += ["--followers", *self.addresses[1:]]
@@ -96,19 +116,32 @@ class Highwater(Process):
     name = "highwater"
     port = FIRST_PORT + 500
     directory = DATA / "highwater"
+    settings: tuple[str, ...] = ("log.free.space.floor.bytes=0", "push.allow=127.0.0.1/32:*")
+    # Whether the nodes reach each other through proxies.
+    has_proxies = False
+
+    def program(self) -> str:
+        return Build.program("highwater")
+
+    def peer_address(self, node: int) -> str:
+        return f"127.0.0.1:{self.port + 99 + node}"
+
+    def proxy_address(self, node: int) -> str:
+        return f"127.0.0.1:{self.port + 119 + node}"
 
     def command(self, directory, node=1):
         address = self.addresses[node - 1]
-        command = [
-            Build.program("highwater"), "serve", "--json", "--dir", str(directory / str(node)),
-            "--http", "127.0.0.1:0", "-D", "log.free.space.floor.bytes=0", "-D", "push.allow=127.0.0.1/32:*",
-        ]  # fmt: skip
+        command = [self.program(), "serve", "--json", "--dir", str(directory / str(node)), "--http", "127.0.0.1:0"]
+        command += [word for setting in self.settings for word in ("-D", setting)]
         if self.has_tls:
             settings = [f"listeners=SSL://{address}", f"ssl.keystore.location={TLS}/localhost", f"ssl.cipher.suites={CIPHER}"]
             command += [word for setting in settings for word in ("-D", setting)]
         else:
             command += ["--kafka", address]
-        peers = [f"{number}=127.0.0.1:{self.port + 99 + number}" for number in range(1, self.nodes + 1)]
+        if self.has_proxies:
+            command += ["--peer", self.peer_address(node)]
+        listed = self.proxy_address if self.has_proxies else self.peer_address
+        peers = [f"{number}={listed(number)}" for number in range(1, self.nodes + 1)]
         return command + ["--id", str(node), "--nodes", ",".join(peers)]
 
     def start(self, flush):
@@ -116,7 +149,8 @@ class Highwater(Process):
         self.run(flush)
 
     def run(self, flush):
-        self.launch([*self.command(self.directory, node + 1), "-D", f"log.flush.mode={flush}"] for node in range(self.nodes))
+        mode = [] if flush == "defaults" else ["-D", f"log.flush.mode={flush}"]
+        self.launch([*self.command(self.directory, node + 1), *mode] for node in range(self.nodes))
 
     def http_addresses(self) -> list[str]:
         return [json.loads(line)["http"] for line in self.ready_lines]
@@ -132,10 +166,28 @@ class Highwater(Process):
         return first_ack(self.address, self.command(directory))
 
 
+class Before(Highwater):
+    """An older Highwater. The load still comes from the current one."""
+
+    name = "before"
+    port = FIRST_PORT + 300
+    directory = DATA / "before"
+    settings = ("log.free.space.floor.bytes=0",)
+
+    def program(self) -> str:
+        return Build.program("before")
+
+
 class Kafka(Broker):
     name = "kafka"
     port = FIRST_PORT
     directory = TARGET / "kafka" / "data"
+
+    def flushed(self) -> "Kafka":
+        """Returns the same running nodes, with a topic that they flush before each acknowledgement."""
+        view = copy.copy(self)
+        view.name, view.topic, view.topic_settings = FLUSHED_KAFKA, "flushed", ("flush.messages=1",)
+        return view
 
     def tool(self, *arguments):
         environment = {**os.environ, "KAFKA_DIR": str(TARGET / "kafka")}
@@ -145,6 +197,9 @@ class Kafka(Broker):
     def start(self, flush):
         self.tool("stop")
         settings = ["log.flush.interval.messages=1"] if flush == "fsync" else []
+        if self.directory != Kafka.directory:
+            assert self.nodes == 1, "the nodes would share the directory"
+            settings.append(f"log.dirs={self.directory}")
         self.tool("start", str(self.nodes), *settings, *(self.tls_settings() if self.has_tls else []))
         self.pids = [int(line.split()[1]) for line in self.tool("pids").splitlines()]
 
@@ -161,6 +216,11 @@ class Kafka(Broker):
         ]  # fmt: skip
 
     def stop(self):
+        # The data is deleted anyway, and a cluster that has lost a node needs long for an orderly stop.
+        for pid in self.pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        self.pids = []
         self.tool("stop")
 
     def first_ack(self):
@@ -168,6 +228,7 @@ class Kafka(Broker):
         self.start("os")
         command = pathlib.Path(f"/proc/{self.pids[0]}/cmdline").read_bytes().split(b"\0")[:-1]
         self.tool("kill", "1")
+        self.pids = []
         directory = TARGET / "kafka"
         shutil.rmtree(self.directory)
         format_ = ["run", "kafka.tools.StorageTool", "format", "-t", "Hh1ghwaterRef-AAAAAAAAA", "-c"]

@@ -5,38 +5,17 @@ import json
 import subprocess
 import sys
 import time
-import typing
 
 import time_spent
-from brokers import Build, Ceiling
+from brokers import Broker, Build, Ceiling
+from case import Figures
 
 BATCH_HEADER_BYTES = 61
 # With a value of 1 KiB.
 RECORD_BYTES = 1033
 # A JVM needs longer, to compile its hot code.
 WARM_UP_S = {"highwater": 2, "ceiling": 2, "kafka": 8}
-
-
-class Case(typing.NamedTuple):
-    """One measurement. The flush mode says what an acknowledgement means."""
-
-    name: str
-    flush: str
-    run: typing.Callable
-    figures: list
-    nodes: int = 1
-    # Some cases run only on Highwater.
-    has_rival: bool = True
-    has_ceiling: bool = False
-    starts_itself: bool = False
-    has_tls: bool = False
-
-
-# Figures of a case: (key, unit, digits, whether more is better).
-MB_S = ("mb_per_second", "MB/s", 0, True)
-CPU = ("cpu_s_per_gb", "CPU-s/GB", 2, False)
-P50 = ("latency_ms_p50", "ms p50", 2, False)
-P99 = ("latency_ms_p99", "ms p99", 2, False)
+LEADERS_TIMEOUT_S = 120
 
 
 def run(program, *arguments, text=""):
@@ -59,13 +38,53 @@ def read(broker, *arguments):
     return bench("consume", broker, *arguments)
 
 
-def create(broker, topic, partitions):
+def create(broker, topic, partitions, settings=()):
     """Creates a topic with a replica on each node. This may take a while for many partitions, and is not measured."""
     patient = [*broker.client, "-X", "request.timeout.ms=300000"]
+    configs = [word for setting in settings for word in ("-c", setting)]
     # Kafka rejects 10,000 at once.
-    run("highwater", "topic", "create", topic, "-p", str(min(partitions, 5000)), "-r", str(broker.nodes), *patient)
+    run("highwater", "topic", "create", topic, "-p", str(min(partitions, 5000)), "-r", str(broker.nodes), *configs, *patient)
     if partitions > 5000:
         run("highwater", "topic", "add-partitions", topic, "--to", str(partitions), *patient)
+
+
+def topic(broker: Broker, partitions: int, suffix: str = "") -> str:
+    """Returns the name of the broker's topic. The first call creates it, and waits until all its partitions serve."""
+    name = broker.topic + suffix
+    if name not in broker.topics:
+        create(broker, name, partitions, broker.topic_settings)
+        await_leaders(broker, name)
+        broker.topics.add(name)
+    return name
+
+
+def await_leaders(broker: Broker, name: str) -> None:
+    # Kafka names a leader before that has created its log. This command also asks each leader for its end offset.
+    describe = [Build.program("highwater"), "topic", "describe", name, *broker.client]
+    deadline = time.monotonic() + LEADERS_TIMEOUT_S
+    while subprocess.run(describe, capture_output=True).returncode:
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"some partitions of {name} have no leader after {LEADERS_TIMEOUT_S} s")
+        time.sleep(0.2)
+
+
+def duration(seconds: float) -> str:
+    return f"{seconds * 1000:.0f}ms"
+
+
+def producers(broker: Broker, partitions: int, seconds: float) -> Figures:
+    """Writes batches of 16 KiB as eight producers with Kafka's defaults would: each has five requests in flight to each node."""
+    count, batch, depth = 8, "16384", 5
+    if isinstance(broker, Ceiling):
+        return bare("produce", broker, seconds, batch, count * depth * broker.nodes)
+    shape = ["--batch-size", batch, "--connections", str(count), "--depth", str(depth)]
+    return write(broker, "--topic", topic(broker, partitions), *shape, "--for", duration(seconds))
+
+
+def single_records(broker: Broker, seconds: float) -> Figures:
+    """Writes 500 records a second, each in a request of its own."""
+    shape = ["--batch-size", "1", "--acks", "all", "--rate", "500/s", "--depth", "64"]
+    return write(broker, "--topic", topic(broker, 1), *shape, "--for", duration(seconds))
 
 
 def stream(broker, seconds, batch, depth, acks="all", partitions=1):
@@ -73,7 +92,7 @@ def stream(broker, seconds, batch, depth, acks="all", partitions=1):
     if isinstance(broker, Ceiling):
         return bare("produce", broker, seconds, batch, depth)
     return write(broker, "--batch-size", batch, "--acks", acks, "--depth", str(depth), "--partitions", str(partitions),
-                 "--for", f"{seconds * 1000:.0f}ms")  # fmt: skip
+                 "--for", duration(seconds))  # fmt: skip
 
 
 def bare(verb, broker, seconds, size, depth):

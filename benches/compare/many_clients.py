@@ -3,7 +3,8 @@
 import json
 
 from brokers import Broker, Ceiling
-from load import P50, P99, Case, create, run
+from case import P50, P99, Case
+from load import create, run
 
 # A JVM needs this long to compile its hot code.
 WARM_UP_S = {"highwater": 2, "ceiling": 2, "kafka": 15}

@@ -8,23 +8,29 @@ import time
 
 import memory
 from brokers import DATA, Ceiling
-from load import CPU, MB_S, P50, P99, WARM_UP_S, Case, bare, create, idle_mib, idle_partitions, measured, produce, read, stream, write
+from case import CPU, MB_S, P50, P99, Case
+from load import WARM_UP_S, bare, create, duration, idle_mib, idle_partitions, measured, produce, read, single_records, stream, write
 
 
 def fetch(size):
-    def once(broker, seconds):
-        if isinstance(broker, Ceiling):
-            return bare("fetch", broker, seconds, size, 4)
-        return read(broker, "--fetch-bytes", size, "--depth", "4", "--for", f"{seconds}s")
-
     def load(broker):
-        # It is read repeatedly. There is little of it, because the first pass sends one fetch at a time.
-        fill(broker, 0.1, "65536", 1, seconds=0.05)
-        os.sync()
-        once(broker, WARM_UP_S[broker.name])
-        return measured(broker, lambda: once(broker, broker.seconds))
+        fill_for_fetches(broker)
+        fetches(broker, size, WARM_UP_S[broker.name])
+        return measured(broker, lambda: fetches(broker, size, broker.seconds))
 
     return load
+
+
+def fill_for_fetches(broker):
+    # It is read repeatedly. There is little of it, because the first pass sends one fetch at a time.
+    fill(broker, 0.1, "65536", 1, seconds=0.05)
+    os.sync()
+
+
+def fetches(broker, size, seconds):
+    if isinstance(broker, Ceiling):
+        return bare("fetch", broker, seconds, size, 4)
+    return read(broker, "--fetch-bytes", size, "--depth", "4", "--for", duration(seconds))
 
 
 def fill(broker, gib, batch, partitions, seconds=1.0):
@@ -56,9 +62,8 @@ def cold_fetch(broker):
 
 
 def ack_latency(broker):
-    shape = ["--batch-size", "1", "--acks", "all", "--rate", "500/s", "--depth", "64"]
-    write(broker, *shape, "--for", "5s")
-    return write(broker, *shape, "--for", f"{broker.seconds}s")
+    single_records(broker, 5)
+    return single_records(broker, broker.seconds)
 
 
 def fresh_partitions(broker):

@@ -9,7 +9,8 @@ import subprocess
 import time
 
 from brokers import Build, Ceiling
-from load import Case, bench, create, idle_mib, idle_partitions, measured, run, stream, write
+from case import Case
+from load import bench, create, idle_mib, idle_partitions, measured, run, stream, write
 
 # Three JVMs on a small host need this long to compile their hot code.
 WARM_UP = {"highwater": "3s", "kafka": "30s"}

@@ -7,7 +7,8 @@ that write the same records, and wait for their acknowledgements after each MiB.
 import json
 
 from brokers import Broker
-from load import Case, create, run
+from case import Case
+from load import create, run
 
 PARTITIONS = 3
 # Three JVMs need this long to compile their hot code.
