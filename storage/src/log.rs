@@ -520,7 +520,7 @@ impl SharedLog {
                     continue;
                 }
                 if segment.content.read().synced < *end {
-                    segment.file()?.sync_data().context("sync", &segment.path)?;
+                    segment.sync_file()?;
                 }
             }
 

@@ -54,6 +54,8 @@ pub(crate) struct Slot<T: ?Sized> {
     /// Odd from the beginning of a write until the segment knows the new bytes. The file may be closed only while this
     /// is even.
     writes: AtomicU64,
+    /// Held during a sync. Of two syncs of one file at once, only one would get the error.
+    syncing: Mutex<()>,
     /// The failed sync before the file was closed. Every later use returns this error, so that the log goes offline.
     failure: OnceLock<(io::ErrorKind, String)>,
 }
@@ -223,6 +225,7 @@ impl<T: ?Sized> Default for Slot<T> {
             is_used: AtomicBool::new(false),
             is_dirty: AtomicBool::new(false),
             writes: AtomicU64::new(0),
+            syncing: Mutex::new(()),
             failure: OnceLock::new(),
         }
     }
@@ -285,16 +288,26 @@ impl<T: ?Sized> Slot<T> {
 }
 
 impl Slot<dyn DiskFile> {
+    /// Syncs the slot's file. Also fails if another sync has got the error for these bytes, since the file was taken.
+    pub(crate) fn sync(&self, file: &dyn DiskFile) -> io::Result<()> {
+        let _alone = self.syncing.lock();
+        if let Some((kind, text)) = self.failure.get() {
+            return Err(io::Error::new(*kind, text.clone()));
+        }
+        file.sync_data()
+    }
+
     /// Syncs and closes the file, unless it is written to in the meantime. Returns whether it is closed now. Never
     /// waits for a slot's lock, because the calling thread may hold one, even this one.
     fn sync_and_close(&self) -> bool {
         let writes = self.writes.load(Ordering::Acquire);
         let Some(file) = self.open.try_lock().map(|open| open.clone()) else { return false };
         let Some(file) = file else { return true };
-        if self.is_dirty.load(Ordering::Acquire)
-            && let Err(error) = file.sync_data()
-        {
-            drop(self.failure.set((error.kind(), error.to_string())));
+        if self.is_dirty.load(Ordering::Acquire) {
+            let Some(_alone) = self.syncing.try_lock() else { return false };
+            if let Err(error) = file.sync_data() {
+                drop(self.failure.set((error.kind(), error.to_string())));
+            }
         }
         let Some(mut open) = self.open.try_lock() else { return false };
         let is_unchanged = writes.is_multiple_of(2) && self.writes.load(Ordering::Acquire) == writes;
@@ -316,6 +329,20 @@ mod tests {
     const LIMIT: usize = 3;
 
     type Slots = Vec<(Arc<Slot<dyn DiskFile>>, PathBuf)>;
+
+    /// The closing of a file got the error of a write-back, while a flush had the same file in its hands.
+    #[test]
+    fn a_sync_reports_the_error_that_closing_has_got() {
+        let (disk, files, slots) = files(1);
+        let (slot, path) = &slots[0];
+        let file = files.file(slot, path).expect("opens");
+        slot.begin_writing();
+        file.write_at(&[b"lost"], 0).expect("writes");
+        slot.end_writing();
+        disk.fail_sync_of("/0");
+        assert!(slot.sync_and_close());
+        assert!(slot.sync(file.as_ref()).is_err());
+    }
 
     fn files(count: usize) -> (SimDisk, Arc<OpenFiles>, Slots) {
         let disk = SimDisk::new();

@@ -277,7 +277,7 @@ impl Segment {
 
     /// Syncs its file.
     pub(crate) fn sync_file(&self) -> Result<(), StorageError> {
-        self.file()?.sync_data().context("sync", &self.path)
+        self.slot.sync(self.file()?.as_ref()).context("sync", &self.path)
     }
 
     /// Writes existing bytes again.
@@ -393,7 +393,7 @@ impl Segment {
         if planted!(CutNotSynced) {
             return Ok(());
         }
-        file.sync_data().context("sync", &self.path)
+        self.slot.sync(file).context("sync", &self.path)
     }
 
     /// Truncates the file and forgets everything about the removed bytes.
