@@ -199,6 +199,11 @@ pub fn parse_trusted(bytes: &[u8]) -> Result<Frame<'_>, FrameError> {
     parse_header(bytes)
 }
 
+/// Whether a frame is a record batch, and no internal entry.
+pub fn is_batch(bytes: &[u8]) -> bool {
+    CommonHeader::decode(bytes).is_ok_and(|common| common.magic == MAGIC)
+}
+
 /// Decodes a frame of which at least the header is given. The bytes of a batch, or the payload, may be incomplete.
 pub(crate) fn parse_header(bytes: &[u8]) -> Result<Frame<'_>, FrameError> {
     let common = CommonHeader::decode(bytes)?;

@@ -13,7 +13,7 @@ use parking_lot::{Mutex, RwLock};
 
 use crate::compaction::Progress;
 use crate::disk::OpenMode;
-use crate::entry::{Frame, FrameKind, LogEntry, parse, parse_trusted};
+use crate::entry::{Frame, FrameKind, LogEntry, is_batch, parse, parse_trusted};
 use crate::error::{Context, StorageError};
 use crate::index::row::InternalFrame;
 use crate::journal::record::{Change, Checkpoint, LogId, Run};
@@ -189,9 +189,10 @@ impl Log {
 
     /// Appends entries to the page cache. Each frame already carries its offset and term.
     pub fn append(&mut self, entries: &[LogEntry]) -> Result<(), StorageError> {
-        for entry in entries {
+        // Neighbouring batches share one write. An internal entry may open a segment, and is written alone.
+        for run in entries.chunk_by(|one, next| is_batch(&one.frame) && is_batch(&next.frame)) {
             self.shared.check_usable()?;
-            let done = self.append_one(entry);
+            let done = self.append_run(run);
             self.shared.note_failure(done)?;
         }
         Ok(())
@@ -280,22 +281,35 @@ impl Log {
         self.shared.state.read().segments.last().cloned()
     }
 
-    fn append_one(&mut self, entry: &LogEntry) -> Result<(), StorageError> {
-        let frame = parse_trusted(&entry.frame).map_err(|error| self.shared.misuse(error.to_string()))?;
-        self.check_follows(entry.id, &frame)?;
-        let opens = match frame {
+    /// Appends one internal entry, or batches.
+    fn append_run(&mut self, run: &[LogEntry]) -> Result<(), StorageError> {
+        let mut end = {
+            let state = self.shared.state.read();
+            (state.last, state.next_offset)
+        };
+        let mut frames = Vec::with_capacity(run.len());
+        for entry in run {
+            let frame = parse_trusted(&entry.frame).map_err(|error| self.shared.misuse(error.to_string()))?;
+            end = (entry.id, self.check_follows(end, entry.id, &frame)?);
+            frames.push(frame);
+        }
+
+        let opens = match frames[0] {
             Frame::Internal { kind, .. } => kind == FrameKind::Roll || self.active().is_none(),
             Frame::Batch(..) => false,
         };
-        let segment = if opens { self.open_segment(entry.id.index)? } else { self.active() };
+        let segment = if opens { self.open_segment(run[0].id.index)? } else { self.active() };
         let segment =
             segment.ok_or_else(|| self.shared.misuse("its first entry has to be an internal one".to_owned()))?;
-        let start = segment.write(&[&entry.frame])?;
-        self.note(&segment, start, entry, &frame);
+        let mut start = segment.write(&run.iter().map(|entry| &entry.frame[..]).collect::<Vec<_>>())?;
+        for (number, (entry, frame)) in run.iter().zip(&frames).enumerate() {
+            self.note(&segment, start, entry, frame, number + 1 == run.len());
+            start += entry.frame.len() as u64;
+        }
         Ok(())
     }
 
-    fn note(&mut self, segment: &Arc<Segment>, start: u64, entry: &LogEntry, frame: &Frame<'_>) {
+    fn note(&mut self, segment: &Arc<Segment>, start: u64, entry: &LogEntry, frame: &Frame<'_>, ends_write: bool) {
         let length = entry.frame.len() as u64;
         // Computed before taking the locks below, because other threads wait for them.
         let newest = cheap_max_timestamp(frame, entry.frame.len());
@@ -306,7 +320,9 @@ impl Log {
             let mut content = segment.content.write();
             content.add_frame_with_timestamp(start, entry.frame.len(), entry.id, frame, newest);
             segment.trust(start, start + length);
-            segment.end_write();
+            if ends_write {
+                segment.end_write();
+            }
             let offset = state.next_offset;
             state.terms.add(entry.id, offset);
             state.last = entry.id;
@@ -337,28 +353,32 @@ impl Log {
         }));
     }
 
-    fn check_follows(&self, id: EntryId, frame: &Frame<'_>) -> Result<(), StorageError> {
-        let state = self.shared.state.read();
-        let (offset, term, index, is_empty) = match frame {
+    /// Checks that an entry continues a log that ends with `last`. Returns the offset after it.
+    fn check_follows(
+        &self,
+        (last, end): (EntryId, Offset),
+        id: EntryId,
+        frame: &Frame<'_>,
+    ) -> Result<Offset, StorageError> {
+        let (offset, after, term, index) = match frame {
             Frame::Batch(batch, _) => {
-                let offset = Offset(batch.base_offset);
-                (offset, LeaderEpoch(batch.leader_epoch), id.index, batch.next_offset() <= offset)
+                (Offset(batch.base_offset), batch.next_offset(), LeaderEpoch(batch.leader_epoch), id.index)
             }
-            Frame::Internal { id, next_offset, .. } => (*next_offset, id.term, id.index, false),
+            Frame::Internal { id, next_offset, .. } => (*next_offset, *next_offset, id.term, id.index),
         };
-        if id.index != state.last.index.next()
-            || id.term < state.last.term
+        let is_empty = matches!(frame, Frame::Batch(..)) && after <= offset;
+        if id.index != last.index.next()
+            || id.term < last.term
             || term != id.term
             || index != id.index
-            || offset != state.next_offset
+            || offset != end
             || is_empty
         {
             return Err(self.shared.misuse(format!(
-                "entry {id:?} with index {index:?}, term {term:?} and offset {offset:?} cannot follow {:?} at offset {:?}",
-                state.last, state.next_offset
+                "entry {id:?} with index {index:?}, term {term:?} and offset {offset:?} cannot follow {last:?} at offset {end:?}"
             )));
         }
-        Ok(())
+        Ok(after)
     }
 
     fn open_segment(&self, first_index: Index) -> Result<Option<Arc<Segment>>, StorageError> {

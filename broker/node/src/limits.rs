@@ -9,6 +9,21 @@ pub const PROMOTION_RETRY_MS: u64 = 500;
 /// If a log has at least this many unflushed bytes, a flush syncs its segment instead of journalling the bytes.
 /// Measured on ext4: from about this size on, writing the bytes twice costs more than syncing the segment.
 pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;
+/// Fewer bytes of a log are always journalled. A sync would write more: the last page again, and the length of the file.
+pub const LEAST_SEGMENT_SYNC_BYTES: usize = 8 * 1024;
+
+/// A log is journalled if the largest log of the flush has this many times its bytes.
+pub const SEGMENT_SYNC_SPREAD: usize = 16;
+
+/// If more logs than this could be synced in a flush, only those with [`SEGMENT_SYNC_BYTES`] are: just trying would be slow.
+pub const SEGMENT_SYNC_LOGS: usize = 32;
+
+/// Most bytes of earlier flushes that a flush syncs along with its own, because all replicas wait for them.
+pub const SEGMENT_SYNC_BACKLOG_BYTES: usize = 4 << 20;
+
+/// Most bytes of batches that a leader holds back to write them together.
+pub const HELD_BYTES: usize = 1 << 20;
+
 
 /// Largest number of unflushed bytes in all logs together. Above it, the broker stops reading from sockets.
 pub const UNFLUSHED_BYTES: usize = 64 * 1024 * 1024;

@@ -3,13 +3,18 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use highwater_node::{DeferredAction, FetchWaiter, Outbox, Urgency};
+use highwater_core::data::{DataMachine, Reply, Request};
+use highwater_node::{Clock, DeferredAction, FetchWaiter, Outbox, Replica, Urgency};
 
 use super::notifiers::Notifiers;
 
 /// The actions that follow from one input. [`Actions::run`] runs them; dropping them does nothing.
 #[derive(Default)]
 pub(crate) struct Actions {
+    /// Whether another produce request has arrived already, and is handled before these actions run.
+    pub(crate) more_records_follow: bool,
+    /// Replicas that may hold batches back.
+    held: Vec<Arc<Replica<DataMachine>>>,
     replies: Vec<DeferredAction>,
     fetches: Vec<Arc<FetchWaiter>>,
     flusher: Option<Urgency>,
@@ -21,7 +26,27 @@ pub(crate) struct Actions {
 }
 
 impl Actions {
+    /// Submits a batch. If more follow, it is written together with them.
+    pub(crate) fn submit_batch(
+        &mut self,
+        replica: &Arc<Replica<DataMachine>>,
+        request: Request,
+        clock: Clock,
+    ) -> highwater_node::Reply<Reply> {
+        if !self.more_records_follow {
+            return replica.submit(request, clock, self);
+        }
+        if !self.held.last().is_some_and(|last| Arc::ptr_eq(last, replica)) {
+            self.held.push(Arc::clone(replica));
+        }
+        replica.submit_and_hold(request, clock, self)
+    }
+
     pub(crate) fn run(&mut self, notifiers: &Notifiers) {
+        self.more_records_follow = false;
+        for replica in std::mem::take(&mut self.held) {
+            replica.write_held(self);
+        }
         if let Some(haste) = self.flusher.take() {
             notifiers.flusher.notify(haste);
         }

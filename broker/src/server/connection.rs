@@ -243,6 +243,7 @@ impl Connection {
             }
             let is_fetch = FETCHES.iter().any(|key| frame.starts_with(&key.number().to_be_bytes()));
             self.client.has_fetched |= is_fetch;
+            self.actions.more_records_follow = self.next_is_produce();
             match api::handle(&self.shell, self.client, &self.session, &self.mute, frame, &mut self.actions) {
                 Ok(answer) => self.pending.push_back(PendingRequest { answer, is_fetch, _memory: memory }),
                 Err(error) => {
@@ -263,6 +264,12 @@ impl Connection {
             && !self.is_preparing()
             && (self.pending.is_empty() || !self.is_login())
             && self.mute.end().is_none()
+    }
+
+    /// Whether the next request is a produce request, and has arrived completely.
+    fn next_is_produce(&self) -> bool {
+        matches!(self.frame_length(), Ok(Some(_)))
+            && self.read[LENGTH_BYTES..].starts_with(&ApiKey::Produce.number().to_be_bytes())
     }
 
     /// Whether the next request belongs to a login.

@@ -40,6 +40,8 @@ pub struct Effects {
     pub fires: Vec<DeferredAction>,
     /// Fetches to wake.
     pub woken: Vec<Arc<FetchWaiter>>,
+    /// Replicas that hold batches back.
+    pub held: Vec<Arc<highwater_node::Replica<highwater_core::data::DataMachine>>>,
     /// A flush is needed.
     pub flush: bool,
     /// The image changed.

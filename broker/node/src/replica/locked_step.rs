@@ -16,6 +16,9 @@
 //! or, with `flush.mode=os`, written to the page cache. A follower's messages confirm durable entries and therefore
 //! wait for the flush. A leader's entries are sent at once.
 //!
+//! Batches that arrive together may be held: they are proposed and folded, and steps 5 and 6 are left to the next step, which
+//! writes and sends them all at once. Only a further request can come in between.
+//!
 //! Invariant after each Ready: applied ≤ committed ≤ folded = the last entry of the log.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -27,7 +30,7 @@ use highwater_core::controller::image::ReplicaId;
 use highwater_core::machine::{Entry, Machine};
 use highwater_core::view::ReaderView;
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Monotonic, Offset};
-use highwater_storage::entry::{Frame, FrameKind, LogEntry, internal_frame, parse_trusted};
+use highwater_storage::entry::{Frame, FrameKind, LogEntry, internal_frame, is_batch, parse_trusted};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{self, Change};
 use highwater_storage::log::{Snapshot, Truncation};
@@ -41,6 +44,7 @@ use crate::base::outbox::{Outbox, Urgency};
 use crate::context::OfflineReplica;
 use crate::error::{NodeError, Rejection};
 use crate::peer::frame::{PeerMessage, TransferNeeded};
+use crate::replica::held::{HeldBatches, Hold};
 use crate::replica::membership::{self, Membership};
 use crate::replica::propose::durable_on;
 use crate::replica::rebuild::rebuild;
@@ -62,19 +66,32 @@ impl<M: Machine> Replica<M> {
         outbox: &mut dyn Outbox,
         act: impl FnOnce(&Self, &mut Inner<M>, &mut dyn Outbox) -> T,
     ) -> Option<T> {
+        self.step(Hold::Never, outbox, act)
+    }
+
+    /// The same, for actions that may join held batches.
+    pub(crate) fn step<T>(
+        self: &Arc<Self>,
+        hold: Hold,
+        outbox: &mut dyn Outbox,
+        act: impl FnOnce(&Self, &mut Inner<M>, &mut dyn Outbox) -> T,
+    ) -> Option<T> {
         let mut inner = self.inner.lock();
         let done = self.catch_panic(&mut inner, outbox, |replica, inner, outbox| {
-            replica.take_flush_results(inner, outbox);
-            // The action must see the current voters. After a start, committed membership changes are still to be
-            // applied, and a tick before that would campaign among the old voters (safety rule 2).
-            replica.handle_readys(inner, outbox);
+            if hold == Hold::Never || inner.held.is_empty() {
+                replica.take_flush_results(inner, outbox);
+                // The action must see the current voters. After a start, committed membership changes are still to be
+                // applied, and a tick before that would campaign among the old voters (safety rule 2).
+                replica.handle_readys(inner, outbox);
+                replica.throttle_learners(inner);
+            }
 
-            replica.throttle_learners(inner);
             let done = act(replica, inner, outbox);
-            replica.handle_readys(inner, outbox);
-
-            // Last, because each step above may move the commit index or end the leadership.
-            replica.publish(inner, outbox);
+            if hold != Hold::ForNext || inner.held.is_empty() {
+                replica.handle_readys(inner, outbox);
+                // Last, because each step above may move the commit index or end the leadership.
+                replica.publish(inner, outbox);
+            }
             done
         });
         self.queue_cold_reads(&mut inner, outbox);
@@ -102,7 +119,8 @@ impl<M: Machine> Replica<M> {
     /// Handles the flusher's results, unless another thread holds the lock. That thread does it after unlocking.
     pub(crate) fn handle_mailbox(self: &Arc<Self>, outbox: &mut dyn Outbox) {
         while !self.mailbox.is_empty() {
-            let Some(mut inner) = self.inner.try_lock() else { return };
+            // The flusher must not write held batches. The step that does so takes its results too.
+            let Some(mut inner) = self.inner.try_lock().filter(|inner| inner.held.is_empty()) else { return };
             self.catch_panic(&mut inner, outbox, |replica, inner, outbox| {
                 replica.take_flush_results(inner, outbox);
                 replica.handle_readys(inner, outbox);
@@ -207,7 +225,7 @@ impl<M: Machine> Replica<M> {
     /// Removes the entries that a Ready replaces, then processes it.
     fn handle_ready(&self, inner: &mut Inner<M>, ready: Ready, outbox: &mut dyn Outbox) -> Result<(), NodeError> {
         if let Some(first) = ready.entries().first().map(|entry| Index(entry.index))
-            && first <= inner.folded.index
+            && first <= inner.raw.store().last().index
         {
             let applied = inner.raw.raft.raft_log.applied;
             assert!(first.0 > applied, "a Ready replaces entry {}, but {applied} is applied", first.0);
@@ -254,6 +272,7 @@ impl<M: Machine> Replica<M> {
 
         // The entries come first: once Raft has the Ready back, it reads them from the log.
         self.append_entries(inner, ready.take_entries())?;
+        self.release_held(inner, outbox);
 
         // After a restart, the commit index decides which replicas vote. So the commit of a membership change is
         // flushed, or removed replicas would be asked for votes (safety rule 2).
@@ -328,11 +347,19 @@ impl<M: Machine> Replica<M> {
 
     /// Appends entries to the log and folds them into the machine.
     fn append_entries(&self, inner: &mut Inner<M>, entries: Vec<RaftEntry>) -> Result<(), StorageError> {
+        // Batches are written together. The frame and the snapshot of an internal entry depend on the end of the log.
+        let mut run = Vec::with_capacity(entries.len());
         for entry in entries {
-            let entry = inner.log_entry(entry);
-            inner.raw.mut_store().log.append(std::slice::from_ref(&entry))?;
-            inner.fold(&entry);
+            let is_batch = entry.get_entry_type() == EntryType::EntryNormal && is_batch(&entry.data);
+            if !is_batch {
+                inner.append_and_fold(&mut run)?;
+            }
+            run.push(inner.log_entry(entry));
+            if !is_batch {
+                inner.append_and_fold(&mut run)?;
+            }
         }
+        inner.append_and_fold(&mut run)?;
         Ok(())
     }
 
@@ -608,6 +635,7 @@ impl<M: Machine> Replica<M> {
         }
 
         inner.offline = Some(rejection);
+        inner.held = HeldBatches::default();
         self.waiters.wake_all(outbox);
         self.context.deadlines.set(self.log.id(), None, Weak::<Self>::new());
     }
@@ -736,8 +764,19 @@ impl<M: Machine> Inner<M> {
         LogEntry { id, frame }
     }
 
-    /// Folds an appended entry into the machine.
-    fn fold(&mut self, entry: &LogEntry) {
+    /// Appends these entries to the log, and folds those that were not held.
+    fn append_and_fold(&mut self, run: &mut Vec<LogEntry>) -> Result<(), StorageError> {
+        self.raw.mut_store().log.append(run)?;
+        for entry in run.drain(..) {
+            if entry.id.index > self.folded.index {
+                self.fold(&entry);
+            }
+        }
+        Ok(())
+    }
+
+    /// Folds an entry into the machine.
+    pub(crate) fn fold(&mut self, entry: &LogEntry) {
         let (view, is_roll) = match parse_trusted(&entry.frame).expect("an appended frame decodes") {
             Frame::Batch(header, bytes) => {
                 self.has_new_manifest |= self.machine.batches_change_manifest();

@@ -3,12 +3,13 @@
 //! Requests, messages and ticks go through [`Replica::locked_step`], whose file describes the order of its parts. A
 //! panic inside takes only this replica offline. Raft reports fatal errors by panics.
 //!
-//! Invariant: applied <= committed <= folded == the last entry of the log.
+//! Invariant: applied <= committed <= folded == the last entry of the log, or the last batch that is [`held`].
 
 pub(crate) mod catch_up;
 pub(crate) mod conf_change;
 pub(crate) mod conflict;
 pub(crate) mod flush_mailbox;
+pub(crate) mod held;
 pub(crate) mod hibernate;
 pub(crate) mod in_sync;
 pub(crate) mod learners;
@@ -57,6 +58,7 @@ use crate::base::outbox::Outbox;
 use crate::context::NodeContext;
 use crate::error::Rejection;
 use crate::replica::flush_mailbox::FlushMailbox;
+use crate::replica::held::HeldBatches;
 use crate::replica::in_sync::Followers;
 use crate::replica::learners::ThrottledLearners;
 use crate::replica::locked_step::{PendingChanges, StalledReady, journal_hard_state};
@@ -124,6 +126,7 @@ pub(crate) struct Inner<M: Machine> {
     /// Views of entries that are not committed yet, ordered by index.
     pub(crate) views: VecDeque<PendingView<M::View>>,
     pub(crate) folded: EntryId,
+    pub(crate) held: HeldBatches<M::Reply>,
     /// Readys that are not durable yet.
     pub(crate) unpersisted: UnpersistedReadies,
     /// A Ready that waits for the journal record of a truncation.
@@ -199,6 +202,7 @@ impl<M: Machine> Replica<M> {
             replies: Replies::new(),
             views,
             folded,
+            held: HeldBatches::default(),
             unpersisted: UnpersistedReadies::default(),
             stalled: None,
             next_tick: None,

@@ -8,7 +8,7 @@ use highwater_core::config::topic::TopicConfig;
 use highwater_core::effect::Effect;
 use highwater_core::machine::{Append, LeaderContext, Machine, Outcome, Until, Wait};
 use highwater_protocol::ids::{EntryId, Index, Offset};
-use highwater_storage::entry::{FrameKind, internal_frame};
+use highwater_storage::entry::{FrameKind, LogEntry, internal_frame};
 use raft::StateRole;
 use raft::eraftpb::{Entry as RaftEntry, Message, MessageType};
 
@@ -16,6 +16,7 @@ use crate::base::clock::Clock;
 use crate::base::outbox::Outbox;
 use crate::error::Rejection;
 use crate::peer::effects::PendingEffect;
+use crate::replica::held::Hold;
 use crate::replica::raft_storage::RaftStorage;
 use crate::replica::replies::{Condition, Reply};
 use crate::replica::{Inner, Replica};
@@ -24,7 +25,28 @@ impl<M: Machine> Replica<M> {
     /// Decides a request and appends its entry before returning. The reply resolves once everything that it depends on
     /// is committed.
     pub fn submit(self: &Arc<Self>, request: M::Request, clock: Clock, outbox: &mut dyn Outbox) -> Reply<M::Reply> {
-        self.locked_step(outbox, |replica, inner, outbox| {
+        self.decide(request, Hold::UntilDone, clock, outbox)
+    }
+
+    /// The same if further requests are about to follow, so that their batches can be written together. The caller has to
+    /// call [`Self::write_held`] after the last one.
+    pub fn submit_and_hold(
+        self: &Arc<Self>,
+        request: M::Request,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> Reply<M::Reply> {
+        self.decide(request, Hold::ForNext, clock, outbox)
+    }
+
+    fn decide(
+        self: &Arc<Self>,
+        request: M::Request,
+        hold: Hold,
+        clock: Clock,
+        outbox: &mut dyn Outbox,
+    ) -> Reply<M::Reply> {
+        self.step(hold, outbox, |replica, inner, outbox| {
             let (token, reply) = inner.replies.register();
             replica.begin_term_if_elected(inner, clock, outbox);
             if inner.why_not_serving().is_none() {
@@ -42,7 +64,8 @@ impl<M: Machine> Replica<M> {
             let (config, cluster) = inner.environment();
             let leading = inner.leading(clock, &config, &cluster);
             inner.machine.decide(&leading, request, token, &mut outcome);
-            replica.append_and_reply(inner, &mut outcome, outbox);
+            let holds = hold == Hold::ForNext || !inner.held.is_empty();
+            replica.append_and_reply(inner, &mut outcome, holds, outbox);
             inner.outcome = outcome;
             // The decision may have made more work possible, which should not wait for the next tick.
             if inner.machine.deadline().is_some_and(|due| due <= clock.now) {
@@ -76,7 +99,7 @@ impl<M: Machine> Replica<M> {
             let leading = inner.leading(clock, &config, &cluster);
             inner.machine.expire(&leading, &mut outcome);
             let appended = outcome.append.is_some();
-            self.append_and_reply(inner, &mut outcome, outbox);
+            self.append_and_reply(inner, &mut outcome, false, outbox);
             if !appended {
                 break;
             }
@@ -106,12 +129,24 @@ impl<M: Machine> Replica<M> {
         rolled.unwrap_or(false)
     }
 
-    /// Carries out a decision: appends its entry, and holds its replies until their conditions are met.
-    fn append_and_reply(&self, inner: &mut Inner<M>, outcome: &mut Outcome<M::Reply>, outbox: &mut dyn Outbox) {
+    /// Carries out a decision: appends its entry, and keeps its replies until their conditions are met. With `holds`, a batch
+    /// may be written later.
+    fn append_and_reply(
+        &self,
+        inner: &mut Inner<M>,
+        outcome: &mut Outcome<M::Reply>,
+        holds: bool,
+        outbox: &mut dyn Outbox,
+    ) {
         let read_from = inner.folded;
         let own = match outcome.append.take() {
-            None => Ok(None),
-            Some(append) => self.append(inner, append, outbox).map(Some),
+            Some(Append::Batch(batch)) if holds && outcome.effects.is_empty() && inner.may_hold(batch.len()) => {
+                self.propose_held(inner, batch.freeze()).map(Some)
+            }
+            // Anything else may depend on the held batches.
+            append => self
+                .end_hold(inner, outbox)
+                .and_then(|()| append.map(|one| self.append(inner, one, outbox)).transpose()),
         };
         let own = match own {
             Ok(own) => own,
@@ -136,9 +171,12 @@ impl<M: Machine> Replica<M> {
         }
         for (token, until, reply) in outcome.replies.drain(..) {
             match until {
+                Until::Appended(_) if !inner.held.is_empty() => {
+                    inner.held.replies.push((token, reply));
+                }
                 Until::Appended(wait) => {
-                    if wait != Wait::LastFolded && inner.raw.raft.prs().is_singleton() {
-                        self.set_acknowledged_end(inner.raw.store().log.next_offset());
+                    if wait != Wait::LastFolded {
+                        self.note_acknowledged(inner);
                     }
                     inner.replies.answer(token, reply, outbox);
                 }
@@ -155,6 +193,22 @@ impl<M: Machine> Replica<M> {
                 }
             }
         }
+    }
+
+    /// Notes that records up to the end of the log are acknowledged, though they may not be committed yet.
+    pub(crate) fn note_acknowledged(&self, inner: &Inner<M>) {
+        if inner.raw.raft.prs().is_singleton() {
+            self.set_acknowledged_end(inner.raw.store().log.next_offset());
+        }
+    }
+
+    /// Writes the held batches, if there are any.
+    fn end_hold(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> Result<(), Rejection> {
+        if inner.held.is_empty() {
+            return Ok(());
+        }
+        self.handle_readys(inner, outbox);
+        inner.offline.clone().map_or(Ok(()), Err)
     }
 
     fn release_effect(&self, effect: Effect, outbox: &mut dyn Outbox) {
@@ -185,6 +239,26 @@ impl<M: Machine> Replica<M> {
     }
 
     fn propose(&self, inner: &mut Inner<M>, frame: Bytes, outbox: &mut dyn Outbox) -> Result<EntryId, Rejection> {
+        let expected = self.give_to_raft(inner, frame)?;
+        self.handle_readys(inner, outbox);
+        if let Some(rejection) = &inner.offline {
+            return Err(rejection.clone());
+        }
+        assert!(inner.folded == expected, "the entry proposed as {expected:?} was folded as {:?}", inner.folded);
+        Ok(expected)
+    }
+
+    /// Proposes a batch and folds it, so that the next request can be decided. The next Ready writes it.
+    fn propose_held(&self, inner: &mut Inner<M>, frame: Bytes) -> Result<EntryId, Rejection> {
+        let id = self.give_to_raft(inner, frame.clone())?;
+        assert_eq!(inner.raw.raft.raft_log.last_index(), id.index.0, "Raft gave a held batch another index");
+        inner.held.bytes += frame.len();
+        inner.fold(&LogEntry { id, frame });
+        Ok(id)
+    }
+
+    /// Returns the id that the entry gets.
+    fn give_to_raft(&self, inner: &mut Inner<M>, frame: Bytes) -> Result<EntryId, Rejection> {
         let expected = EntryId { index: inner.folded.index.next(), term: inner.epoch() };
         let entry = RaftEntry { data: frame, ..RaftEntry::default() };
         let mut message = Message::default();
@@ -196,11 +270,6 @@ impl<M: Machine> Replica<M> {
             tracing::debug!(replica = %self.key(), %error, "Raft dropped a proposal");
             return Err(Rejection::NotLeader { epoch: inner.epoch() });
         }
-        self.handle_readys(inner, outbox);
-        if let Some(rejection) = &inner.offline {
-            return Err(rejection.clone());
-        }
-        assert!(inner.folded == expected, "the entry proposed as {expected:?} was folded as {:?}", inner.folded);
         Ok(expected)
     }
 
@@ -218,8 +287,10 @@ impl<M: Machine> Replica<M> {
     }
 
     fn roll(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) -> bool {
-        let frame = inner.frame(FrameKind::Roll, &[]);
-        let rolled = self.propose(inner, frame, outbox);
+        let rolled = self.end_hold(inner, outbox).and_then(|()| {
+            let frame = inner.frame(FrameKind::Roll, &[]);
+            self.propose(inner, frame, outbox)
+        });
         if let Err(error) = &rolled {
             tracing::debug!(replica = %self.key(), %error, "could not roll the segment");
         }
@@ -236,7 +307,7 @@ impl<M: Machine> Replica<M> {
         let (config, cluster) = inner.environment();
         let leading = inner.leading(clock, &config, &cluster);
         inner.machine.elected(&leading, &mut outcome);
-        self.append_and_reply(inner, &mut outcome, outbox);
+        self.append_and_reply(inner, &mut outcome, false, outbox);
         inner.outcome = outcome;
     }
 }

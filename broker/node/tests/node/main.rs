@@ -6,6 +6,7 @@ mod cleaning;
 mod crash;
 mod faults;
 mod flush_mode;
+mod held;
 mod retention;
 mod same_seed;
 mod serving;

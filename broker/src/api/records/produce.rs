@@ -158,7 +158,7 @@ fn submit(
             (volume.bytes, volume.records) = (batch.len() as u64, header.count.unsigned_abs().into());
             context.shell.metrics.records_in.fetch_add(volume.records, Ordering::Relaxed);
         }
-        Ok((replica.submit(request, submission.options.clock, actions), volume))
+        Ok((actions.submit_batch(&replica, request, submission.options.clock), volume))
     });
     if submission.is_unanswered {
         return Answer::ErrorOnly(Box::pin(first_error(Arc::clone(&context.shell), topics)));

@@ -96,7 +96,12 @@ impl World {
             let request = self.producers[number].request(self.hosts[host].clock(self.now_us).wall.0);
             let pending = self.ask(host, Late::Read, move |node, clock, effects| {
                 node.check_space().ok()?;
-                Some(Box::pin(node.data(topic, partition)?.submit(request, clock, effects)))
+                let replica = node.data(topic, partition)?;
+                if number.is_multiple_of(3) {
+                    return Some(Box::pin(replica.submit(request, clock, effects)));
+                }
+                effects.held.push(std::sync::Arc::clone(&replica));
+                Some(Box::pin(replica.submit_and_hold(request, clock, effects)))
             });
             self.producers[number].pending = Some(pending);
         }

@@ -526,7 +526,11 @@ impl World {
         let node = Arc::clone(self.hosts[host].node()?);
         self.latest_wall = self.latest_wall.max(clock.wall.0);
         let _node = tracing::error_span!("node", id = self.nodes[host]).entered();
-        let done = act(&node, clock, &mut self.hosts[host].effects);
+        // Another thread may act between the holding of a batch and its write.
+        let effects = &mut self.hosts[host].effects;
+        let held = std::mem::take(&mut effects.held);
+        let done = act(&node, clock, effects);
+        held.iter().for_each(|replica| replica.write_held(effects));
         self.finish_turn(host);
         Some(done)
     }
