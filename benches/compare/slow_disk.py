@@ -45,7 +45,7 @@ def mounted(broker: Broker, disks: int) -> Iterator[None]:
         broker.directory = data / "data"
         if journal:
             assert isinstance(broker, Highwater)
-            broker.settings = (*broker.settings, f"journal.dir={journal[0] / 'journal'}")
+            broker.settings = (*broker.settings, f"log.journal.dir={journal[0]}")
         yield
 
 

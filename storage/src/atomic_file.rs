@@ -39,6 +39,20 @@ pub fn write(disk: &dyn Disk, dir: &Path, name: &str, content: &[u8]) -> Result<
     disk.sync_dir(dir).context("sync the directory", dir)
 }
 
+/// Replaces the content in place, which needs no free space. This is only atomic if the length stays, and nothing changes
+/// beyond the file's first 512 bytes. Durable on return.
+pub(crate) fn overwrite(disk: &dyn Disk, dir: &Path, name: &str, content: &[u8]) -> Result<(), StorageError> {
+    let path = dir.join(name);
+    let file = disk.open(&path, OpenMode::ReadWrite).context("open", &path)?;
+    write_content(file.as_ref(), &path, content)?;
+    file.sync_data().context("sync", &path)
+}
+
+fn write_content(file: &dyn DiskFile, path: &Path, content: &[u8]) -> Result<(), StorageError> {
+    let crc = crc32fast::hash(content).to_be_bytes();
+    file.write_at(&[MAGIC, &[VERSION], &crc, content], 0).context("write", path)
+}
+
 /// Syncs a file before it is renamed. Otherwise a power loss could keep the new name without the content.
 fn sync_content(file: &dyn DiskFile, path: &Path) -> Result<(), StorageError> {
     if planted!(RenamedBeforeSync) {
@@ -50,8 +64,7 @@ fn sync_content(file: &dyn DiskFile, path: &Path) -> Result<(), StorageError> {
 /// Creates such a file, which must not exist yet. Does not sync it.
 pub(crate) fn create(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<Arc<dyn DiskFile>, StorageError> {
     let file = disk.open(path, OpenMode::CreateNew).context("create", path)?;
-    let crc = crc32fast::hash(content).to_be_bytes();
-    file.write_at(&[MAGIC, &[VERSION], &crc, content], 0).context("write", path)?;
+    write_content(file.as_ref(), path, content)?;
     Ok(file)
 }
 

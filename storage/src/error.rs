@@ -47,6 +47,14 @@ pub enum StorageError {
         /// The earlier failure.
         reason: String,
     },
+    /// The journal is on another disk, and does not fit its data directory.
+    #[error("the journal {} {reason}. If that is not possible, see \"A lost journal\" in docs/operate/journal.md", path.display())]
+    WrongJournal {
+        /// Its folder.
+        path: PathBuf,
+        /// What is wrong, and what to do.
+        reason: String,
+    },
     /// The caller stopped the operation.
     #[error("interrupted")]
     Interrupted,

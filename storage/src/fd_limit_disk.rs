@@ -2,7 +2,7 @@
 //! segment files and retries the call.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::disk::{DirEntry, Disk, DiskFile, OpenMode, Space};
@@ -67,8 +67,16 @@ impl Disk for FdLimitDisk {
         self.disk.parallel_syncs()
     }
 
+    fn flush_threads(&self) -> usize {
+        self.disk.flush_threads()
+    }
+
     fn min_files_for_bulk_sync(&self) -> usize {
         self.disk.min_files_for_bulk_sync()
+    }
+
+    fn real_path(&self, path: &Path) -> PathBuf {
+        self.disk.real_path(path)
     }
 
     fn space(&self, path: &Path) -> io::Result<Space> {

@@ -7,7 +7,7 @@
 //! - A segment begins with an internal entry, which carries the format version, the index and the term.
 //! - Entries are contiguous: indices ascend by one, offsets follow each other, and terms never fall.
 //! - Bytes below a log's checkpoint are durable. Recovery checks and rewrites everything above it before using it.
-//! - Every flushed entry is in the journal or below a checkpoint.
+//! - Every flushed entry is in the journal or in a synced segment, and no replay removes it.
 
 #[macro_use(planted)]
 extern crate highwater_protocol;
@@ -38,6 +38,7 @@ pub mod scrub;
 mod segment;
 mod snapshots;
 pub mod store;
+mod sync_threads;
 mod terms;
 pub mod transfer;
 mod truncation;

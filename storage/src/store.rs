@@ -1,7 +1,7 @@
 //! A data directory: its logs, their shared journal, and background maintenance.
 //!
 //! ```text
-//! journal/0000000000.journal …
+//! journal/0000000000.journal …               or a link to another disk, see [`Place`]
 //! logs/<name>/log.meta                      the log's id
 //! logs/<name>/00000000000000000042.log      a segment, named by its base offset
 //! logs/<name>/00000000000000000042.index    its index, written once the segment is sealed
@@ -12,6 +12,8 @@
 //! kept/<label>.7                            the files of a deleted log that may be the last copy of some records
 //! ```
 
+mod flush;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -20,10 +22,12 @@ use std::sync::{Arc, OnceLock};
 use highwater_protocol::ids::EntryId;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 
+pub use self::flush::{LogFlush, Route};
 use crate::disk::{Disk, DiskFile, Space};
 use crate::error::{Context, StorageError};
+use crate::journal::place::Place;
 use crate::journal::record::{Boot, Change, HardState, LogChanges, LogId};
-use crate::journal::{self, Journal, LogState, ReplayedLog};
+use crate::journal::{self, Journal, LogState, Replay, ReplayedLog};
 use crate::kept;
 use crate::limits::{
     BLOCK, CROWDED_SYNCS, FIRST_JOURNAL_BYTES, FULL_JOURNAL_FILES, IDLE_SYNCS, JOURNAL_FILE_PART,
@@ -32,10 +36,11 @@ use crate::limits::{
 use crate::log::{Log, LogHandle, Snapshot, State};
 use crate::log_dir::{self, NewLogDir};
 use crate::open_files::OpenFiles;
-use crate::opening::Opening;
+use crate::opening::{InitialJournalState, Opening};
 use crate::parallel::map_in_parallel;
 use crate::recovery::{self, Damage};
 use crate::scrub::{Scrub, ScrubResult};
+use crate::sync_threads::SyncThreads;
 use crate::transfer::{IncomingTransfer, Manifest, OutgoingTransfer};
 
 /// Settings of a store.
@@ -43,6 +48,8 @@ use crate::transfer::{IncomingTransfer, Manifest, OutgoingTransfer};
 pub struct Options {
     /// Whether a directory name can belong to a log. Other directories among the logs are left alone.
     pub is_log: fn(&str) -> bool,
+    /// The directory to which a start moves the journal. `None` leaves it where it is.
+    pub journal_dir: Option<PathBuf>,
     /// Length of a journal file, unless the file system is too small for it.
     pub journal_file_bytes: u64,
     /// Unsynced bytes above which callers should stop accepting records.
@@ -59,6 +66,7 @@ impl Default for Options {
     fn default() -> Self {
         Self {
             is_log: |_| true,
+            journal_dir: None,
             journal_file_bytes: 64 << 20,
             unsynced_limit_bytes: 256 << 20,
             free_space_floor_bytes: 256 << 20,
@@ -110,7 +118,12 @@ pub struct SpaceReport {
 impl SpaceReport {
     /// Whether there is enough free space to accept records.
     pub fn is_enough(&self) -> bool {
-        self.usable() >= self.floor
+        self.usable() >= self.floor && !self.is_journal_full()
+    }
+
+    /// Whether the journal is on another disk, and that one is full.
+    pub fn is_journal_full(&self) -> bool {
+        self.reserved == u64::MAX
     }
 
     /// Free bytes that the journal does not need.
@@ -126,8 +139,15 @@ pub struct Store {
     root: PathBuf,
     options: Options,
     journal: Mutex<Journal>,
+    place: Mutex<Place>,
+    /// Copies of what `place` says, because that is locked while it is written.
+    journal_dir: PathBuf,
+    has_journal_apart: bool,
     /// Held while a journal record is written and synced: one at a time.
     flushing: Mutex<()>,
+    /// Checkpoints of the last flush, for the next record.
+    deferred: Mutex<Vec<LogChanges>>,
+    sync_threads: SyncThreads,
     /// The sequence number of the journal's newest durable record.
     durable_sequence: AtomicU64,
     /// The first write or sync of the journal that failed.
@@ -140,12 +160,15 @@ pub struct Store {
     unsynced: Arc<AtomicU64>,
     free: AtomicU64,
     total: AtomicU64,
+    journal_free: AtomicU64,
     /// Bytes that the journal needs for its next file and that are not free.
     missing_journal_bytes: AtomicU64,
     /// Free space at the time when a spare journal file last did not fit, in spite of the measured free space.
     no_room_at: AtomicU64,
     /// Whether a record was written since the last maintenance.
     is_busy: AtomicBool,
+    /// Whether maintenance is syncing logs or filling a spare journal file.
+    is_writing_back: AtomicBool,
     scrub: Scrub,
     /// Idle logs that maintenance still has to sync.
     idle: Mutex<Vec<LogHandle>>,
@@ -159,12 +182,14 @@ impl Store {
         options: Options,
         random: &mut dyn FnMut() -> u64,
     ) -> Result<OpenedStore, StorageError> {
-        let (journal_dir, logs_dir) = (root.join("journal"), root.join("logs"));
-        create_dirs(disk.as_ref(), root, [root, &journal_dir, &logs_dir])?;
+        let logs_dir = root.join("logs");
+        create_dirs(disk.as_ref(), root, [root, &root.join("journal"), &logs_dir])?;
         let files = OpenFiles::new(disk, options.open_files, options.index_bytes);
         let disk = Arc::clone(files.disk());
 
-        let mut replay = journal::replay(&disk, &journal_dir)?;
+        let place = Place::find(disk.as_ref(), root, options.journal_dir.as_deref())?;
+        let mut replay = journal::replay(&disk, &place.dir())?;
+        place.check_reached(replay.sequence)?;
         // Logs are created only after the journal has its first record. Logs without any record mean that the journal
         // was lost.
         replay.all_damaged |= replay.sequence == 0;
@@ -176,19 +201,22 @@ impl Store {
         let carried = opening.initial_journal_state()?;
         let (logs, unknown_dirs) = (opening.logs, opening.unknown_dirs);
 
-        let space = disk.space(root).context("get the free space of", root)?;
-        let file_bytes = journal_file_bytes(&options, space);
-        let journal = Journal::start(Arc::clone(&disk), &journal_dir, file_bytes, &replay, &carried, lap_ids(random))?;
+        let (journal, place) = start_journal(&disk, place, &options, &replay, &carried, random)?;
 
         let handles = logs.iter().map(|opened| (opened.log.id(), opened.log.handle())).collect();
         let store = Arc::new(Self {
+            sync_threads: SyncThreads::new(disk.flush_threads()),
             disk,
             files,
             root: root.to_owned(),
             options,
             durable_sequence: AtomicU64::new(journal.durable()),
             journal: Mutex::new(journal),
+            journal_dir: place.dir(),
+            has_journal_apart: place.other_dir().is_some(),
+            place: Mutex::new(place),
             flushing: Mutex::new(()),
+            deferred: Mutex::default(),
             journal_failure: OnceLock::new(),
             full_journal_files: AtomicUsize::new(0),
             is_shutting_down: AtomicBool::new(false),
@@ -197,13 +225,16 @@ impl Store {
             unsynced,
             free: AtomicU64::new(u64::MAX),
             total: AtomicU64::new(u64::MAX),
+            journal_free: AtomicU64::new(u64::MAX),
             missing_journal_bytes: AtomicU64::new(0),
             no_room_at: AtomicU64::new(0),
             is_busy: AtomicBool::new(false),
+            is_writing_back: AtomicBool::new(false),
             scrub: Scrub::default(),
             idle: Mutex::default(),
         });
         store.measure_space()?;
+        store.note_journal_progress();
         Ok(OpenedStore { store, logs, missing: carried.missing, unknown_dirs })
     }
 
@@ -379,14 +410,17 @@ impl Store {
     pub fn write_journal(&self, changes: &[LogChanges]) -> Result<(), StorageError> {
         let _one_at_a_time = self.flushing.lock();
 
-        let counts = |changed: &&LogChanges| {
+        // Deferred checkpoints are older than these changes, and come first.
+        let mut record = std::mem::take(&mut *self.deferred.lock());
+        let counts = |changed: &LogChanges| {
             self.logs.read().contains_key(&changed.log) || changed.changes.contains(&Change::Drop)
         };
-        if changes.iter().all(|changed| counts(&changed)) {
+        if record.is_empty() && changes.iter().all(counts) {
             return self.write_journal_locked(changes);
         }
-        let counting: Vec<LogChanges> = changes.iter().filter(counts).cloned().collect();
-        if counting.is_empty() { Ok(()) } else { self.write_journal_locked(&counting) }
+        record.extend_from_slice(changes);
+        record.retain(counts);
+        if record.is_empty() { Ok(()) } else { self.write_journal_locked(&record) }
     }
 
     /// Same as [`Store::write_journal`]; the caller holds the `flushing` lock.
@@ -498,7 +532,7 @@ impl Store {
         self.repair_indexes();
 
         // A start takes a damaged last record for a torn tail. An empty record behind it proves that it was durable.
-        if !self.is_busy.swap(false, Ordering::AcqRel) && self.journal.lock().needs_proof() {
+        if !self.is_busy.swap(false, Ordering::AcqRel) && (self.has_deferred() || self.journal.lock().needs_proof()) {
             self.write_journal(&[])?;
         }
         Ok(failed)
@@ -523,13 +557,38 @@ impl Store {
         due.dedup_by_key(|log| log.id());
 
         let mut failed = Vec::new();
+        if self.has_deferred() {
+            self.write_journal(&[])?;
+        }
         if !due.is_empty() {
             self.checkpoint(&due, &mut failed)?;
             self.journal.lock().recycle()?;
             // This record proves the checkpoints, and says that the full files no longer count.
             self.write_journal(&[])?;
         }
+        self.note_journal_progress();
         Ok(failed)
+    }
+
+    /// The directory with the journal's files.
+    pub fn journal_dir(&self) -> &Path {
+        &self.journal_dir
+    }
+
+    /// Free bytes on the disk of the journal, as of the last maintenance.
+    pub fn journal_free_bytes(&self) -> u64 {
+        self.journal_free.load(Ordering::Relaxed)
+    }
+
+    /// Whether the journal is outside the data directory.
+    pub fn has_journal_apart(&self) -> bool {
+        self.has_journal_apart
+    }
+
+    /// Notes how far a journal on another disk has come, so that a start refuses older copies. Call this every few seconds.
+    pub fn note_journal_progress(&self) {
+        // The earlier note is still true, and the next call tries again.
+        drop(self.place.lock().note_reached(self.disk.as_ref(), self.durable_sequence()));
     }
 
     /// Replaces the index files that readers have found damaged.
@@ -591,7 +650,7 @@ impl Store {
 
     /// Syncs logs, several at a time, and journals their checkpoints.
     fn checkpoint(&self, due: &[LogHandle], failed: &mut Vec<(LogId, StorageError)>) -> Result<(), StorageError> {
-        let synced = map_in_parallel(self.parallel_syncs(due), due, LogHandle::sync);
+        let synced = self.writing_back(|| map_in_parallel(self.parallel_syncs(due), due, LogHandle::sync));
         let mut record = Vec::new();
         for (log, done) in due.iter().map(LogHandle::id).zip(synced) {
             match done {
@@ -600,6 +659,18 @@ impl Store {
             }
         }
         if record.is_empty() { Ok(()) } else { self.write_journal(&record) }
+    }
+
+    fn writing_back<T>(&self, write: impl FnOnce() -> T) -> T {
+        self.is_writing_back.store(true, Ordering::Relaxed);
+        let done = write();
+        self.is_writing_back.store(false, Ordering::Relaxed);
+        done
+    }
+
+    /// Whether flushes have to share the disk with background writes just now.
+    pub fn is_writing_back(&self) -> bool {
+        self.is_writing_back.load(Ordering::Relaxed)
     }
 
     /// How many of these logs to sync in parallel. Many small syncs can share the device; large ones would delay the
@@ -660,16 +731,19 @@ impl Store {
             self.missing_journal_bytes.store(0, Ordering::Relaxed);
             return Ok(());
         };
-        let free = self.disk.space(&self.root).context("get the free space of", &self.root)?.free;
-        let has_room = free >= self.options.free_space_floor_bytes.saturating_add(length)
-            && free > self.no_room_at.load(Ordering::Relaxed);
-        self.missing_journal_bytes.store(if has_room { 0 } else { length }, Ordering::Relaxed);
+        let dir = &self.journal_dir;
+        let free = self.disk.space(dir).context("get the free space of", dir)?.free;
+        // Free space of the data directory does not help a journal on another disk.
+        let (floor, missing) =
+            if self.has_journal_apart() { (0, u64::MAX) } else { (self.options.free_space_floor_bytes, length) };
+        let has_room = free >= floor.saturating_add(length) && free > self.no_room_at.load(Ordering::Relaxed);
+        self.missing_journal_bytes.store(if has_room { 0 } else { missing }, Ordering::Relaxed);
         if !has_room {
             return Ok(());
         }
         let (number, length) = self.journal.lock().reserve_spare();
-        let (dir, is_wanted) = (self.root.join("journal"), || !self.is_shutting_down.load(Ordering::Acquire));
-        match journal::create_zeroed(self.disk.as_ref(), &dir, number, length, is_wanted)? {
+        let is_wanted = || !self.is_shutting_down.load(Ordering::Acquire);
+        match self.writing_back(|| journal::create_zeroed(self.disk.as_ref(), dir, number, length, is_wanted))? {
             Some(file) => self.journal.lock().add_spare(number, file, length),
             // A quota applies, or something else used the space. Try again once more is free.
             None => self.no_room_at.store(free, Ordering::Relaxed),
@@ -683,9 +757,12 @@ impl Store {
     }
 
     fn measure_space(&self) -> Result<(), StorageError> {
-        let space = self.disk.space(&self.root).context("get the free space of", &self.root)?;
+        let space_of = |dir: &Path| self.disk.space(dir).context("get the free space of", dir);
+        let space = space_of(&self.root)?;
         self.free.store(space.free, Ordering::Relaxed);
         self.total.store(space.total, Ordering::Relaxed);
+        let of_journal = if self.has_journal_apart { space_of(&self.journal_dir)? } else { space };
+        self.journal_free.store(of_journal.free, Ordering::Relaxed);
         Ok(())
     }
 
@@ -693,6 +770,30 @@ impl Store {
     pub fn journal_state(&self, id: LogId) -> Option<LogState> {
         self.journal.lock().state(id)
     }
+}
+
+/// Starts the journal anew. Nothing in the old one counts afterwards, so it may as well start in another place.
+fn start_journal(
+    disk: &Arc<dyn Disk>,
+    mut place: Place,
+    options: &Options,
+    replay: &Replay,
+    carried: &InitialJournalState,
+    random: &mut dyn FnMut() -> u64,
+) -> Result<(Journal, Place), StorageError> {
+    let next = match &options.journal_dir {
+        Some(dir) if !place.is_at(disk.as_ref(), dir) => Some(place.prepare(disk.as_ref(), dir, random())?),
+        _ => None,
+    };
+    let dir = next.as_ref().unwrap_or(&place).dir();
+    let file_bytes = journal_file_bytes(options, disk.space(&dir).context("get the free space of", &dir)?);
+    let journal = Journal::start(Arc::clone(disk), &dir, file_bytes, replay, carried, lap_ids(random))?;
+
+    if let Some(next) = next {
+        place = place.move_to(disk.as_ref(), next, journal.durable())?;
+    }
+    place.clean_up(disk.as_ref())?;
+    Ok((journal, place))
 }
 
 /// Makes the newest journal record durable. Every acknowledgement of its entries rests on this call.

@@ -82,7 +82,7 @@ impl NodeContext {
         let lag_ms = options.static_config.get("replica.lag.time.max.ms").and_then(|text| text.parse().ok());
         Arc::new(Self {
             boot: options.boot,
-            flush: FlushQueue::default(),
+            flush: FlushQueue::new(options.least_segment_sync_bytes),
             deadlines: Deadlines::default(),
             cold_reads: ColdReads::default(),
             snapshots: Mutex::default(),

@@ -21,6 +21,9 @@ pub enum Rejection {
         /// What failed.
         reason: String,
     },
+    /// The journal is on a disk of its own, which has no room for its next file.
+    #[error("the disk of the journal is full: make room in log.journal.dir; deleting records does not help")]
+    JournalFull,
     /// The disk has less free space than `log.free.space.floor.bytes`.
     #[error(
         "the disk has {free} bytes free, below the floor of {floor} bytes: free space, or lower log.free.space.floor.bytes"

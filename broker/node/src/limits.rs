@@ -6,9 +6,9 @@ pub const HANGING_CHECK_MS: u64 = 15_000;
 /// How often a leader reports the end of a promoted partition, until the image has it.
 pub const PROMOTION_RETRY_MS: u64 = 500;
 
-/// If a log has at least this many unflushed bytes, a flush syncs its segment instead of journalling the bytes.
-/// Measured on ext4: from about this size on, writing the bytes twice costs more than syncing the segment.
+/// Until flushes have been measured, they sync segments instead of journalling this many bytes or more.
 pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;
+
 /// Fewer bytes of a log are always journalled. A sync would write more: the last page again, and the length of the file.
 pub const LEAST_SEGMENT_SYNC_BYTES: usize = 8 * 1024;
 
@@ -23,7 +23,6 @@ pub const SEGMENT_SYNC_BACKLOG_BYTES: usize = 4 << 20;
 
 /// Most bytes of batches that a leader holds back to write them together.
 pub const HELD_BYTES: usize = 1 << 20;
-
 
 /// Largest number of unflushed bytes in all logs together. Above it, the broker stops reading from sockets.
 pub const UNFLUSHED_BYTES: usize = 64 * 1024 * 1024;

@@ -1,5 +1,5 @@
-//! Decides when to flush: at once, except for offset commits. Those arrive by the thousand, each as its own entry, so
-//! they are gathered for a moment to share one flush.
+//! Decides when to flush: at once, with two exceptions. Offset commits arrive by the thousand, each as its own entry, so
+//! they are gathered for a moment to share one flush. And while the disk is the limit, flushes get time to grow.
 
 use std::time::{Duration, Instant};
 
@@ -11,6 +11,21 @@ const GATHER_TIME: Duration = Duration::from_millis(4);
 /// A node is busy above this many writes per window.
 const BUSY_WRITES: usize = 100;
 const BUSY_WINDOW: Duration = Duration::from_millis(20);
+
+/// After a shorter flush, the next one starts at once: clients need longer than that to answer.
+const SLOW_FLUSH: Duration = Duration::from_millis(2);
+/// The next flush waits at most this part of the last one's time.
+const GROWTH_PART: u32 = 3;
+const GROWTH_STEP: Duration = Duration::from_micros(100);
+
+/// Waits after a flush until the producers that it has answered have sent their next requests. Otherwise they would split
+/// into two groups that take turns, and each flush would have half the size for nearly the same wait.
+pub(crate) fn let_flush_grow(took: Duration, has_grown: impl Fn() -> bool) {
+    let until = Instant::now() + (took / GROWTH_PART).min(GATHER_TIME);
+    while took >= SLOW_FLUSH && !has_grown() && Instant::now() < until {
+        std::thread::sleep(GROWTH_STEP);
+    }
+}
 
 /// Wakes the flusher.
 #[derive(Default)]

@@ -9,6 +9,7 @@ pub(crate) mod clocks;
 pub(crate) mod counters;
 pub(crate) mod deliveries;
 pub(crate) mod descriptors;
+pub(crate) mod directory_locks;
 pub(crate) mod fetch_wakeups;
 pub(crate) mod flush_pacer;
 pub(crate) mod heavy_tasks;

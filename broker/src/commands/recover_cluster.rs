@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use highwater_node::{Identity, NodeError, Refusal, StoppedNode};
-use highwater_storage::disk::os::{DirectoryLock, OsDisk};
+use highwater_storage::disk::os::OsDisk;
 
+use crate::base::directory_locks::lock_directories;
 use crate::base::random;
 use crate::start::StartError;
 
@@ -30,7 +31,7 @@ pub fn run(arguments: &RecoverArguments) -> Result<(), StartError> {
         let missing = format!("{} is not the data directory of a node", dir.display());
         return Err(NodeError::Identity(missing).into());
     }
-    let _lock = DirectoryLock::take(dir).map_err(StartError::Directory)?;
+    let _locks = lock_directories(dir, None).map_err(StartError::Directory)?;
     let node = StoppedNode::open(Arc::new(OsDisk), dir, &mut random)?;
     println!("{}", if *rejoin { describe_rejoin(&node) } else { describe_decide_alone(&node)? });
     if !yes {

@@ -185,6 +185,8 @@ pub struct Config {
     pub free_space_floor_bytes: u64,
     /// `log.unsynced.max.bytes`
     pub unsynced_max_bytes: u64,
+    /// `log.journal.dir`
+    pub journal_dir: Option<PathBuf>,
     /// `log.journal.file.bytes`
     pub journal_file_bytes: u64,
     /// `log.scrub.bytes.per.second`
@@ -388,6 +390,7 @@ impl Config {
             linger: setting("group.coordinator.append.linger.ms").parse().ok().map(Duration::from_millis),
             free_space_floor_bytes: long("log.free.space.floor.bytes"),
             unsynced_max_bytes: long("log.unsynced.max.bytes"),
+            journal_dir: Some(setting("log.journal.dir")).filter(|dir| !dir.is_empty()).map(PathBuf::from),
             journal_file_bytes: long("log.journal.file.bytes"),
             scrub_bytes_per_second: long("log.scrub.bytes.per.second"),
             unresolved_passwords: given.unresolved_passwords.into_keys().collect(),

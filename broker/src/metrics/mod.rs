@@ -59,6 +59,11 @@ fn write_state(page: &mut Page, shell: &Shell) {
         store.unsynced_bytes(),
     );
     page.gauge("highwater_disk_free_bytes", "Free space on the disk of the data directory.", store.check_space().free);
+    page.gauge(
+        "highwater_journal_disk_free_bytes",
+        "Free space on the disk of the journal.",
+        store.journal_free_bytes(),
+    );
     page.gauge("highwater_fetch_sessions", "Fetch sessions (KIP-227).", shell.sessions.lock().len());
 
     let registry = &shell.image().registry;

@@ -17,7 +17,7 @@ use std::net::Ipv4Addr;
 use std::sync::{Arc, OnceLock};
 
 use highwater_node::{Formation, Node};
-use highwater_storage::disk::os::{DirectoryLock, OsDisk};
+use highwater_storage::disk::os::OsDisk;
 use parking_lot::Mutex;
 use tokio::net::TcpSocket;
 use tokio::sync::watch;
@@ -36,6 +36,7 @@ use crate::base::budget::Budget;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
 use crate::base::deliveries::Deliveries;
+use crate::base::directory_locks::lock_directories;
 use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::meters::Meters;
 use crate::base::notifiers::Notifiers;
@@ -68,7 +69,7 @@ pub async fn start(config: Config) -> Result<Running, StartError> {
     tracing::info!(version, node_id = config.node_id, dir = %config.dir.display(), "node is starting");
 
     // Mistakes in the configuration show before the logs are touched.
-    let lock = DirectoryLock::take(&config.dir).map_err(StartError::Directory)?;
+    let lock = lock_directories(&config.dir, config.journal_dir.as_deref()).map_err(StartError::Directory)?;
     let certificates = Certificates::open(&config).map_err(StartError::Tls)?;
     let tokens = TokenCheckers::open(&config.listeners).map_err(StartError::Tokens)?;
     let authorities = endpoints::authorities(&config)?;

@@ -23,6 +23,7 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts) -> NodeOptions {
         nodes: config.nodes.iter().chain(alone).map(|node| (node.node_id, node.address())).collect(),
         data_dir: config.dir.clone(),
         storage: Options {
+            journal_dir: config.journal_dir.clone(),
             journal_file_bytes: config.journal_file_bytes,
             unsynced_limit_bytes: config.unsynced_max_bytes,
             free_space_floor_bytes: config.free_space_floor_bytes,
@@ -31,6 +32,7 @@ pub(super) fn node_options(config: &Config, kafka: &KafkaPorts) -> NodeOptions {
             ..Options::default()
         },
         boot: current_boot(&config.dir),
+        least_segment_sync_bytes: highwater_node::limits::LEAST_SEGMENT_SYNC_BYTES,
         scrub_bytes_per_second: config.scrub_bytes_per_second,
         static_config: Arc::new(settings_in_use(config, kafka)),
         registration: Registration {

@@ -25,7 +25,7 @@ pub struct Running {
     pub(super) stopping: watch::Sender<bool>,
     pub(super) tasks: Tasks,
     pub(super) _own_clients: Arc<OwnClients>,
-    pub(super) _lock: DirectoryLock,
+    pub(super) _lock: Vec<DirectoryLock>,
 }
 
 impl Running {

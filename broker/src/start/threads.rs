@@ -13,7 +13,7 @@ use highwater_storage::error::StorageError;
 use crate::base::actions::Actions;
 use crate::base::clocks::Clocks;
 use crate::base::counters::Metrics;
-use crate::base::flush_pacer::FlushPacer;
+use crate::base::flush_pacer::{FlushPacer, let_flush_grow};
 use crate::base::notifiers::Notifiers;
 use crate::bucket::Buckets;
 use crate::events;
@@ -134,15 +134,17 @@ impl NodeThreads {
         while !self.is_stopping() {
             self.notifiers.flusher.wait(pacer.next_flush());
             let started = Instant::now();
-            match self.node.flush(&mut actions) {
-                Ok(None) => {}
-                Ok(Some(report)) => {
-                    pacer.record_flush(started, report.writes);
-                    self.metrics.record_flush(&report, started.elapsed());
-                }
-                Err(error) => self.exit_fatal(&error),
-            }
+            let flushed = self.node.flush(&mut actions).unwrap_or_else(|error| self.exit_fatal(&error));
+            let (took, waiting_bytes) = (started.elapsed(), self.node.unflushed_bytes());
             actions.run(&self.notifiers);
+
+            let Some(report) = flushed else { continue };
+            pacer.record_flush(started, report.writes);
+            self.metrics.record_flush(&report, took);
+            self.node.record_flush_time(&report, took);
+            if report.is_disk_bound {
+                let_flush_grow(took, || self.node.unflushed_bytes() >= waiting_bytes + report.bytes);
+            }
         }
     }
 
@@ -246,6 +248,7 @@ impl NodeThreads {
             if looked_for_idle.elapsed() >= IDLE_SYNC {
                 looked_for_idle = Instant::now();
                 self.node.store().mark_idle_logs();
+                self.node.store().note_journal_progress();
             }
             if trusted.elapsed() >= TRUST_ROUND {
                 trusted = Instant::now();

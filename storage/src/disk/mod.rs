@@ -10,7 +10,7 @@ pub mod scratch;
 pub mod sim;
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use highwater_protocol::ids::Timestamp;
@@ -64,8 +64,16 @@ pub trait Disk: Send + Sync {
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
     /// How many files to sync in parallel.
     fn parallel_syncs(&self) -> usize;
+    /// How many threads may sync the segments of one flush. With none, a flush does one thing after the other.
+    fn flush_threads(&self) -> usize {
+        0
+    }
     /// From this many files on, one [`DiskFile::sync_file_system`] is faster than syncing each file.
     fn min_files_for_bulk_sync(&self) -> usize;
+    /// An absolute path without symbolic links and `..`, as far as it exists.
+    fn real_path(&self, path: &Path) -> PathBuf {
+        path.to_owned()
+    }
     /// Free and total space of the file system that holds `path`.
     fn space(&self, path: &Path) -> io::Result<Space>;
 }

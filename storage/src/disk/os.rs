@@ -5,7 +5,7 @@ use std::io;
 use std::num::NonZeroU64;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::UNIX_EPOCH;
@@ -26,6 +26,9 @@ const TMPFS: i64 = 0x0102_1994;
 /// Parallel syncs share commits of the file system's own journal.
 const PARALLEL_SYNCS: usize = 8;
 
+/// A sync that waits for a thread also waits for another commit of the file system.
+const FLUSH_THREADS: usize = 32;
+
 /// Syncing the whole file system also writes the data of other programs, so it has to save many single syncs.
 const MIN_FILES_FOR_BULK_SYNC: usize = 256;
 
@@ -43,20 +46,25 @@ pub struct DirectoryLock {
 }
 
 impl DirectoryLock {
-    /// Locks a directory; creates it if needed.
+    /// Locks a data directory; creates it if needed.
     pub fn take(dir: &Path) -> io::Result<Self> {
+        Self::take_as(dir, "data directory")
+    }
+
+    /// The same for a directory that errors call `what`.
+    pub fn take_as(dir: &Path, what: &str) -> io::Result<Self> {
         if dir.exists() && !dir.is_dir() {
-            return Err(io::Error::other(format!("the data directory {} is not a directory", dir.display())));
+            return Err(io::Error::other(format!("the {what} {} is not a directory", dir.display())));
         }
         let path = dir.join("lock");
         let file = fs::create_dir_all(dir)
             .and_then(|()| OpenOptions::new().create(true).truncate(false).write(true).open(&path))
             .map_err(|error| {
-                io::Error::new(error.kind(), format!("cannot use {} as the data directory: {error}", dir.display()))
+                io::Error::new(error.kind(), format!("cannot use {} as the {what}: {error}", dir.display()))
             })?;
         flock(&file, FlockOperation::NonBlockingLockExclusive).map_err(|_| {
             io::Error::other(format!(
-                "{} is locked: another process uses this data directory; stop it, or choose another directory",
+                "{} is locked: another process uses this {what}; stop it, or choose another directory",
                 path.display()
             ))
         })?;
@@ -114,8 +122,16 @@ impl Disk for OsDisk {
         PARALLEL_SYNCS
     }
 
+    fn flush_threads(&self) -> usize {
+        FLUSH_THREADS
+    }
+
     fn min_files_for_bulk_sync(&self) -> usize {
         MIN_FILES_FOR_BULK_SYNC
+    }
+
+    fn real_path(&self, path: &Path) -> PathBuf {
+        path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_else(|_| path.to_owned())
     }
 
     fn space(&self, path: &Path) -> io::Result<Space> {

@@ -118,6 +118,10 @@ impl Disk for ScratchDisk {
         usize::MAX
     }
 
+    fn real_path(&self, path: &Path) -> PathBuf {
+        self.below.real_path(path)
+    }
+
     fn space(&self, path: &Path) -> io::Result<Space> {
         self.below.space(path)
     }

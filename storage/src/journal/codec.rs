@@ -202,6 +202,11 @@ pub(super) fn version_of(block: &[u8]) -> Option<u8> {
     block.strip_prefix(MAGIC.as_slice())?.get(48).copied()
 }
 
+/// Returns the beginning of a record that this release and all older ones refuse as too new.
+pub(super) fn header_of_next_version() -> Vec<u8> {
+    [MAGIC.as_slice(), &[0; 48], &[VERSION + 1, 0, 0, 0]].concat()
+}
+
 fn put_change(body: &mut BytesMut, change: &Change, pieces: &mut Vec<Bytes>) {
     match change {
         Change::Append(run) => {

@@ -14,6 +14,7 @@
 
 pub(crate) mod codec;
 mod pending;
+pub mod place;
 pub mod record;
 pub(crate) mod replay;
 pub(crate) mod scan;
@@ -492,7 +493,7 @@ fn file_path(dir: &Path, number: u64) -> PathBuf {
 }
 
 pub(crate) fn number_of(name: &str) -> Option<u64> {
-    name.strip_suffix(".journal").and_then(|number| number.parse().ok())
+    name.strip_suffix(".journal").filter(|_| name != place::GUARD).and_then(|number| number.parse().ok())
 }
 
 fn open_existing(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Vec<JournalFile>, StorageError> {

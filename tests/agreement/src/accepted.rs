@@ -388,6 +388,14 @@ const ACCEPTED: &[Accepted] = &[
     stays(
         Some(ApiKey::DescribeConfigs),
         "brokers/*",
+        "results[*].configs[log.journal.dir]",
+        ("absent", "{*"),
+        Reason::Design,
+        "Only Highwater has this setting.",
+    ),
+    stays(
+        Some(ApiKey::DescribeConfigs),
+        "brokers/*",
         "results[*].configs[log.journal.file.bytes]",
         ("absent", "{*"),
         Reason::Design,

@@ -108,7 +108,7 @@ fn upgrade(commit: &str, level: i16) {
         }
     }
     let (_, text) = run(&cluster, &["cluster", "upgrade", "status", "--json"]);
-    assert!(text.contains(&format!(r#""highest":9,"level":{level}"#)), "{text}");
+    assert!(text.contains(&format!(r#""highest":10,"level":{level}"#)), "{text}");
     cluster.operate(&["cluster", "upgrade", "finish", "--yes"]);
     for change in CHANGES {
         let (is_made, text) = run(&cluster, change);
@@ -127,7 +127,7 @@ fn upgrade(commit: &str, level: i16) {
     assert!(cluster.directory(2).join("progress").exists());
     cluster.set_program(2, &previous);
     cluster.set_arguments(2, &[]);
-    cluster.start_rejected(2, "highwater.version at level 9");
+    cluster.start_rejected(2, "highwater.version at level 10");
     cluster.set_program(2, &binary());
     cluster.set_arguments(2, &arguments);
     cluster.start_missing();

@@ -24,10 +24,12 @@ const DEADLINE: Duration = Duration::from_secs(20);
 const SEED: u64 = 0x5eed_0e10;
 /// Which sync of a thread fails: one under load, after those of the start.
 const NTH_JOURNAL_SYNC: u32 = 60;
-/// The start syncs a segment once; the second sync of the flusher fails.
+/// The start syncs a segment once; the second sync of any thread fails.
 const NTH_SEGMENT_SYNC: u32 = 2;
-/// A batch of this size is synced in its segment, and not written to the journal.
+/// A batch of this size is usually synced in its segment, and not written to the journal.
 const BIG_BATCH: usize = 400 << 10;
+/// So many of them make the background sync the segment several times, if no flush does.
+const BIG_BATCHES: usize = 1000;
 const FLOOR: u64 = 64 << 20;
 
 /// Starts a broker in which the `nth` sync of these files fails in each thread. strace logs all syncs.
@@ -133,7 +135,8 @@ fn a_failed_sync_of_a_segment_takes_only_its_partition_offline() {
     let failing = start_failing(&start, &log, std::slice::from_ref(&segment), NTH_SEGMENT_SYNC);
     let mut wire = Wire::connect(failing.kafka()).expect("it serves");
     assert_eq!(produce(&mut wire, "failing", BIG_BATCH).error_code, 0, "the first sync is good");
-    let reason = refused(produce(&mut wire, "failing", BIG_BATCH));
+    let mut answers = (0..BIG_BATCHES).map(|_| produce(&mut wire, "failing", BIG_BATCH));
+    let reason = refused(answers.find(|answer| answer.error_code != 0).expect("a sync fails"));
     assert!(reason.contains(&*segment.to_string_lossy()) && reason.contains("os error 5"), "{reason}");
     refused(produce(&mut wire, "failing", 10));
     assert_eq!(produce(&mut wire, "kept", BIG_BATCH).error_code, 0, "the other partition goes on");

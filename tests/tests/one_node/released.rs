@@ -127,9 +127,9 @@ fn data_of_the_first_release_is_complete() {
     let process = Process::start(&start);
     check(&process);
     let status = || run(&process, &["cluster", "upgrade", "status", "--json"]);
-    assert!(status().contains(r#""level":1"#), "it could return to the old release: {}", status());
+    assert!(status().contains(r#""level":1,"#), "it could return to the old release: {}", status());
     run(&process, &["cluster", "upgrade", "finish", "--yes"]);
-    assert!(status().contains(r#""level":9"#), "{}", status());
+    assert!(status().contains(r#""level":10,"#), "{}", status());
     assert!(run(&process, &["cluster", "upgrade", "status"]).contains("share.version is at level 2"));
     run(&process, &["user", "create", "orders"]);
 }
@@ -482,6 +482,41 @@ fn write_archive_of_level_9() {
     pack(dir.path(), "level-9");
 }
 
+/// The archive has the data directory of a killed node, and beside it the journal with the topic `t`.
+#[test]
+fn the_journal_of_level_10_is_found_moved_and_never_forgotten() {
+    let start = |dir: &Path, journal: &str| {
+        std::fs::create_dir_all(dir.join(journal)).expect("creates");
+        let journal = dir.join(journal).display().to_string();
+        Process::start(&Start { dir: &dir.join("data"), settings: &[("log.journal.dir", &journal)], kafka: any_port() })
+    };
+    if !archive("level-10").exists() && std::env::var_os("REWRITE").is_some() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let mut process = start(dir.path(), "journal");
+        run(&process, &["topic", "create", "t", "-p", "1", "-c", "retention.ms=-1"]);
+        produce_lines(&process, "t", "a\nb\n");
+        process.kill();
+        pack(dir.path(), "level-10");
+    }
+    let dir = unpacked("level-10");
+    let process = start(dir.path(), "journal");
+    assert_eq!(values(&process, "t"), "0 a, 1 b");
+    assert!(process.stop().success());
+
+    let serve = ["serve", "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0", "--dir"];
+    let refused = Command::new(binary()).args(serve).arg(dir.path().join("data")).output().expect("runs");
+    let text = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && text.contains("log.journal.dir is not set"), "{text}");
+
+    for (journal, line) in [("other", "c\n"), ("data", "d\n")] {
+        let mut process = start(dir.path(), journal);
+        produce_lines(&process, "t", line);
+        process.kill();
+    }
+    let process = Process::start(&Start { dir: &dir.path().join("data"), settings: &[], kafka: any_port() });
+    assert_eq!(values(&process, "t"), "0 a, 1 b, 2 c, 3 d");
+}
+
 /// The settings of a topic whose records leave the disk at once.
 const TIERED: [(&str, &str); 3] =
     [("remote.storage.enable", "true"), ("local.retention.ms", "1"), ("retention.ms", "-1")];
@@ -520,7 +555,7 @@ fn wait_for_remote(process: &Process, topic: &str, holds: impl Fn(&Value) -> boo
 }
 
 fn pack(dir: &Path, name: &str) {
-    let folders = ["data", "bucket"].into_iter().filter(|folder| dir.join(folder).exists());
+    let folders = ["data", "bucket", "journal"].into_iter().filter(|folder| dir.join(folder).exists());
     let packed = Command::new("tar").arg("czSf").arg(archive(name)).arg("-C").arg(dir).args(folders).status();
     assert!(packed.expect("tar runs").success());
 }

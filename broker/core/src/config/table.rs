@@ -208,6 +208,7 @@ pub const BROKER: &[ConfigDef] = &[
     ConfigDef { name: "log.free.space.floor.bytes", kind: Long, default: Some("268435456"), read_only: true, sensitive: false, doc: "Reject records when fewer bytes than this are free on the disk. Reads continue." },
     ConfigDef { name: "log.index.interval.bytes", kind: Int, default: Some("4096"), read_only: false, sensitive: false, doc: "Has no effect: index entries have a fixed spacing, and index files grow as needed." },
     ConfigDef { name: "log.index.size.max.bytes", kind: Int, default: Some("10485760"), read_only: false, sensitive: false, doc: "Has no effect: index entries have a fixed spacing, and index files grow as needed." },
+    ConfigDef { name: "log.journal.dir", kind: Text, default: None, read_only: true, sensitive: false, doc: "A directory on another disk for the journal. A start moves the journal there." },
     ConfigDef { name: "log.journal.file.bytes", kind: Long, default: Some("67108864"), read_only: true, sensitive: false, doc: "The size of a journal file, in bytes." },
     ConfigDef { name: "log.local.retention.bytes", kind: Long, default: Some("-2"), read_only: false, sensitive: false, doc: "Default of local.retention.bytes." },
     ConfigDef { name: "log.local.retention.ms", kind: Long, default: Some("-2"), read_only: false, sensitive: false, doc: "Default of local.retention.ms." },

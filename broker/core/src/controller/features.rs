@@ -35,12 +35,14 @@ const REGISTRY_LEVEL: i16 = 7;
 const TIERING_LEVEL: i16 = 8;
 /// The level from which on there are mirrors. Older releases would let clients write to their topics.
 const MIRRORS_LEVEL: i16 = 9;
+/// The level from which on a journal may be on another disk. Older releases refuse such a data directory.
+const JOURNAL_LEVEL: i16 = 10;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=MIRRORS_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=JOURNAL_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -122,6 +124,11 @@ impl Image {
     /// Whether all brokers know mirrors.
     pub fn has_mirrors(&self) -> bool {
         self.features.get(FORMATS).is_some_and(|level| *level >= MIRRORS_LEVEL)
+    }
+
+    /// Whether the cluster is known to be at a level without journals on other disks.
+    pub fn lacks_journal_links(&self) -> bool {
+        !self.brokers.is_empty() && self.features.get(FORMATS).is_none_or(|level| *level < JOURNAL_LEVEL)
     }
 
     /// Whether all brokers can store share groups and subscriptions.

@@ -6,16 +6,20 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use highwater_storage::error::StorageError;
-use highwater_storage::journal::record::{Change, LogChanges, LogId};
+use highwater_storage::journal::record::{Change, LogId};
 use highwater_storage::log::LogHandle;
-use highwater_storage::store::Store;
+use highwater_storage::store::{LogFlush, Route, Store};
 use parking_lot::Mutex;
 
+use crate::base::flush_costs::{DiskWork, FlushCosts};
 use crate::base::outbox::Outbox;
 use crate::error::{Fatal, Rejection};
-use crate::limits::{SEGMENT_SYNC_BYTES, UNFLUSHED_BYTES};
+use crate::limits::{
+    SEGMENT_SYNC_BACKLOG_BYTES, SEGMENT_SYNC_BYTES, SEGMENT_SYNC_LOGS, SEGMENT_SYNC_SPREAD, UNFLUSHED_BYTES,
+};
 
 /// A replica that requested a flush.
 pub(crate) trait FlushTarget: Send + Sync {
@@ -60,20 +64,33 @@ pub struct FlushReport {
     pub bytes: usize,
     /// Logs whose segment was synced instead of journalled.
     pub segments_synced: usize,
+    /// Whether the disk limits such a flush, so that a larger one would make better use of it.
+    pub is_disk_bound: bool,
+    work: DiskWork,
 }
 
 /// The queue in front of the flusher.
-#[derive(Default)]
 pub(crate) struct FlushQueue {
     waiting: Mutex<Vec<FlushRequest>>,
     bytes: AtomicUsize,
     /// Held while a flush runs.
     running: Mutex<()>,
+    costs: Mutex<FlushCosts>,
     /// Why the journal failed. After a failure nothing is flushed, accepted or acknowledged any more.
     failure: OnceLock<String>,
 }
 
 impl FlushQueue {
+    pub(crate) fn new(least_segment_sync_bytes: usize) -> Self {
+        Self {
+            waiting: Mutex::default(),
+            bytes: AtomicUsize::new(0),
+            running: Mutex::default(),
+            costs: Mutex::new(FlushCosts::new(least_segment_sync_bytes)),
+            failure: OnceLock::new(),
+        }
+    }
+
     pub(crate) fn push(&self, unflushed: FlushRequest) {
         // Count first: a flush subtracts the bytes of every request that it finds.
         self.bytes.fetch_add(unflushed.bytes, Ordering::AcqRel);
@@ -141,97 +158,123 @@ impl FlushQueue {
             return Ok(None);
         }
         let bytes = taken.iter().map(|unflushed| unflushed.bytes).sum();
-        let mut report = FlushReport { writes: taken.len(), bytes, ..FlushReport::default() };
+        let writes = taken.len();
+        let mut logs = group_by_log(taken);
+        self.choose_routes(store, &mut logs);
+        let work = DiskWork { was_shared: store.is_writing_back() && !store.has_journal_apart(), ..disk_work(&logs) };
+        let is_disk_bound = work.synced_logs > 0 || self.costs.lock().is_much(bytes);
+        let report =
+            FlushReport { writes, logs: logs.len(), bytes, segments_synced: work.synced_logs, is_disk_bound, work };
 
-        // Segments are synced before the record is written, because its checkpoints say that they are (safety rule 4).
-        let mut record = Vec::new();
-        let mut to_notify = Vec::new();
-        for (log, mut flush) in group_by_log(taken) {
-            report.logs += 1;
-            if flush.sync_segments || flush.bytes >= SEGMENT_SYNC_BYTES {
-                // A segment's failure takes only its own replica offline.
-                if let Err(error) = flush.replace_entries_by_checkpoint() {
-                    flush.target.log_failed(error, outbox);
-                    continue;
-                }
-                report.segments_synced += 1;
-            }
-
-            if !flush.changes.is_empty() {
-                record.push(LogChanges { log, changes: flush.changes });
-            }
-            to_notify.push((flush.target, flush.ready, flush.has_truncation));
-        }
-
-        if !record.is_empty() {
-            store.write_journal(&record).map_err(|error| self.fail(error))?;
-        }
-
-        // The record holds the bytes of the entries. They are freed before they stop counting.
-        drop(record);
+        // The changes hold the bytes of the entries. They are freed before they stop counting.
+        let (flushes, waiting): (Vec<_>, Vec<_>) = logs.into_iter().map(|log| (log.flush, log.waiting)).unzip();
+        let mut failed: BTreeMap<_, _> = store.flush(flushes).map_err(|error| self.fail(error))?.into_iter().collect();
         let counted = self.bytes.fetch_sub(bytes, Ordering::AcqRel);
         assert!(counted >= bytes, "{bytes} bytes were flushed, but only {counted} were queued");
 
-        // Only now may the replicas acknowledge: the record is durable. This holds for synced segments too, because the
-        // record has their hard states and truncations (safety rules 3 and 4).
-        for (target, ready, has_truncation) in to_notify {
-            target.flushed(ready, has_truncation, outbox);
+        // Only now may the replicas acknowledge: segments and record are durable. A log with synced segments needs the
+        // record too, which has its hard state and truncations (safety rules 3 and 4).
+        for Waiting { log, target, ready, has_truncation } in waiting {
+            match failed.remove(&log) {
+                // A segment's failure takes only its own replica offline.
+                Some(error) => target.log_failed(error, outbox),
+                None => target.flushed(ready, has_truncation, outbox),
+            }
         }
         Ok(Some(report))
     }
+
+    /// Learns how long a flush took.
+    pub(crate) fn record_time(&self, store: &Store, report: &FlushReport, took: Duration) {
+        self.costs.lock().record(report.work, took, store.has_journal_apart());
+    }
+
+    /// Has the large logs of a flush synced instead of journalled, if that is cheaper on this disk.
+    fn choose_routes(&self, store: &Store, logs: &mut [QueuedLog]) {
+        let largest = logs.iter().map(|log| log.bytes).max().unwrap_or(0);
+        let least = self.costs.lock().least_bytes.max(largest / SEGMENT_SYNC_SPREAD);
+        let is_large = |log: &&mut QueuedLog| log.flush.route == Route::Journal && log.bytes >= least;
+        let mut large: Vec<&mut QueuedLog> = logs.iter_mut().filter(is_large).collect();
+        if large.len() > SEGMENT_SYNC_LOGS {
+            large.retain(|log| log.bytes >= SEGMENT_SYNC_BYTES);
+        }
+        let bytes = large.iter().map(|log| log.bytes).sum();
+        if !self.costs.lock().prefers_segments(large.len(), bytes) {
+            return;
+        }
+
+        // A sync also writes what earlier flushes have journalled. Much of that is left to the background.
+        let most = SEGMENT_SYNC_BACKLOG_BYTES.max(bytes);
+        let mut left = most;
+        for log in large {
+            let backlog = log.unsynced_bytes().saturating_sub(log.bytes);
+            if backlog <= left {
+                left -= backlog;
+                log.flush.route = Route::Segments;
+            } else if backlog > most {
+                store.sync_soon(log.flush.log.clone());
+            }
+        }
+    }
 }
 
-/// All changes of one log in one flush.
-struct LogFlush {
+/// All requests of one log in one flush.
+struct QueuedLog {
+    flush: LogFlush,
+    bytes: usize,
+    waiting: Waiting,
+}
+
+/// What a replica waits for.
+struct Waiting {
+    log: LogId,
     target: Arc<dyn FlushTarget>,
-    log: LogHandle,
-    changes: Vec<Change>,
     /// The newest Ready that waits for this flush, or 0.
     ready: u64,
     /// A truncation waits for this flush.
     has_truncation: bool,
-    bytes: usize,
-    sync_segments: bool,
 }
 
-impl LogFlush {
-    /// Syncs the segments, so that the journal needs only a checkpoint instead of the entries.
-    fn replace_entries_by_checkpoint(&mut self) -> Result<(), StorageError> {
-        let checkpoint = self.log.sync()?;
-        self.changes.retain(|change| !matches!(change, Change::Append(_)));
-
-        // A truncation that waits for this record has not happened yet. The checkpoint still includes the entries that
-        // it removes, and so has to come before it (safety rule 4).
-        let is_still_to_come =
-            |change: &Change| matches!(change, Change::Truncate(end) if end.truncations > checkpoint.truncations);
-        let position = self.changes.iter().position(is_still_to_come).unwrap_or(self.changes.len());
-        self.changes.insert(position, Change::Checkpoint(checkpoint));
-        Ok(())
+impl QueuedLog {
+    fn unsynced_bytes(&self) -> usize {
+        usize::try_from(self.flush.log.unsynced_bytes()).unwrap_or(usize::MAX)
     }
 }
 
 /// Merges the requests of each log. Its changes keep their order, in which replay applies them.
-fn group_by_log(taken: Vec<FlushRequest>) -> BTreeMap<LogId, LogFlush> {
-    let mut groups: BTreeMap<LogId, LogFlush> = BTreeMap::new();
+fn group_by_log(taken: Vec<FlushRequest>) -> Vec<QueuedLog> {
+    let mut groups: BTreeMap<LogId, QueuedLog> = BTreeMap::new();
     for unflushed in taken {
         let FlushRequest { target, log, changes, waiter, bytes, sync_segments } = unflushed;
-        let group = groups.entry(log.id()).or_insert_with(|| LogFlush {
-            target,
-            log,
-            changes: Vec::new(),
-            ready: 0,
-            has_truncation: false,
+        let group = groups.entry(log.id()).or_insert_with(|| QueuedLog {
+            waiting: Waiting { log: log.id(), target, ready: 0, has_truncation: false },
+            flush: LogFlush { log, changes: Vec::new(), route: Route::Journal },
             bytes: 0,
-            sync_segments: false,
         });
-        group.changes.extend(changes);
+        group.flush.changes.extend(changes);
         match waiter {
             FlushWaiter::Nobody => {}
-            FlushWaiter::Ready(ready) => group.ready = group.ready.max(ready),
-            FlushWaiter::Truncation => group.has_truncation = true,
+            FlushWaiter::Ready(ready) => group.waiting.ready = group.waiting.ready.max(ready),
+            FlushWaiter::Truncation => group.waiting.has_truncation = true,
         }
         group.bytes += bytes;
-        group.sync_segments |= sync_segments;
+        // Such a record may say that nothing depends on the page cache any more (safety rule 13).
+        if sync_segments {
+            group.flush.route = Route::SegmentsFirst;
+        }
     }
-    groups
+    groups.into_values().collect()
+}
+
+fn disk_work(logs: &[QueuedLog]) -> DiskWork {
+    let mut work = DiskWork::default();
+    for log in logs {
+        if log.flush.route == Route::Journal {
+            work.journalled_bytes += log.bytes;
+        } else {
+            work.synced_logs += 1;
+            work.synced_bytes += log.unsynced_bytes();
+        }
+    }
+    work
 }

@@ -35,6 +35,8 @@ impl Node {
         }
         if space.is_enough() {
             tracing::info!(free_bytes = space.usable(), "the disk has enough free space again; accepting records");
+        } else if space.is_journal_full() {
+            tracing::warn!("the disk of the journal is nearly full; rejecting records. Free space in log.journal.dir");
         } else {
             tracing::warn!(
                 free_bytes = space.usable(),

@@ -11,6 +11,7 @@ pub(crate) mod full_disks;
 pub(crate) mod group_backup;
 pub(crate) mod hanging;
 pub(crate) mod hosting;
+mod journal_place;
 pub(crate) mod kept_logs;
 pub(crate) mod lag;
 pub(crate) mod leader_transfer;
@@ -32,6 +33,7 @@ pub(crate) mod usage;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use highwater_core::config::Settings;
 use highwater_core::controller::ControllerMachine;
@@ -64,6 +66,7 @@ use crate::node::deleted_topics::DeletedTopics;
 use crate::node::directory_check::ProgressSaves;
 use crate::node::hanging::HangingCheck;
 use crate::node::hosting::{Hosting, RecoveredLogs};
+use crate::node::journal_place::check_journal_place;
 use crate::node::peer_list::PeerList;
 use crate::node::periodic::PendingWork;
 use crate::node::producer_ids::ProducerIds;
@@ -132,8 +135,12 @@ impl Node {
         if let Some(refusal) = progress.refusal_message(&options.data_dir) {
             return Err(NodeError::Identity(refusal));
         }
+        check_journal_place(&disk, &options, &mut *random)?;
         let storage = Options { is_log: is_log_name, ..options.storage.clone() };
         let mut opened = Store::open(Arc::clone(&disk), &options.data_dir, storage, &mut *random)?;
+        if options.storage.journal_dir.is_some() {
+            tracing::info!(dir = %opened.store.journal_dir().display(), "the journal is in use");
+        }
         for folder in &opened.unknown_dirs {
             tracing::warn!(folder, "ignoring a folder that is not a log; move it out of the data directory");
         }
@@ -343,12 +350,20 @@ impl Node {
     /// Fails if the disk has too little free space for new records.
     pub fn check_space(&self) -> Result<(), Rejection> {
         let space = self.store.check_space();
+        if space.is_journal_full() {
+            return Err(Rejection::JournalFull);
+        }
         if space.is_enough() { Ok(()) } else { Err(Rejection::DiskFull { free: space.usable(), floor: space.floor }) }
     }
 
     /// Makes all appended entries durable. Returns `None` if there were none. Call it from one thread only.
     pub fn flush(&self, outbox: &mut dyn Outbox) -> Result<Option<FlushReport>, Fatal> {
         self.context.flush.flush(&self.store, outbox)
+    }
+
+    /// Tells the node how long a flush took. From that it learns when to sync segments instead of journalling their entries.
+    pub fn record_flush_time(&self, report: &FlushReport, took: Duration) {
+        self.context.flush.record_time(&self.store, report, took);
     }
 
     /// Runs everything that is due by now.

@@ -161,6 +161,7 @@ impl Bench {
                 ..Options::default()
             },
             boot: Some(Boot { id: disk.boot_count().to_be_bytes(), device: 1 }),
+            least_segment_sync_bytes: highwater_node::limits::LEAST_SEGMENT_SYNC_BYTES,
             scrub_bytes_per_second: SCRUBBED,
             static_config: Arc::default(),
             registration: Registration {

@@ -87,7 +87,7 @@ fn the_flusher_waits_for_no_replica() {
             std::thread::spawn(move || {
                 let mut outbox = Recorder::default();
                 let report = node.flush(&mut outbox).expect("flushes");
-                done.send((report, outbox))
+                drop(done.send((report, outbox)));
             });
             let (report, outbox) = flushed.recv_timeout(DEADLINE).expect("the flusher does not wait for this replica");
             assert_eq!(report.map(|report| report.logs), Some(2), "it also flushes the log of the locked replica");

@@ -71,7 +71,9 @@ pub(super) fn submit_to<M: Machine>(
 pub(super) async fn coordinator_reply<R>(waiting: Result<highwater_node::Reply<R>, ErrorCode>) -> Result<R, ErrorCode> {
     waiting?.await.map_err(|refusal| match refusal {
         Rejection::NotLeader { .. } | Rejection::Closing => ErrorCode::NotCoordinator,
-        Rejection::Offline { .. } | Rejection::DiskFull { .. } => ErrorCode::CoordinatorNotAvailable,
+        Rejection::Offline { .. } | Rejection::DiskFull { .. } | Rejection::JournalFull => {
+            ErrorCode::CoordinatorNotAvailable
+        }
     })
 }
 

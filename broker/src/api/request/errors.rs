@@ -12,7 +12,7 @@ pub(crate) const NO_TRANSACTIONS: &str =
 pub(crate) fn replica_error_code(rejection: &Rejection) -> ErrorCode {
     match rejection {
         Rejection::NotLeader { .. } | Rejection::Closing => ErrorCode::NotLeaderOrFollower,
-        Rejection::Offline { .. } | Rejection::DiskFull { .. } => ErrorCode::KafkaStorageError,
+        Rejection::Offline { .. } | Rejection::DiskFull { .. } | Rejection::JournalFull => ErrorCode::KafkaStorageError,
     }
 }
 
@@ -20,7 +20,7 @@ pub(crate) fn replica_error_code(rejection: &Rejection) -> ErrorCode {
 pub(crate) fn controller_error_code(rejection: &Rejection) -> ErrorCode {
     match rejection {
         Rejection::NotLeader { .. } | Rejection::Closing => ErrorCode::NotController,
-        Rejection::Offline { .. } | Rejection::DiskFull { .. } => ErrorCode::KafkaStorageError,
+        Rejection::Offline { .. } | Rejection::DiskFull { .. } | Rejection::JournalFull => ErrorCode::KafkaStorageError,
     }
 }
 

@@ -1,11 +1,12 @@
 //! Shows the journal with its files and records, and finds damage in it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use highwater_storage::disk::Disk;
 use highwater_storage::error::StorageError;
 use highwater_storage::inspect::{self, JournalFile, JournalReport};
+use highwater_storage::journal::place::Place;
 
 use super::Selection;
 use super::entry::journal_record;
@@ -15,8 +16,16 @@ use super::line::{Line, LineWriter};
 /// Attempts to read a consistent journal while another process writes it.
 const READS: usize = 5;
 
-/// Reads the journal of a directory. While a node is writing it, retries until the result is consistent.
-pub(super) fn read(disk: &Arc<dyn Disk>, dir: &Path, is_used: bool) -> Result<JournalReport, StorageError> {
+/// Reads the journal of a data directory, wherever it is.
+pub(super) fn read(disk: &Arc<dyn Disk>, root: &Path, is_used: bool) -> Result<JournalReport, StorageError> {
+    let place = Place::find(disk.as_ref(), root, None)?;
+    let journal = read_files(disk, &dir_of(disk, root), is_used)?;
+    place.check_reached(journal.replay.sequence)?;
+    Ok(journal)
+}
+
+/// Reads the journal files of a directory. While a node is writing them, retries until the result is consistent.
+pub(super) fn read_files(disk: &Arc<dyn Disk>, dir: &Path, is_used: bool) -> Result<JournalReport, StorageError> {
     let mut journal = inspect::journal(disk, dir)?;
     for _ in 1..READS {
         if !is_used || is_whole(&journal) {
@@ -25,6 +34,12 @@ pub(super) fn read(disk: &Arc<dyn Disk>, dir: &Path, is_used: bool) -> Result<Jo
         journal = inspect::journal(disk, dir)?;
     }
     Ok(journal)
+}
+
+/// The directory with the journal's files.
+pub(super) fn dir_of(disk: &Arc<dyn Disk>, root: &Path) -> PathBuf {
+    let apart = Place::find(disk.as_ref(), root, None).ok().filter(|place| place.other_dir().is_some());
+    apart.map_or_else(|| root.join("journal"), |place| place.dir())
 }
 
 fn is_whole(journal: &JournalReport) -> bool {

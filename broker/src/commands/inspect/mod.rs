@@ -192,7 +192,7 @@ fn inspect_log_dir(
     let root = logs.and_then(Path::parent).filter(|root| root.join("journal").is_dir());
     let is_used = root.is_some_and(|root| usage(root) != Usage::Free);
     let replay = match root {
-        Some(root) => Some(journal::read(disk, &root.join("journal"), is_used).map_err(unreadable)?.replay),
+        Some(root) => Some(journal::read(disk, root, is_used).map_err(unreadable)?.replay),
         None => None,
     };
     tally.is_part = true;
@@ -209,7 +209,7 @@ fn inspect_journal(
     tally: &mut Summary,
 ) -> Result<(), InspectError> {
     let is_used = dir.parent().is_some_and(|root| usage(root) != Usage::Free);
-    let read = journal::read(disk, dir, is_used).map_err(unreadable)?;
+    let read = journal::read_files(disk, dir, is_used).map_err(unreadable)?;
     if read.files.is_empty() && read.failed.is_empty() {
         let what = "neither a data directory, nor the directory of a log or the journal";
         return Err(InspectError::Unreadable(format!("{} is {what}", dir.display())));
@@ -344,7 +344,7 @@ impl<'a> DataDirectory<'a> {
         }
         out.line(&line);
         let dir = root.join("journal");
-        let journal = match journal::read(disk, &dir, usage != Usage::Free) {
+        let journal = match journal::read(disk, root, usage != Usage::Free) {
             Ok(journal) => Some(journal),
             Err(error) => {
                 tally.findings.push(Finding::of(&error, &dir));
@@ -367,7 +367,7 @@ impl<'a> DataDirectory<'a> {
         let names = self.folders(&logs, tally);
         let topics = Topics::read(self.disk, &logs, replay);
         if let (Some(journal), None) = (&self.journal, only) {
-            let dir = self.root.join("journal");
+            let dir = journal::dir_of(self.disk, &self.root);
             journal::print(journal, &dir, shown, out);
             journal::findings(journal, &dir, names.len(), &mut tally.findings);
         }
@@ -431,7 +431,7 @@ impl<'a> DataDirectory<'a> {
         if !is_used || tally.damages() == damages {
             return;
         }
-        let Ok(again) = journal::read(self.disk, &self.root.join("journal"), is_used) else { return };
+        let Ok(again) = journal::read(self.disk, &self.root, is_used) else { return };
         let mut second = Summary::default();
         let folder = LogDir { disk: self.disk, dir, topic, journal: Some(&again.replay), is_used };
         folder.inspect(shown, &mut LineWriter::new(false, true), &mut second);

@@ -27,7 +27,9 @@ impl Topics {
     fn folded(disk: &Arc<dyn Disk>, logs: &Path, replay: &Replay) -> Option<Self> {
         let dir = logs.join(format!("{CONTROLLER}-0"));
         let id = inspect::log_id(disk.as_ref(), &dir).ok()?;
-        let replayed = replay.logs.get(&id)?;
+        // If the journal is lost, the segments still have most names.
+        let nothing = Default::default();
+        let replayed = replay.logs.get(&id).unwrap_or(&nothing);
         let RecoveredLog { log, .. } = inspect::recovered(disk, &dir, id, replayed, replay.all_damaged).ok()?;
         let snapshot = log.load_snapshot(log.last().index).ok().flatten();
         let mut machine = match snapshot.as_ref().filter(|snapshot| !snapshot.machine.is_empty()) {

@@ -179,11 +179,14 @@ async fn details(client: &Client, broker: i32) -> (Vec<Problem>, Vec<String>) {
 fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {
     let problem = |dir: &LogDir| {
         let free = dir.usable_bytes.filter(|free| *free < floor)?;
+        // A node reports no free space if its journal has a disk of its own, and that one is full.
+        let journal =
+            if free == 0 { ", or the disk of log.journal.dir is full, where only more space helps" } else { "" };
         Some(Problem {
             kind: Cause::DiskFull,
             brokers: vec![broker],
             cause: format!("node {broker} rejects records"),
-            effects: vec![format!("{free} bytes are free for {}, and {FREE_SPACE_FLOOR} is {floor}", dir.path)],
+            effects: vec![format!("{free} bytes are free for {}, and {FREE_SPACE_FLOOR} is {floor}{journal}", dir.path)],
             advice: "Add space, or trim or delete a topic: `highwater topic list --size` shows the largest. In a cluster, nodes with room lead its partitions, and `highwater cluster balance` moves replicas away".to_owned(),
         })
     };

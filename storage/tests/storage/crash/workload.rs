@@ -12,14 +12,14 @@ use highwater_storage::entry::{Frame, FrameKind, LogEntry, parse};
 use highwater_storage::error::StorageError;
 use highwater_storage::journal::record::{Change, Checkpoint, HardState, LogChanges, LogId};
 use highwater_storage::log::{Log, Snapshot, Truncation};
-use highwater_storage::store::{OpenedLog, OpenedStore, Store};
+use highwater_storage::store::{LogFlush, OpenedLog, OpenedStore, Route, Store};
 use highwater_storage::transfer::{IncomingTransfer, OutgoingTransfer};
 
 use super::model::{Crash, Model, Models, Presence, check};
 use crate::common::{ROOT, batch, id, internal, open};
 
 /// Everything that a workload can do. The tests check that all of it happens.
-pub(crate) const ACTIONS: [&str; 28] = [
+pub(crate) const ACTIONS: [&str; 29] = [
     "append, acks=all",
     "append, flush.mode=os",
     "change of flush.mode",
@@ -32,6 +32,7 @@ pub(crate) const ACTIONS: [&str; 28] = [
     "disk full",
     "failed fsync",
     "flush by segment sync",
+    "flush by segment sync beside the record",
     "flush of unjournalled entries",
     "flush through the journal",
     "hard state",
@@ -310,45 +311,57 @@ impl Driver {
         self.put(name, entry)
     }
 
-    /// Writes one record with the queued changes of all logs, as the flusher does.
+    /// Flushes the queued changes of all logs, as the flusher does.
     fn flush(&mut self) -> Result<(), StorageError> {
         let names: Vec<String> = self.owners.keys().cloned().collect();
-        let mut record = Vec::new();
-        let mut reached = Vec::new();
-        for name in names {
-            let owner = self.owner(&name);
-            owner.queue();
-            let is_synced = owner.is_unjournalled && !owner.is_os && owner.pending_truncation.is_none();
-            if is_synced {
-                let done = owner.sync();
-                self.count("flush of unjournalled entries");
-                if self.settle(&name, done)?.is_none() {
-                    self.owner(&name).queued.clear();
-                    continue;
-                }
-            }
-            let owner = self.owner(&name);
-            if !owner.queued.is_empty() {
-                record.push(LogChanges { log: owner.log.id(), changes: std::mem::take(&mut owner.queued) });
-            }
-            let holds_all = is_synced || !(owner.is_os || owner.is_unjournalled);
-            let last = owner.log.last().index.0;
-            reached.push((name, holds_all, is_synced, last));
+        let mut logs = Vec::new();
+        let mut routes = Vec::new();
+        for name in &names {
+            let route = self.choose_route(name);
+            let owner = self.owner(name);
+            logs.push(LogFlush { log: owner.log.handle(), changes: std::mem::take(&mut owner.queued), route });
+            routes.push(route);
         }
-        self.store.write_journal(&record)?;
+        let mut failed: BTreeMap<_, _> = self.store.flush(logs)?.into_iter().collect();
         self.count("flush through the journal");
-        for (name, holds_all, is_synced, last) in reached {
-            let hard_state = self.owners[&name].hard_state;
-            self.model(&name).journalled(hard_state);
+
+        for (name, route) in names.iter().zip(routes) {
+            if let Some(error) = failed.remove(&self.owners[name].log.id()) {
+                self.settle::<()>(name, Err(error))?;
+                continue;
+            }
+            let owner = self.owner(name);
+            let is_synced = route != Route::Journal;
+            owner.is_unjournalled &= !is_synced;
+            let holds_all = is_synced || !(owner.is_os || owner.is_unjournalled);
+            let is_whole = is_synced && owner.pending_truncation.is_none();
+            let (hard_state, last) = (owner.hard_state, owner.log.last().index.0);
+            self.model(name).journalled(hard_state);
             if holds_all {
-                self.model(&name).flushed_up_to(last);
+                self.model(name).flushed_up_to(last);
             }
-            if is_synced {
-                self.model(&name).checkpointed();
+            if is_whole {
+                self.model(name).checkpointed();
             }
-            self.carry_out_truncation(&name)?;
+            self.carry_out_truncation(name)?;
         }
         Ok(())
+    }
+
+    /// Queues the changes of a log, and decides how they are flushed.
+    fn choose_route(&mut self, name: &str) -> Route {
+        let prefers_segments = self.random.below(if self.is_journal_heavy { 8 } else { 2 }) == 0;
+        let owner = self.owner(name);
+        owner.queue();
+        if owner.is_unjournalled && !owner.is_os && owner.pending_truncation.is_none() {
+            self.count("flush of unjournalled entries");
+            Route::SegmentsFirst
+        } else if prefers_segments && !owner.is_offline && !owner.is_os {
+            self.count("flush by segment sync beside the record");
+            Route::Segments
+        } else {
+            Route::Journal
+        }
     }
 
     /// Carries out a truncation whose record is now durable.

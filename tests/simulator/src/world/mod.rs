@@ -476,7 +476,13 @@ impl World {
             }
             ProcessEvent::Flush => {
                 self.hosts[host].is_flushing = false;
-                if self.with(host, |node, _, effects| node.flush(effects).is_err()) == Some(true) {
+                let took = std::time::Duration::from_micros(100 + self.now_us % self.hosts[host].flush_us.max(1));
+                let has_failed = self.with(host, |node, _, effects| {
+                    node.flush(effects)
+                        .map(|report| report.inspect(|report| node.record_flush_time(report, took)))
+                        .is_err()
+                });
+                if has_failed == Some(true) {
                     self.crash(host, false);
                 }
             }

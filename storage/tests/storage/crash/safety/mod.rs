@@ -19,7 +19,9 @@ use crate::common::{
 
 mod checkpoints;
 mod compaction;
+mod flush;
 mod journal;
+mod place;
 mod records;
 mod replay;
 mod tail;
@@ -79,6 +81,11 @@ schedules![
     transfer::rule_11_damaged_bytes_are_not_sent,
     transfer::rule_11_files_being_sent_outlive_their_log,
     tail::rule_13_truncation_does_not_make_unjournalled_entries_durable,
+    flush::rule_23_record_does_not_claim_the_sync_beside_it,
+    flush::rule_23_checkpoint_follows_in_the_next_record,
+    flush::rule_23_truncated_log_waits_for_its_checkpoint,
+    place::rule_24_old_journal_is_refused,
+    place::rule_24_old_directory_is_refused,
 ];
 
 /// How many power cuts to try if a schedule leaves unsynced bytes.
@@ -150,7 +157,9 @@ fn every_schedule_is_listed() {
     let rules = [
         include_str!("checkpoints.rs"),
         include_str!("compaction.rs"),
+        include_str!("flush.rs"),
         include_str!("journal.rs"),
+        include_str!("place.rs"),
         include_str!("records.rs"),
         include_str!("replay.rs"),
         include_str!("tail.rs"),

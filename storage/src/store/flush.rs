@@ -1,0 +1,132 @@
+//! One flush: makes the changes of many logs durable, and usually waits for the disk only once.
+//!
+//! A log's entries go into the journal's record, or its segments are synced while that record is written. The checkpoints of
+//! such syncs go into the next record, because no record may call bytes durable before they are (safety rule 23).
+
+use highwater_protocol::ids::Index;
+
+use super::Store;
+use crate::error::StorageError;
+use crate::journal::record::{Change, Checkpoint, LogChanges, LogId};
+use crate::log::LogHandle;
+
+/// How the entries of a log become durable.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Route {
+    /// The record holds a copy of them.
+    Journal,
+    /// The segments are synced, at the same time as the record if that is safe.
+    Segments,
+    /// The segments are synced before the record is written, because it is only true then.
+    SegmentsFirst,
+}
+
+/// The changes of one log in a flush.
+pub struct LogFlush {
+    /// The log.
+    pub log: LogHandle,
+    /// In the order in which they were made.
+    pub changes: Vec<Change>,
+    /// How its entries become durable.
+    pub route: Route,
+}
+
+impl Store {
+    /// Makes all changes durable. Returns the logs whose sync failed. An error of the journal must end the process.
+    pub fn flush(&self, mut logs: Vec<LogFlush>) -> Result<Vec<(LogId, StorageError)>, StorageError> {
+        for flush in &mut logs {
+            if flush.route != Route::Journal {
+                flush.changes.retain(|change| !matches!(change, Change::Append(_)));
+            }
+            if flush.route == Route::Segments && flush.has_open_truncation() {
+                flush.route = Route::SegmentsFirst;
+            }
+        }
+        let mut failed = self.sync_first(&mut logs);
+
+        let beside = handles(&logs, Route::Segments);
+        let record: Vec<LogChanges> = logs
+            .into_iter()
+            .filter(|flush| !flush.changes.is_empty())
+            .map(|flush| LogChanges { log: flush.log.id(), changes: flush.changes })
+            .collect();
+        if planted!(CheckpointBeforeItsSync) {
+            beside.iter().for_each(|log| self.defer(log.id(), log.0.state.read().checkpoint()));
+        }
+        let write = || if record.is_empty() && !self.has_deferred() { Ok(()) } else { self.write_journal(&record) };
+        let (synced, written) = self.sync_threads.sync_during(&beside, write);
+        written?;
+
+        let mut was_truncated = false;
+        for (log, done) in beside.iter().zip(synced) {
+            match done {
+                Ok(checkpoint) => self.defer(log.id(), checkpoint),
+                Err(error) => failed.push((log.id(), error)),
+            }
+            was_truncated |= lacks_checkpoint(log);
+        }
+        // The owner has truncated a log during the flush. Only a checkpoint keeps a replay away from what was synced.
+        if was_truncated {
+            self.write_journal(&[])?;
+        }
+        Ok(failed)
+    }
+
+    /// Syncs the logs that must not wait, and adds their checkpoints. Those that fail lose their changes, and are returned.
+    fn sync_first(&self, logs: &mut [LogFlush]) -> Vec<(LogId, StorageError)> {
+        let (synced, ()) = self.sync_threads.sync_during(&handles(logs, Route::SegmentsFirst), || ());
+        let mut failed = Vec::new();
+        for (flush, done) in logs.iter_mut().filter(|flush| flush.route == Route::SegmentsFirst).zip(synced) {
+            match done {
+                Ok(checkpoint) => flush.add_checkpoint(checkpoint),
+                Err(error) => {
+                    flush.changes.clear();
+                    failed.push((flush.log.id(), error));
+                }
+            }
+        }
+        failed
+    }
+
+    /// Leaves a checkpoint to the next record.
+    fn defer(&self, log: LogId, checkpoint: Checkpoint) {
+        if planted!(DeferredCheckpointLost) {
+            return;
+        }
+        self.deferred.lock().push(LogChanges { log, changes: vec![Change::Checkpoint(checkpoint)] });
+    }
+
+    /// Whether checkpoints wait for the next record.
+    pub(super) fn has_deferred(&self) -> bool {
+        !self.deferred.lock().is_empty()
+    }
+}
+
+impl LogFlush {
+    /// Whether no durable checkpoint covers the log's last truncation. A replay would repeat that, and remove the only copy
+    /// of later entries (safety rules 1 and 23).
+    fn has_open_truncation(&self) -> bool {
+        lacks_checkpoint(&self.log) || self.changes.iter().any(|change| matches!(change, Change::Truncate(_)))
+    }
+
+    fn add_checkpoint(&mut self, checkpoint: Checkpoint) {
+        // A truncation that waits for this record has not happened yet. The checkpoint still includes the entries that
+        // it removes, and so has to come before it (safety rule 4).
+        let is_still_to_come =
+            |change: &Change| matches!(change, Change::Truncate(end) if end.truncations > checkpoint.truncations);
+        let position = self.changes.iter().position(is_still_to_come).unwrap_or(self.changes.len());
+        self.changes.insert(position, Change::Checkpoint(checkpoint));
+    }
+}
+
+/// Whether a log has had no durable checkpoint since it was created or truncated.
+fn lacks_checkpoint(log: &LogHandle) -> bool {
+    if planted!(TruncatedLogWaitsOnce) {
+        return false;
+    }
+    log.checkpointed_index() == Index(0)
+}
+
+fn handles(logs: &[LogFlush], route: Route) -> Vec<LogHandle> {
+    logs.iter().filter(|flush| flush.route == route).map(|flush| flush.log.clone()).collect()
+}

@@ -1,0 +1,89 @@
+//! Threads that sync the logs of a flush in parallel. They start when they are first needed and then stay: starting one for
+//! each sync would take as long as a fast disk needs for it.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{Sender, channel};
+
+use parking_lot::Mutex;
+
+use crate::error::StorageError;
+use crate::journal::record::Checkpoint;
+use crate::log::LogHandle;
+
+type Synced = Result<Checkpoint, StorageError>;
+
+/// The threads. They end when this is dropped.
+pub(crate) struct SyncThreads {
+    most: usize,
+    threads: Mutex<Vec<Sender<Job>>>,
+}
+
+/// Logs that several threads work through.
+struct Work {
+    logs: Vec<LogHandle>,
+    next: AtomicUsize,
+}
+
+/// A thread's share in some work.
+struct Job {
+    work: Arc<Work>,
+    results: Sender<Vec<(usize, Synced)>>,
+}
+
+impl SyncThreads {
+    pub(crate) fn new(most: usize) -> Self {
+        Self { most, threads: Mutex::default() }
+    }
+
+    /// Syncs logs while the calling thread runs `meanwhile`. Returns the results in the order of the logs.
+    pub(crate) fn sync_during<T>(&self, logs: &[LogHandle], meanwhile: impl FnOnce() -> T) -> (Vec<Synced>, T) {
+        if logs.is_empty() {
+            return (Vec::new(), meanwhile());
+        }
+        let work = Arc::new(Work { logs: logs.to_vec(), next: AtomicUsize::new(0) });
+        let (sender, results) = channel();
+        self.hand_out(&work, sender);
+        let done = meanwhile();
+
+        // Without threads, this one does all the work.
+        let mut synced = work.run();
+        while synced.len() < logs.len() {
+            synced.extend(results.recv().expect("a thread that syncs logs does not panic"));
+        }
+        synced.sort_unstable_by_key(|(number, _)| *number);
+        (synced.into_iter().map(|(_, result)| result).collect(), done)
+    }
+
+    fn hand_out(&self, work: &Arc<Work>, results: Sender<Vec<(usize, Synced)>>) {
+        let wanted = work.logs.len().min(self.most);
+        let mut threads = self.threads.lock();
+        let missing = wanted.saturating_sub(threads.len());
+        threads.extend(std::iter::from_fn(start_thread).take(missing));
+        for thread in threads.iter().take(wanted) {
+            drop(thread.send(Job { work: Arc::clone(work), results: results.clone() }));
+        }
+    }
+}
+
+impl Work {
+    /// Syncs logs until none is left.
+    fn run(&self) -> Vec<(usize, Synced)> {
+        let sync_next = || {
+            let number = self.next.fetch_add(1, Ordering::Relaxed);
+            Some((number, self.logs.get(number)?.sync()))
+        };
+        std::iter::from_fn(sync_next).collect()
+    }
+}
+
+fn start_thread() -> Option<Sender<Job>> {
+    let (sender, jobs) = channel::<Job>();
+    let serve = move || {
+        for Job { work, results } in jobs {
+            // The flush has ended already if other threads have done all the work.
+            drop(results.send(work.run()));
+        }
+    };
+    std::thread::Builder::new().name("sync".to_owned()).spawn(serve).ok().map(|_| sender)
+}
