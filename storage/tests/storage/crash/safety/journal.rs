@@ -196,3 +196,18 @@ pub(super) fn rule_5_offline_log_loses_nothing_and_blocks_no_other() {
         assert_eq!(found, [(true, vec![(1, 1, 50)]), (true, all_good)], "power cut {seed}");
     }
 }
+
+/// One checkpoint frees many files, and those beyond the spare ones are deleted. But the newest record still says that they
+/// count, so a start would miss their records and take the log for damaged.
+#[test]
+pub(super) fn rule_5_freed_file_stays_until_a_record_says_so() {
+    let (disk, store, mut log) = fresh("one");
+    for last in 1..=30 {
+        fill_to(&mut log, last, 4);
+        flush(&store, &mut log);
+    }
+    assert!(store.maintain().unwrap().is_empty());
+    let opened = open(&disk.after_kill(), 2).unwrap();
+    assert_eq!(opened.logs[0].damage, None);
+    assert_eq!(runs(&opened.logs[0].log), [(4, 1, 30)]);
+}

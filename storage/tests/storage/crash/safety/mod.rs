@@ -51,6 +51,7 @@ schedules![
     journal::rule_5_truncation_stays_journalled_until_a_sync_covers_it,
     journal::rule_5_segment_needed_by_the_journal_is_not_trimmed,
     journal::rule_5_full_files_are_limited_and_freed_by_maintenance,
+    journal::rule_5_freed_file_stays_until_a_record_says_so,
     journal::rule_5_deleted_log_does_not_come_back,
     journal::rule_5_failed_sync_is_never_retried,
     journal::rule_5_file_is_synced_before_it_is_closed,
