@@ -142,9 +142,7 @@ impl NodeThreads {
             pacer.record_flush(started, report.writes);
             self.metrics.record_flush(&report, took);
             self.node.record_flush_time(&report, took);
-            if report.is_disk_bound {
-                let_flush_grow(took, || self.node.unflushed_bytes() >= waiting_bytes + report.bytes);
-            }
+            let_flush_grow(report.bytes, took, || self.node.unflushed_bytes() >= waiting_bytes + report.bytes);
         }
     }
 

@@ -64,8 +64,6 @@ pub struct FlushReport {
     pub bytes: usize,
     /// Logs whose segment was synced instead of journalled.
     pub segments_synced: usize,
-    /// Whether the disk limits such a flush, so that a larger one would make better use of it.
-    pub is_disk_bound: bool,
     work: DiskWork,
 }
 
@@ -162,9 +160,7 @@ impl FlushQueue {
         let mut logs = group_by_log(taken);
         self.choose_routes(store, &mut logs);
         let work = DiskWork { was_shared: store.is_writing_back() && !store.has_journal_apart(), ..disk_work(&logs) };
-        let is_disk_bound = work.synced_logs > 0 || self.costs.lock().is_much(bytes);
-        let report =
-            FlushReport { writes, logs: logs.len(), bytes, segments_synced: work.synced_logs, is_disk_bound, work };
+        let report = FlushReport { writes, logs: logs.len(), bytes, segments_synced: work.synced_logs, work };
 
         // The changes hold the bytes of the entries. They are freed before they stop counting.
         let (flushes, waiting): (Vec<_>, Vec<_>) = logs.into_iter().map(|log| (log.flush, log.waiting)).unzip();
