@@ -9,6 +9,9 @@ pub const PROMOTION_RETRY_MS: u64 = 500;
 /// Until flushes have been measured, they sync segments instead of journalling this many bytes or more.
 pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;
 
+/// This many bytes of a log are not journalled on the disk of the segments, where they would also take their room twice.
+pub const ALWAYS_SYNCED_BYTES: usize = 512 * 1024;
+
 /// Fewer bytes of a log are always journalled. A sync would write more: the last page again, and the length of the file.
 pub const LEAST_SEGMENT_SYNC_BYTES: usize = 8 * 1024;
 

@@ -18,7 +18,8 @@ use crate::base::flush_costs::{DiskWork, FlushCosts};
 use crate::base::outbox::Outbox;
 use crate::error::{Fatal, Rejection};
 use crate::limits::{
-    SEGMENT_SYNC_BACKLOG_BYTES, SEGMENT_SYNC_BYTES, SEGMENT_SYNC_LOGS, SEGMENT_SYNC_SPREAD, UNFLUSHED_BYTES,
+    ALWAYS_SYNCED_BYTES, SEGMENT_SYNC_BACKLOG_BYTES, SEGMENT_SYNC_BYTES, SEGMENT_SYNC_LOGS, SEGMENT_SYNC_SPREAD,
+    UNFLUSHED_BYTES,
 };
 
 /// A replica that requested a flush.
@@ -196,7 +197,7 @@ impl FlushQueue {
         }
         let bytes = large.iter().map(|log| log.bytes).sum();
         if !self.costs.lock().prefers_segments(large.len(), bytes) {
-            return;
+            large.retain(|log| log.bytes >= ALWAYS_SYNCED_BYTES && !store.has_journal_apart());
         }
 
         // A sync also writes what earlier flushes have journalled. Much of that is left to the background.
