@@ -772,7 +772,7 @@ impl Store {
     }
 }
 
-/// Starts the journal anew. Nothing in the old one counts afterwards, so it may as well start in another place.
+/// Starts a new journal. The old one is not read again, so the new one may be in another directory.
 fn start_journal(
     disk: &Arc<dyn Disk>,
     mut place: Place,
