@@ -12,7 +12,7 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset, Timestamp};
 use parking_lot::{Mutex, RwLock};
 
 use crate::compaction::Progress;
-use crate::disk::OpenMode;
+use crate::disk::{OpenMode, WriteBack};
 use crate::entry::{Frame, FrameKind, LogEntry, is_batch, parse, parse_trusted};
 use crate::error::{Context, StorageError};
 use crate::index::row::InternalFrame;
@@ -410,6 +410,14 @@ impl LogHandle {
         self.0.check_usable()?;
         let done = self.0.sync();
         self.0.note_failure(done)
+    }
+
+    /// Takes a step ahead of [`Self::sync`], which reports all errors.
+    pub(crate) fn write_back(&self, step: WriteBack) {
+        let newest = self.0.state.read().segments.last().cloned();
+        if let Some(segment) = newest.filter(|segment| segment.unsynced() > 0) {
+            segment.write_back(step);
+        }
     }
 
     /// Saves a snapshot durably and keeps the newest `kept` ones.

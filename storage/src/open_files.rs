@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{Disk, DiskFile, OpenMode, WriteBack};
 use crate::error::{Context, StorageError};
 use crate::fd_limit_disk::FdLimitDisk;
 use crate::index::cache::IndexCache;
@@ -295,6 +295,17 @@ impl Slot<dyn DiskFile> {
             return Err(io::Error::new(*kind, text.clone()));
         }
         file.sync_data()
+    }
+
+    /// Takes a step ahead of [`Self::sync`], which then returns its error.
+    pub(crate) fn write_back(&self, file: &dyn DiskFile, step: WriteBack) {
+        let _alone = self.syncing.lock();
+        if let Err(error) = file.write_back(step) {
+            if planted!(WriteBackErrorForgotten) {
+                return;
+            }
+            drop(self.failure.set((error.kind(), error.to_string())));
+        }
     }
 
     /// Syncs and closes the file, unless it is written to in the meantime. Returns whether it is closed now. Never

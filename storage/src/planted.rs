@@ -28,6 +28,7 @@ highwater_protocol::plantable! {
     SyncIsNoCheckpoint: "entries below a checkpoint are replayed",
     CheckpointBeforeItsSync: "a record has the checkpoint of a sync that runs beside it",
     DeferredCheckpointLost: "no record has the checkpoint of a sync that ran beside the previous one",
+    WriteBackErrorForgotten: "an error of the write-back ahead of a sync does not fail that sync",
     TruncatedLogWaitsOnce: "entries after a truncation are acknowledged before a checkpoint covers it",
     CutBeforeItsRecord: "a truncation below the checkpoint is carried out before its record is durable",
     CutNotJournalled: "a truncation is not journalled",

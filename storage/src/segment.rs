@@ -15,7 +15,7 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 use highwater_protocol::records::batch;
 use parking_lot::{Mutex, RwLock};
 
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{Disk, DiskFile, WriteBack};
 use crate::entry::{
     COMMON_HEADER, CommonHeader, Frame, FrameKind, INTERNAL_HEADER, INTERNAL_MAGIC, parse, parse_header,
 };
@@ -273,6 +273,13 @@ impl Segment {
             return Err(error).context("write", &self.path);
         }
         Ok(start)
+    }
+
+    /// Takes a step ahead of [`Self::sync_file`], which reports all errors.
+    pub(crate) fn write_back(&self, step: WriteBack) {
+        if let Ok(file) = self.file() {
+            self.slot.write_back(file.as_ref(), step);
+        }
     }
 
     /// Syncs its file.

@@ -7,6 +7,7 @@ use std::sync::mpsc::{Sender, channel};
 
 use parking_lot::Mutex;
 
+use crate::disk::WriteBack;
 use crate::error::StorageError;
 use crate::journal::record::Checkpoint;
 use crate::log::LogHandle;
@@ -41,6 +42,7 @@ impl SyncThreads {
         if logs.is_empty() {
             return (Vec::new(), meanwhile());
         }
+        write_back_together(logs);
         let work = Arc::new(Work { logs: logs.to_vec(), next: AtomicUsize::new(0) });
         let (sender, results) = channel();
         self.hand_out(&work, sender);
@@ -74,6 +76,16 @@ impl Work {
             Some((number, self.logs.get(number)?.sync()))
         };
         std::iter::from_fn(sync_next).collect()
+    }
+}
+
+/// Writes the bytes of all logs before any is synced, so that one commit of the file system stores all their lengths. Otherwise
+/// the first log starts a commit, and the others wait for that and for another one.
+fn write_back_together(logs: &[LogHandle]) {
+    if logs.len() > 1 {
+        for step in [WriteBack::Start, WriteBack::Wait] {
+            logs.iter().for_each(|log| log.write_back(step));
+        }
     }
 }
 

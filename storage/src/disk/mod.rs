@@ -8,6 +8,7 @@
 pub mod os;
 pub mod scratch;
 pub mod sim;
+mod write_back;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -78,6 +79,15 @@ pub trait Disk: Send + Sync {
     fn space(&self, path: &Path) -> io::Result<Space>;
 }
 
+/// A step of [`DiskFile::write_back`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum WriteBack {
+    /// Hands the changed pages to the device.
+    Start,
+    /// Waits until the device has taken them.
+    Wait,
+}
+
 /// An open file.
 pub trait DiskFile: Send + Sync {
     /// The file's length.
@@ -95,6 +105,10 @@ pub trait DiskFile: Send + Sync {
     fn write_at(&self, slices: &[&[u8]], position: u64) -> io::Result<()>;
     /// Truncates the file, or extends it with zeros.
     fn set_len(&self, length: u64) -> io::Result<()>;
+    /// Does the first part of a sync, which makes nothing durable. The sync does not repeat an error of this call.
+    fn write_back(&self, _step: WriteBack) -> io::Result<()> {
+        Ok(())
+    }
     /// Makes content and length durable (fdatasync).
     fn sync_data(&self) -> io::Result<()>;
     /// Makes everything on the same file system durable: content, lengths and names. Fails if any write-back has failed

@@ -14,7 +14,8 @@ use highwater_protocol::ids::Timestamp;
 use rustix::fs::{Advice, FlockOperation, fadvise, fdatasync, flock, fstatfs, statvfs};
 use rustix::io::{Errno, ReadWriteFlags};
 
-use super::{DirEntry, Disk, DiskFile, OpenMode, Space};
+use super::write_back::write_back;
+use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack};
 use crate::index::map;
 
 /// Distance of the bytes that are probed to see whether a range is in memory. The kernel reads ahead by as much.
@@ -232,6 +233,10 @@ impl DiskFile for OsFile {
 
     fn set_len(&self, length: u64) -> io::Result<()> {
         self.file.set_len(length)
+    }
+
+    fn write_back(&self, step: WriteBack) -> io::Result<()> {
+        write_back(&self.file, step)
     }
 
     fn sync_data(&self) -> io::Result<()> {

@@ -23,7 +23,7 @@ use self::name::{Name, is_entry_of, is_within, text};
 use self::name_change::NameChange;
 pub use self::operation::{Operation, OperationKind};
 use self::power::UnsyncedChanges;
-use super::{DirEntry, Disk, DiskFile, OpenMode, Space};
+use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack};
 
 /// A simulated file system. Clones share it.
 #[derive(Clone, Default)]
@@ -503,6 +503,14 @@ struct SimFile {
 }
 
 impl SimFile {
+    /// Reports a failed write-back, but only once.
+    fn take_failure(&self, content: &Content) -> io::Result<()> {
+        if self.known_failures.swap(content.failures, Ordering::Relaxed) != content.failures {
+            return Err(io::Error::other("an injected failure of write-back"));
+        }
+        Ok(())
+    }
+
     fn with<T>(&self, act: impl FnOnce(&mut Content) -> T) -> T {
         act(self.world.lock().files.entry(self.id).or_default())
     }
@@ -565,6 +573,13 @@ impl DiskFile for SimFile {
         Ok(())
     }
 
+    fn write_back(&self, step: WriteBack) -> io::Result<()> {
+        match step {
+            WriteBack::Start => Ok(()),
+            WriteBack::Wait => self.take_failure(self.world.lock().files.entry(self.id).or_default()),
+        }
+    }
+
     fn sync_data(&self) -> io::Result<()> {
         let mut world = self.world.lock();
         world.count(OperationKind::Sync, &self.path)?;
@@ -578,10 +593,7 @@ impl DiskFile for SimFile {
             return Err(io::Error::other("an injected failure of fsync"));
         }
         content.sync();
-        if self.known_failures.swap(content.failures, Ordering::Relaxed) != content.failures {
-            return Err(io::Error::other("an injected failure of write-back"));
-        }
-        Ok(())
+        self.take_failure(content)
     }
 
     fn sync_file_system(&self) -> io::Result<()> {

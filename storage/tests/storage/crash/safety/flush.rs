@@ -73,3 +73,22 @@ pub(super) fn rule_23_truncated_log_waits_for_its_checkpoint() {
         assert_eq!(runs(&log), [(4, 1, 49), (6, 50, 70)]);
     }
 }
+
+/// The logs of a flush are written back before they are synced. The kernel reports an error to the first of the two calls only.
+#[test]
+pub(super) fn rule_23_failed_write_back_fails_the_sync() {
+    for route in [Route::Segments, Route::SegmentsFirst] {
+        let (disk, store, mut log) = checkpointed();
+        let mut other = store.create_log("other", &Snapshot::default()).unwrap();
+        fill_to(&mut other, 40, 4);
+        flush_by_sync(&store, &mut other);
+        let flushes = [&mut log, &mut other].map(|log| {
+            fill_to(log, 41, 4);
+            LogFlush { log: log.handle(), changes: log.take_changes(), route }
+        });
+        disk.lose_writeback_of("/one/");
+
+        let failed: Vec<_> = store.flush(flushes.into()).unwrap().into_iter().map(|(id, _)| id).collect();
+        assert_eq!(failed, [log.handle().id()]);
+    }
+}

@@ -85,6 +85,7 @@ schedules![
     flush::rule_23_record_does_not_claim_the_sync_beside_it,
     flush::rule_23_checkpoint_follows_in_the_next_record,
     flush::rule_23_truncated_log_waits_for_its_checkpoint,
+    flush::rule_23_failed_write_back_fails_the_sync,
     place::rule_24_old_journal_is_refused,
     place::rule_24_old_directory_is_refused,
 ];
