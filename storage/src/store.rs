@@ -13,6 +13,7 @@
 //! ```
 
 mod flush;
+mod maintenance;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -29,17 +30,13 @@ use crate::journal::place::Place;
 use crate::journal::record::{Boot, Change, HardState, LogChanges, LogId};
 use crate::journal::{self, Journal, LogState, Replay, ReplayedLog};
 use crate::kept;
-use crate::limits::{
-    BLOCK, CROWDED_SYNCS, FIRST_JOURNAL_BYTES, FULL_JOURNAL_FILES, IDLE_SYNCS, JOURNAL_FILE_PART,
-    LOGS_CREATED_TOGETHER, PARALLEL_SYNC_BYTES, SYNC_BYTES, TIMESTAMP_BYTES,
-};
+use crate::limits::{BLOCK, FIRST_JOURNAL_BYTES, FULL_JOURNAL_FILES, JOURNAL_FILE_PART, LOGS_CREATED_TOGETHER};
 use crate::log::{Log, LogHandle, Snapshot, State};
 use crate::log_dir::{self, NewLogDir};
 use crate::open_files::OpenFiles;
 use crate::opening::{InitialJournalState, Opening};
-use crate::parallel::map_in_parallel;
 use crate::recovery::{self, Damage};
-use crate::scrub::{Scrub, ScrubResult};
+use crate::scrub::Scrub;
 use crate::sync_threads::SyncThreads;
 use crate::transfer::{IncomingTransfer, Manifest, OutgoingTransfer};
 
@@ -500,76 +497,6 @@ impl Store {
         }
     }
 
-    /// Runs one round of background work: syncs logs with many unsynced bytes, frees journal files, prepares a spare
-    /// one, and proves the last record durable. A journal error is returned and must end the process; errors of single
-    /// logs are listed with their ids.
-    pub fn maintain(&self) -> Result<Vec<(LogId, StorageError)>, StorageError> {
-        self.measure_space()?;
-
-        let mut due = self.logs_with_much_unsynced();
-        due.extend(self.next_idle_logs());
-        let blocking_reuse = self.journal.lock().logs_blocking_reuse();
-        due.extend(blocking_reuse.iter().filter_map(|id| self.handle(*id)));
-        due.sort_unstable_by_key(LogHandle::id);
-        due.dedup_by_key(|log| log.id());
-
-        // A journal file is freed only after newer records have replaced all that it holds: a checkpoint for each log
-        // that can be synced, and a copy of the entries for the others (safety rule 5).
-        let mut failed = Vec::new();
-        self.checkpoint(&due, &mut failed)?;
-        for log in blocking_reuse {
-            if self.handle(log).is_none() || failed.iter().any(|(id, _)| *id == log) {
-                self.repeat_in_journal(log)?;
-            }
-        }
-        {
-            let mut journal = self.journal.lock();
-            journal.recycle()?;
-            self.full_journal_files.store(journal.full_files(), Ordering::Relaxed);
-        }
-
-        self.prepare_spare()?;
-        self.repair_indexes();
-
-        // A start takes a damaged last record for a torn tail. An empty record behind it proves that it was durable.
-        if !self.is_busy.swap(false, Ordering::AcqRel) && (self.has_deferred() || self.journal.lock().needs_proof()) {
-            self.write_journal(&[])?;
-        }
-        Ok(failed)
-    }
-
-    /// Takes the idle logs to sync in this round.
-    fn next_idle_logs(&self) -> Vec<LogHandle> {
-        let at_a_time = if self.files.is_crowded() { CROWDED_SYNCS } else { IDLE_SYNCS };
-        let mut idle = self.idle.lock();
-        let kept = idle.len().saturating_sub(at_a_time);
-        idle.split_off(kept)
-    }
-
-    /// Syncs every log and journals its checkpoint, so that the next start has nothing to replay. Errors are those of
-    /// [`Store::maintain`]. The entries of a log that fails, or is offline, stay in the journal.
-    pub fn checkpoint_all(&self) -> Result<Vec<(LogId, StorageError)>, StorageError> {
-        let in_journal = self.journal.lock().logs_to_replay();
-        let mut due = self.logs_with_unsynced(1);
-        due.extend(in_journal.iter().filter_map(|id| self.handle(*id)));
-        due.retain(|log| !log.is_poisoned());
-        due.sort_unstable_by_key(LogHandle::id);
-        due.dedup_by_key(|log| log.id());
-
-        let mut failed = Vec::new();
-        if self.has_deferred() {
-            self.write_journal(&[])?;
-        }
-        if !due.is_empty() {
-            self.checkpoint(&due, &mut failed)?;
-            self.journal.lock().recycle()?;
-            // This record proves the checkpoints, and says that the full files no longer count.
-            self.write_journal(&[])?;
-        }
-        self.note_journal_progress();
-        Ok(failed)
-    }
-
     /// The directory with the journal's files.
     pub fn journal_dir(&self) -> &Path {
         &self.journal_dir
@@ -589,181 +516,6 @@ impl Store {
     pub fn note_journal_progress(&self) {
         // The earlier note is still true, and the next call tries again.
         drop(self.place.lock().note_reached(self.disk.as_ref(), self.durable_sequence()));
-    }
-
-    /// Replaces the index files that readers have found damaged.
-    fn repair_indexes(&self) {
-        if self.files.indexes.take_has_rebuilt() {
-            let logs: Vec<LogHandle> = self.logs.read().values().filter(|log| !log.is_poisoned()).cloned().collect();
-            logs.iter().for_each(LogHandle::repair_indexes);
-        }
-    }
-
-    /// Marks logs without writes since the last call, so that the next rounds of [`Store::maintain`] sync them. A
-    /// synced log needs no open file and no journal file.
-    pub fn mark_idle_logs(&self) {
-        let mut idle = self.logs_with_unsynced(1);
-        idle.retain(LogHandle::is_idle);
-        *self.idle.lock() = idle;
-    }
-
-    /// Has one of the next rounds of [`Store::maintain`] sync a log and journal its checkpoint.
-    pub fn sync_soon(&self, log: LogHandle) {
-        let mut idle = self.idle.lock();
-        if idle.iter().all(|other| other.id() != log.id()) {
-            idle.push(log);
-        }
-    }
-
-    /// Starts a new trust round. Bytes written or checked two rounds ago are checked again before they are sent,
-    /// because another program may have made the kernel read them from the device since. Call this every few minutes.
-    pub fn begin_trust_round(&self) {
-        self.files.begin_trust_round();
-    }
-
-    /// Returns the logs to sync now. Normally a log is due at [`SYNC_BYTES`]. When many smaller logs together exceed
-    /// half the limit for unsynced bytes, the largest ones are due until a quarter is left: at the limit itself, every
-    /// producer would have to wait for the sync of every log.
-    fn logs_with_much_unsynced(&self) -> Vec<LogHandle> {
-        let (unsynced, limit) = (self.unsynced_bytes(), self.options.unsynced_limit_bytes);
-        if self.above_unsynced_limit() {
-            return self.logs_with_unsynced(1);
-        }
-        if unsynced <= limit / 2 {
-            return if unsynced >= SYNC_BYTES { self.logs_with_unsynced(SYNC_BYTES) } else { Vec::new() };
-        }
-        let mut fullest: Vec<(u64, LogHandle)> =
-            self.logs.read().values().map(|log| (log.unsynced_bytes(), log.clone())).collect();
-        fullest.sort_unstable_by_key(|(bytes, _)| std::cmp::Reverse(*bytes));
-        let mut left = unsynced;
-        let is_due = |(bytes, _): &(u64, LogHandle)| {
-            let is_due = left > limit / 4;
-            left = left.saturating_sub(*bytes);
-            is_due && *bytes > 0
-        };
-        fullest.into_iter().take_while(is_due).map(|(_, log)| log).collect()
-    }
-
-    fn logs_with_unsynced(&self, least: u64) -> Vec<LogHandle> {
-        self.logs.read().values().filter(|log| log.unsynced_bytes() >= least).cloned().collect()
-    }
-
-    /// Syncs logs, several at a time, and journals their checkpoints.
-    fn checkpoint(&self, due: &[LogHandle], failed: &mut Vec<(LogId, StorageError)>) -> Result<(), StorageError> {
-        let synced = self.writing_back(|| map_in_parallel(self.parallel_syncs(due), due, LogHandle::sync));
-        let mut record = Vec::new();
-        for (log, done) in due.iter().map(LogHandle::id).zip(synced) {
-            match done {
-                Ok(checkpoint) => record.push(LogChanges { log, changes: vec![Change::Checkpoint(checkpoint)] }),
-                Err(error) => failed.push((log, error)),
-            }
-        }
-        if record.is_empty() { Ok(()) } else { self.write_journal(&record) }
-    }
-
-    fn writing_back<T>(&self, write: impl FnOnce() -> T) -> T {
-        self.is_writing_back.store(true, Ordering::Relaxed);
-        let done = write();
-        self.is_writing_back.store(false, Ordering::Relaxed);
-        done
-    }
-
-    /// Whether flushes have to share the disk with background writes just now.
-    pub fn is_writing_back(&self) -> bool {
-        self.is_writing_back.load(Ordering::Relaxed)
-    }
-
-    /// How many of these logs to sync in parallel. Many small syncs can share the device; large ones would delay the
-    /// journal.
-    fn parallel_syncs(&self, due: &[LogHandle]) -> usize {
-        let bytes: u64 = due.iter().map(LogHandle::unsynced_bytes).sum();
-        let average = bytes / (due.len().max(1) as u64) + 1;
-        let together = usize::try_from(PARALLEL_SYNC_BYTES / average).unwrap_or(usize::MAX);
-        together.min(self.disk.parallel_syncs())
-    }
-
-    /// Repeats in the current journal file what older files hold of a log that is offline or has no directory. No
-    /// checkpoint will ever cover those entries, so they would keep the old files from being reused, and with them stop
-    /// all other logs.
-    fn repeat_in_journal(&self, log: LogId) -> Result<(), StorageError> {
-        // No other record about the log may come between reading and writing.
-        let _one_at_a_time = self.flushing.lock();
-        if self.journal.lock().state(log).is_none() {
-            // The log was deleted in the meantime. Repeating its entries would bring it back as a log without a
-            // directory.
-            return Ok(());
-        }
-
-        let changes = self.journal.lock().changes_to_repeat(log)?;
-        self.write_journal_locked(&[changes])?;
-        // The old files are released only now that the copy is durable (safety rule 5).
-        self.journal.lock().release(log);
-        Ok(())
-    }
-
-    /// Verifies about `budget` more bytes of the sealed segments. Skips logs that are already known to be damaged.
-    pub fn scrub(&self, budget: u64) -> ScrubResult {
-        self.scrub.advance(budget, |from| {
-            let logs = self.logs.read();
-            logs.range(from..).map(|(_, log)| log).find(|log| !log.is_poisoned()).cloned()
-        })
-    }
-
-    /// Reads the timestamps of compressed records, which appends leave out.
-    pub fn compute_timestamps(&self) {
-        let logs: Vec<LogHandle> = self.logs.read().values().filter(|log| !log.is_poisoned()).cloned().collect();
-        for log in logs {
-            // Reads that need these bytes report the error. The limit keeps one log from delaying the others.
-            drop(log.compute_recent_timestamps(&mut { TIMESTAMP_BYTES }));
-            if self.is_shutting_down.load(Ordering::Acquire) {
-                return;
-            }
-        }
-    }
-
-    /// Creates a spare journal file if that leaves the required free space. Without room for it the store reports too
-    /// little space, so that records are rejected until a full file can be reused: otherwise the next record could hit
-    /// a full disk and end the process.
-    fn prepare_spare(&self) -> Result<(), StorageError> {
-        let wanted =
-            Some(self.journal.lock()).filter(|journal| journal.needs_spare()).map(|journal| journal.file_bytes());
-        let Some(length) = wanted else {
-            self.missing_journal_bytes.store(0, Ordering::Relaxed);
-            return Ok(());
-        };
-        let dir = &self.journal_dir;
-        let free = self.disk.space(dir).context("get the free space of", dir)?.free;
-        // Free space of the data directory does not help a journal on another disk.
-        let (floor, missing) =
-            if self.has_journal_apart() { (0, u64::MAX) } else { (self.options.free_space_floor_bytes, length) };
-        let has_room = free >= floor.saturating_add(length) && free > self.no_room_at.load(Ordering::Relaxed);
-        self.missing_journal_bytes.store(if has_room { 0 } else { missing }, Ordering::Relaxed);
-        if !has_room {
-            return Ok(());
-        }
-        let (number, length) = self.journal.lock().reserve_spare();
-        let is_wanted = || !self.is_shutting_down.load(Ordering::Acquire);
-        match self.writing_back(|| journal::create_zeroed(self.disk.as_ref(), dir, number, length, is_wanted))? {
-            Some(file) => self.journal.lock().add_spare(number, file, length),
-            // A quota applies, or something else used the space. Try again once more is free.
-            None => self.no_room_at.store(free, Ordering::Relaxed),
-        }
-        Ok(())
-    }
-
-    /// Tells background work that the process is ending: it skips whatever the next process can do as well.
-    pub fn begin_shutdown(&self) {
-        self.is_shutting_down.store(true, Ordering::Release);
-    }
-
-    fn measure_space(&self) -> Result<(), StorageError> {
-        let space_of = |dir: &Path| self.disk.space(dir).context("get the free space of", dir);
-        let space = space_of(&self.root)?;
-        self.free.store(space.free, Ordering::Relaxed);
-        self.total.store(space.total, Ordering::Relaxed);
-        let of_journal = if self.has_journal_apart { space_of(&self.journal_dir)? } else { space };
-        self.journal_free.store(of_journal.free, Ordering::Relaxed);
-        Ok(())
     }
 
     /// Returns what the journal knows of a log.

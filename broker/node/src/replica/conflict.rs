@@ -17,7 +17,7 @@ use crate::base::flush::{FlushRequest, FlushWaiter};
 use crate::base::outbox::Outbox;
 use crate::error::Rejection;
 use crate::peer::directories::Refusal;
-use crate::replica::locked_step::journal_hard_state;
+use crate::replica::flush_request::journal_hard_state;
 use crate::replica::{Inner, Replica};
 
 /// Why such a replica is offline.
