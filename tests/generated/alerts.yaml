@@ -38,6 +38,20 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: []
+  # The journal of node a is on a disk of its own. A full disk that holds both is one alert.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x10 }
+      - { series: 'highwater_disk_free_bytes{job="highwater",instance="a"}', values: 90000000000x10 }
+      - { series: 'highwater_journal_disk_free_bytes{job="highwater",instance="a"}', values: 100000000x10 }
+      - { series: 'highwater_disk_free_bytes{job="highwater",instance="b"}', values: 100000000x10 }
+      - { series: 'highwater_journal_disk_free_bytes{job="highwater",instance="b"}', values: 100000000x10 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="HighwaterJournalDiskNearlyFull",instance="a"}', value: 1 }
+          - { labels: '{alertname="HighwaterDiskNearlyFull",instance="b"}', value: 1 }
   # A bucket fails after 20 minutes. The disk of a follower fills, and a bucket that cannot be asked is not also called foreign.
   - interval: 1m
     input_series:

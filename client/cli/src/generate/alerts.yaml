@@ -48,6 +48,16 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has {{ $value | humanize1024 }}B free"
           description: "Below log.free.space.floor.bytes, it rejects records. Add space, or see `highwater topic list --size`."
+      # Both metrics have the same value while the journal is in the data directory.
+      - alert: HighwaterJournalDiskNearlyFull
+        expr: >-
+          highwater_journal_disk_free_bytes{job="<job>"} < 256 * 1024 * 1024
+          unless highwater_disk_free_bytes{job="<job>"} < 512 * 1024 * 1024
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of the journal of node {{ $labels.instance }} has {{ $value | humanize1024 }}B free"
+          description: "When it is full, the node rejects records. Make room in log.journal.dir, but leave the journal's folder alone."
       - alert: HighwaterDiskFilling
         expr: predict_linear(highwater_disk_free_bytes{job="<job>"}[1h], 6 * 3600) < 0
         for: 30m
