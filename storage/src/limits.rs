@@ -16,6 +16,8 @@ pub const WALK_BYTES: usize = 256 * 1024;
 pub const SYNC_BYTES: u64 = 64 << 20;
 /// Logs are synced in parallel in the background as long as their unsynced bytes together are fewer than this.
 pub const PARALLEL_SYNC_BYTES: u64 = 4 << 20;
+/// The most logs of such a group.
+pub const PARALLEL_SYNC_LOGS: usize = 64;
 /// How many logs to create with one sync. Other syncs have to wait for it.
 pub const LOGS_CREATED_TOGETHER: usize = 512;
 /// How many idle logs to sync in one round of maintenance. Each sync costs a flush of the device.

@@ -81,7 +81,7 @@ impl Work {
 
 /// Writes the bytes of all logs before any is synced, so that one commit of the file system stores all their lengths. Otherwise
 /// the first log starts a commit, and the others wait for that and for another one.
-fn write_back_together(logs: &[LogHandle]) {
+pub(crate) fn write_back_together(logs: &[LogHandle]) {
     if logs.len() > 1 {
         for step in [WriteBack::Start, WriteBack::Wait] {
             logs.iter().for_each(|log| log.write_back(step));

@@ -6,11 +6,12 @@ use std::sync::atomic::Ordering;
 use super::Store;
 use crate::error::{Context, StorageError};
 use crate::journal;
-use crate::journal::record::{Change, LogChanges, LogId};
-use crate::limits::{CROWDED_SYNCS, IDLE_SYNCS, PARALLEL_SYNC_BYTES, SYNC_BYTES, TIMESTAMP_BYTES};
+use crate::journal::record::{Change, Checkpoint, LogChanges, LogId};
+use crate::limits::{CROWDED_SYNCS, IDLE_SYNCS, PARALLEL_SYNC_BYTES, PARALLEL_SYNC_LOGS, SYNC_BYTES, TIMESTAMP_BYTES};
 use crate::log::LogHandle;
 use crate::parallel::map_in_parallel;
 use crate::scrub::ScrubResult;
+use crate::sync_threads::write_back_together;
 
 impl Store {
     /// Runs one round of background work: syncs logs with many unsynced bytes, frees journal files, prepares a spare
@@ -142,7 +143,7 @@ impl Store {
 
     /// Syncs logs, several at a time, and journals their checkpoints.
     fn checkpoint(&self, due: &[LogHandle], failed: &mut Vec<(LogId, StorageError)>) -> Result<(), StorageError> {
-        let synced = self.writing_back(|| map_in_parallel(self.parallel_syncs(due), due, LogHandle::sync));
+        let synced = self.writing_back(|| self.sync_in_groups(due));
         let mut record = Vec::new();
         for (log, done) in due.iter().map(LogHandle::id).zip(synced) {
             match done {
@@ -165,13 +166,16 @@ impl Store {
         self.is_writing_back.load(Ordering::Relaxed)
     }
 
-    /// How many of these logs to sync in parallel. Many small syncs can share the device; large ones would delay the
-    /// journal.
-    fn parallel_syncs(&self, due: &[LogHandle]) -> usize {
+    /// Many small syncs can share the device and a commit of its file system; large ones would delay the journal.
+    fn sync_in_groups(&self, due: &[LogHandle]) -> Vec<Result<Checkpoint, StorageError>> {
         let bytes: u64 = due.iter().map(LogHandle::unsynced_bytes).sum();
         let average = bytes / (due.len().max(1) as u64) + 1;
         let together = usize::try_from(PARALLEL_SYNC_BYTES / average).unwrap_or(usize::MAX);
-        together.min(self.disk.parallel_syncs())
+        let sync = |group| {
+            write_back_together(group);
+            map_in_parallel(self.disk.parallel_syncs(), group, LogHandle::sync)
+        };
+        due.chunks(together.clamp(1, PARALLEL_SYNC_LOGS)).flat_map(sync).collect()
     }
 
     /// Repeats in the current journal file what older files hold of a log that is offline or has no directory. No
