@@ -14,8 +14,6 @@ const WEIGHT: f64 = 1.0 / 16.0;
 /// The way that is not taken cannot be measured. Its cost is assumed to fall by this share with each flush, so that it is
 /// tried again some time.
 const FADING: f64 = 1.0 / 4096.0;
-/// Syncs have to be cheaper by this factor, because the background writes in larger pieces than a record does.
-const MARGIN: f64 = 2.0;
 /// Syncs of 1, 2 to 3, 4 to 7, … logs are measured apart.
 const SIZES: usize = 8;
 
@@ -59,7 +57,7 @@ impl FlushCosts {
     pub(crate) fn prefers_segments(&self, logs: usize, bytes: usize) -> bool {
         // More logs take no less than fewer. A sync is never free: the length of the file has to be written too.
         let measured = self.sync_times[..=size_class(logs)].iter().rev().flatten().next();
-        let sync_time = measured.map_or(self.latency, |time| (time * MARGIN).max(self.latency / 2.0));
+        let sync_time = measured.map_or(self.latency, |time| time.max(self.latency / 2.0));
         logs > 0 && self.time_of(bytes) >= sync_time
     }
 
