@@ -11,17 +11,19 @@ use std::time::Duration;
 
 use highwater_node::Node;
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, timeout};
 
 use super::descriptors::Descriptors;
-use super::limits::{HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, PUSH_REQUESTS, ROOM_CHECK};
+use super::limits::{HTTP_REQUESTS, IDLE_HTTP_CONNECTIONS, PUSH_REQUESTS, ROOM_CHECK, WIDE_READERS};
 use super::memory::MemoryBudget;
 
 /// The budget of one node.
 pub(crate) struct Budget {
     /// `queued.max.request.bytes`
     pub(crate) memory: Arc<MemoryBudget>,
+    /// The connections that may have a larger buffer.
+    pub(crate) wide_reads: Arc<Semaphore>,
     /// `connections.max.idle.ms`
     pub(crate) max_idle: Duration,
     descriptors: Descriptors,
@@ -97,6 +99,7 @@ impl Budget {
     pub(crate) fn new(memory_bytes: usize, max_idle: Duration) -> Arc<Self> {
         Arc::new(Self {
             memory: MemoryBudget::new(memory_bytes),
+            wide_reads: Arc::new(Semaphore::new(WIDE_READERS)),
             max_idle,
             descriptors: Descriptors::of_process(),
             node: OnceLock::new(),

@@ -15,7 +15,7 @@ use highwater_protocol::error::DecodeError;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{LENGTH_BYTES, checked_length};
 use tokio::io::AsyncReadExt;
-use tokio::sync::watch;
+use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::{Instant, Sleep};
 
 use super::login::{Reply, StartedLogin, report_success};
@@ -28,7 +28,7 @@ use crate::base::actions::Actions;
 use crate::base::counters::CountedClient;
 use crate::base::limits::{
     FAILED_LOGIN_DELAY, IDLE_BUFFER, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_BYTES, READ_STALL,
-    READ_STALL_BYTES, SMALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WRITE_BATCH_BYTES,
+    READ_STALL_BYTES, SMALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WIDE_READ_BYTES, WRITE_BATCH_BYTES,
 };
 use crate::base::memory::Permit;
 use crate::security::{Session, SessionEnd};
@@ -99,6 +99,8 @@ struct Connection {
     read: BytesMut,
     /// Request memory that the read buffer uses, once it is large.
     buffer_memory: Option<Permit>,
+    /// The right to a buffer of [`WIDE_READ_BYTES`], from a large read until the buffer is freed.
+    wide_reads: Option<OwnedSemaphorePermit>,
     pending: VecDeque<PendingRequest>,
     /// There was no memory for the next request. It waits until a response has been sent, which frees memory.
     lacks_memory: bool,
@@ -133,6 +135,7 @@ pub(crate) async fn serve(
         shell,
         read: BytesMut::new(),
         buffer_memory: None,
+        wide_reads: None,
         pending: VecDeque::new(),
         lacks_memory: false,
         actions: Actions::default(),
@@ -231,7 +234,7 @@ impl Connection {
             self.read.advance(LENGTH_BYTES);
             // A small last request takes the whole buffer, which frees it.
             let is_last = self.read.len() == length && length < SMALL_BYTES;
-            let frame = if is_last { std::mem::take(&mut self.read) } else { self.read.split_to(length) };
+            let frame = if is_last { self.take_buffer() } else { self.read.split_to(length) };
             // The rest is the beginning of another request, whose time limit starts now.
             self.restart_progress();
             self.shell.metrics.bytes_in.fetch_add(length as u64, Ordering::Relaxed);
@@ -511,13 +514,19 @@ impl Connection {
         } else {
             // Double the buffer, so that a large request is copied only a few times. Never trust the length that the
             // client announces.
-            self.read.reserve(READ_BYTES.max(self.read.len()));
+            let needed = READ_BYTES.max(self.read.len());
+            if !self.read.try_reclaim(needed) {
+                self.read.reserve(if self.wide_reads.is_some() { needed.max(WIDE_READ_BYTES) } else { needed });
+            }
             self.stream.read_buf(&mut self.read).now_or_never()
         };
         match taken {
             None => Ok(()),
             Some(Ok(0)) => Err(CloseReason::ByClient),
-            Some(Ok(_)) => {
+            Some(Ok(bytes)) => {
+                if bytes >= READ_BYTES && self.wide_reads.is_none() {
+                    self.wide_reads = Arc::clone(&self.shell.budget.wide_reads).try_acquire_owned().ok();
+                }
                 self.last_input = Instant::now();
                 if self.progress.is_none_or(|progress| self.read.len() >= progress.bytes + READ_STALL_BYTES) {
                     self.progress = Some(Progress { since: self.last_input, bytes: self.read.len() });
@@ -545,13 +554,18 @@ impl Connection {
         self.progress.map_or(idle, |progress| idle.min(progress.since + READ_STALL))
     }
 
+    fn take_buffer(&mut self) -> BytesMut {
+        self.wide_reads = None;
+        std::mem::take(&mut self.read)
+    }
+
     fn holds_empty_buffer(&self) -> bool {
-        self.read.is_empty() && self.read.capacity() > 0
+        self.read.is_empty() && (self.read.capacity() > 0 || self.wide_reads.is_some())
     }
 
     fn handle_timeout(&mut self, is_congested: bool) -> Result<(), CloseReason> {
         if self.holds_empty_buffer() && !self.is_closing() && self.last_input.elapsed() >= IDLE_BUFFER {
-            self.read = BytesMut::new();
+            drop(self.take_buffer());
             return Ok(());
         }
         if is_congested || !self.pending.is_empty() && !self.is_closing() {
