@@ -35,8 +35,12 @@ const READ_BUFFER: u64 = 64 * 1024;
 static CROWD: Mutex<()> = Mutex::new(());
 const LOG_DEADLINE: Duration = Duration::from_secs(60);
 const MIB: u64 = 1 << 20;
-/// Latency that is always allowed, since the host may be busy.
-const UNMEASURED: Duration = Duration::from_millis(20);
+
+/// Returns the latency that is allowed beside hostile clients. On a slow or busy host, making their load takes the processors, too.
+/// Only `tests/long` can count on a quiet one.
+fn allowed(calm: Duration) -> Duration {
+    (calm * 2).max(Duration::from_millis(scaled(150, 20)))
+}
 
 fn node(settings: &[(&str, &str)]) -> (TempDir, Process) {
     let dir = tempfile::tempdir().expect("a directory");
@@ -350,7 +354,7 @@ fn many_connections_do_not_slow_down_the_others() {
         (stormy, storm.join().expect("storms"))
     });
     println!("p99 of produce: {calm:?} alone; {stormy:?} beside {} idle and {new:?} new connections", idle.len());
-    assert!(stormy < (calm * 2).max(UNMEASURED), "p99 of produce went from {calm:?} to {stormy:?}");
+    assert!(stormy < allowed(calm), "p99 of produce went from {calm:?} to {stormy:?}");
 }
 
 /// Returns the 99th percentile of the latency of produce.
@@ -401,7 +405,7 @@ fn half_open_connections_do_not_keep_others_from_logging_in() {
         assert_eq!(sasl::log_in_plain(&mut node.outside(), "orders", "secret").expect("answers").error_code, 0);
         let stormy = login_latency(&node, || false);
         println!("p99 of a login: {calm:?} alone; {stormy:?} beside {} silent ones of {addresses}", half_open.len());
-        assert!(stormy < (calm * 2).max(UNMEASURED), "p99 of a login went from {calm:?} to {stormy:?}");
+        assert!(stormy < allowed(calm), "p99 of a login went from {calm:?} to {stormy:?}");
     }
 }
 
@@ -419,7 +423,6 @@ fn wrong_passwords_do_not_slow_down_the_others() {
     let (inside, outside) = (node.address("INSIDE"), node.process.kafka());
     calls::create_topic(&mut node.inside(), "witness", 1, &[]).expect("answers").expect("is created");
     let calm = (latency(inside, 1000, || false), login_latency(&node, || false));
-    let limit = |calm: Duration| (calm * 2).max(UNMEASURED);
     let measured = std::sync::atomic::AtomicBool::new(false);
     let (stormy, guesses) = std::thread::scope(|scope| {
         let guessing = scope.spawn(|| {
@@ -447,7 +450,7 @@ fn wrong_passwords_do_not_slow_down_the_others() {
             let begun = Instant::now();
             let more = || begun.elapsed() < Duration::from_secs(scaled(3, 60));
             stormy = (stormy.0.min(latency(inside, 1000, more)), stormy.1.min(login_latency(&node, || false)));
-            if stormy.0 < limit(calm.0) && stormy.1 < limit(calm.1) {
+            if stormy.0 < allowed(calm.0) && stormy.1 < allowed(calm.1) {
                 break;
             }
         }
@@ -456,7 +459,7 @@ fn wrong_passwords_do_not_slow_down_the_others() {
     });
     println!("p99 of produce and of a login: {calm:?} alone; {stormy:?} beside {guesses} guesses");
     for (calm, stormy) in [(calm.0, stormy.0), (calm.1, stormy.1)] {
-        assert!(stormy < limit(calm), "p99 went from {calm:?} to {stormy:?}");
+        assert!(stormy < allowed(calm), "p99 went from {calm:?} to {stormy:?}");
     }
 }
 
