@@ -62,8 +62,8 @@ class Broker:
     def cpu_seconds(self):
         return [cpu_seconds(pid) for pid in self.pids]
 
-    def resident_mib(self):
-        return [resident_mib(pid) for pid in self.pids]
+    def resident_mib(self, field="VmRSS"):
+        return [resident_mib(pid, field) for pid in self.pids]
 
 
 class Process(Broker):
@@ -248,7 +248,7 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / TICKS
 
 
-def resident_mib(pid):
+def resident_mib(pid, field="VmRSS"):
     for line in pathlib.Path(f"/proc/{pid}/status").read_text().splitlines():
-        if line.startswith("VmRSS:"):
+        if line.startswith(f"{field}:"):
             return int(line.split()[1]) / 1024

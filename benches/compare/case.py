@@ -44,7 +44,8 @@ class Case(NamedTuple):
     starts_itself: bool = False
     # All servers start once, warm up with a first run, and take turns. Otherwise each run gets a new server.
     keeps_servers: bool = False
-    # The duration of that first run for Kafka, as a multiple of the others.
+    # The duration of that first run, as a multiple of the others.
+    warm_up: float = 0.25
     kafka_warm_up: float = 5
     fills_cache: bool = True
     # False if the figures are counts that hardly vary.

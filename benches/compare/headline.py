@@ -48,6 +48,10 @@ def failover(broker: Broker) -> Figures:
     return three_nodes.leader_killed(broker, broker.topic)
 
 
+def idle_memory(broker: Broker) -> Figures:
+    return {"mib": idle_mib(broker), "own_mib": max(broker.resident_mib("RssAnon"))}
+
+
 def first_ack(broker: Highwater | Kafka) -> Figures:
     return {"ms": statistics.median(broker.first_ack()["ms"] for _ in range(1 if isinstance(broker, Kafka) else STARTS))}
 
@@ -66,6 +70,7 @@ def no_regression(*rows: Row) -> tuple[Goal, ...]:
 
 
 MIB = ("mib", "MiB", 0, False)
+OWN_MIB = ("own_mib", "MiB without pages of files", 1, False)
 MS = ("ms", "ms", 1, False)
 FETCH_MB_S = [(f"{name} {MB_S[0]}", f"{name}: MB/s", 0, True) for name in FETCH_BYTES]
 FETCH_CPU = [(f"{name} {CPU[0]}", f"{name}: CPU-s/GB", 2, False) for name in FETCH_BYTES]
@@ -89,7 +94,7 @@ CASES = [
          has_flushed_rival=True, has_before=True, keeps_servers=True, kafka_warm_up=8, goals=no_regression(P50)),
     Case("instructions per request", "defaults", count_instructions, INSTRUCTIONS,
          has_rival=False, has_before=True, starts_itself=True, has_rounds=False, goals=no_regression(*INSTRUCTIONS)),
-    Case("memory of an idle node", "defaults", lambda broker: {"mib": idle_mib(broker)}, [MIB],
+    Case("memory of an idle node", "defaults", idle_memory, [MIB, OWN_MIB],
          has_before=True, fills_cache=False, goals=no_regression(MIB)),
     Case("process start to the first acknowledgement", "defaults", first_ack, [MS],
          has_before=True, starts_itself=True, goals=no_regression(MS)),

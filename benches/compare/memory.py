@@ -15,6 +15,8 @@ MIB = 1 << 20
 # Reading a hole fills the page cache, and needs no disk space.
 HOLE = DATA / "hole"
 POSITIONS = itertools.count(0, MIB)
+PIECE_BYTES = 128 * MIB
+TAKEN: list[mmap.mmap] = []
 
 
 def available() -> int:
@@ -22,10 +24,13 @@ def available() -> int:
     return next(int(line.split()[1]) << 10 for line in lines if line.startswith("MemAvailable:"))
 
 
-def take_all_but(gib: float) -> mmap.mmap:
-    """Returns memory that is in use until it is closed."""
-    size = max(available() - int(gib * 1024 * MIB), MIB)
-    return mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE)
+def take_all_but(gib: float) -> None:
+    """Takes or returns memory until this much is available. It stays taken until the next call."""
+    pieces = (available() - int(gib * 1024 * MIB)) // PIECE_BYTES
+    for _ in range(pieces):
+        TAKEN.append(mmap.mmap(-1, PIECE_BYTES, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE))
+    for _ in range(min(-pieces, len(TAKEN))):
+        TAKEN.pop().close()
 
 
 def fill_cache() -> None:

@@ -11,8 +11,8 @@ import memory
 from brokers import FLUSHED_KAFKA, Before, Ceiling, Highwater, Kafka
 from case import Case, Figures, Results
 
-# The duration of the first run of a server without a JVM, as a multiple of the others.
-WARM_UP = 0.25
+# The default heap of Kafka. The page cache has the same size with any number of its nodes.
+KAFKA_GIB = 1
 
 
 class Options(NamedTuple):
@@ -20,6 +20,7 @@ class Options(NamedTuple):
     rounds: int
     # The names of servers that do not run.
     without: list[str]
+    memory_gib: float
     is_profiled: bool
 
 
@@ -36,6 +37,9 @@ class Rounds:
         case = self.case
         wanted = {Highwater: True, Kafka: case.has_rival, Before: case.has_before, Ceiling: case.has_ceiling}
         kinds = [kind for kind, is_wanted in wanted.items() if is_wanted and kind.name not in self.options.without]
+        kafka_nodes = case.nodes if Kafka in kinds else 0
+        memory.take_all_but(self.options.memory_gib + (kafka_nodes - 1) * KAFKA_GIB)
+
         if case.keeps_servers:
             self.run_on_kept_servers(kinds)
         else:
@@ -89,7 +93,7 @@ class Rounds:
                 broker.stop()
 
     def warm_up(self, broker: Any) -> None:
-        broker.seconds = self.options.seconds * (self.case.kafka_warm_up if broker.name == Kafka.name else WARM_UP)
+        broker.seconds = self.options.seconds * (self.case.kafka_warm_up if broker.name == Kafka.name else self.case.warm_up)
         broker.is_profiled = False
         self.case.run(broker)
         broker.seconds, broker.is_profiled = self.options.seconds, self.options.is_profiled

@@ -1,7 +1,8 @@
 """Cases of one node on a disk of 125 MB/s and 1 ms a write. Each server gets a new disk from the script `slow-disk`.
 
 A run begins with nothing left to write, and ends when the file system is synced. So no broker gets credit for records that are only in
-the page cache, or for a second copy that it has yet to write. The rate of the acknowledgements alone has a row of its own.
+the page cache, or for a second copy that it has yet to write. The rate of the acknowledgements alone has a row of its own. The
+warm-up lasts until Highwater has created its journal files.
 """
 
 import contextlib
@@ -80,7 +81,7 @@ FIGURES = [MB_S, SHARE, WRITTEN, ("acknowledged", "MB/s acknowledged, without th
 def slow_case(name: str, partitions: int, *goals: Goal, disks: int = 1, has_rival: bool = False) -> Case:
     return Case(
         f"slow disk, {name}", "defaults", functools.partial(produce, partitions=partitions, disks=disks), FIGURES,
-        has_rival=has_rival, has_flushed_rival=has_rival, keeps_servers=True, kafka_warm_up=2,
+        has_rival=has_rival, has_flushed_rival=has_rival, keeps_servers=True, warm_up=1, kafka_warm_up=2,
         surroundings=functools.partial(mounted, disks=disks), goals=goals,
     )  # fmt: skip
 

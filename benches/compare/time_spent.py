@@ -27,22 +27,40 @@ KINDS = {
 
 @contextlib.contextmanager
 def printed(name: str, pids: list[int]) -> Iterator[None]:
-    """Prints the shares of the host's time. `pids` are the broker's processes."""
+    """Prints the shares of the host's time, and then those of the broker's time by thread. `pids` are the broker's processes."""
     command = ["perf", "record", "--quiet", "--all-cpus", "-g", "-e", "cpu-clock", "-F", "500", "-o", str(SAMPLES)]
     with subprocess.Popen(command) as perf:
         try:
             yield
         finally:
             perf.send_signal(signal.SIGINT)
-    command = ["perf", "script", "-i", str(SAMPLES), "--no-inline", "-F", "pid,ip,sym"]
+    command = ["perf", "script", "-i", str(SAMPLES), "--no-inline", "-F", "comm,pid,ip,sym"]
     samples = subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip().split("\n\n")
-    counts = collections.Counter(kind(sample, pids) for sample in samples)
-    print(f"  {name}:", ", ".join(f"{what} {count / len(samples):.1%}" for what, count in counts.most_common()), flush=True)
+    kinds = [kind(sample, pids) for sample in samples]
+    print(f"  {name}: {shares(kinds, len(samples))}", flush=True)
+
+    threads = collections.defaultdict(list)
+    for sample, what in zip(samples, kinds):
+        thread, pid = sampled_thread(sample)
+        if pid in pids:
+            threads[thread].append(what)
+    total = sum(map(len, threads.values()))
+    for thread, work in sorted(threads.items()):
+        print(f"    {thread} {len(work) / total:.1%}: {shares(work, total)}", flush=True)
+
+
+def shares(kinds: list[str], total: int) -> str:
+    return ", ".join(f"{what} {count / total:.1%}" for what, count in collections.Counter(kinds).most_common())
+
+
+def sampled_thread(sample: str) -> tuple[str, int]:
+    """A sample is the name of a thread and its process id, followed by one line for each function."""
+    thread, pid = sample.strip().splitlines()[0].rsplit(maxsplit=1)
+    return thread, int(pid)
 
 
 def kind(sample: str, pids: list[int]) -> str:
-    """A sample is a process id, followed by one line for each function."""
-    pid = int(sample.split(maxsplit=1)[0])
+    _, pid = sampled_thread(sample)
     if pid == 0:
         return "idle"
     if pid not in pids:
