@@ -6,7 +6,7 @@ pub const HANGING_CHECK_MS: u64 = 15_000;
 /// How often a leader reports the end of a promoted partition, until the image has it.
 pub const PROMOTION_RETRY_MS: u64 = 500;
 
-/// Until flushes have been measured, they sync segments instead of journalling this many bytes or more.
+/// Until flushes have been measured, and on a fast disk, they journal fewer bytes than this instead of syncing segments.
 pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;
 
 /// This many bytes of a log are not journalled on the disk of the segments, where they would also take their room twice.

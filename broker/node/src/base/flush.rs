@@ -189,7 +189,7 @@ impl FlushQueue {
     /// Has the large logs of a flush synced instead of journalled, if that is cheaper on this disk.
     fn choose_routes(&self, store: &Store, logs: &mut [QueuedLog]) {
         let largest = logs.iter().map(|log| log.bytes).max().unwrap_or(0);
-        let least = self.costs.lock().least_bytes.max(largest / SEGMENT_SYNC_SPREAD);
+        let least = self.costs.lock().least_synced_bytes().max(largest / SEGMENT_SYNC_SPREAD);
         let is_large = |log: &&mut QueuedLog| log.flush.route == Route::Journal && log.bytes >= least;
         let mut large: Vec<&mut QueuedLog> = logs.iter_mut().filter(is_large).collect();
         if large.len() > SEGMENT_SYNC_LOGS {

@@ -14,6 +14,8 @@ const WEIGHT: f64 = 1.0 / 16.0;
 /// The way that is not taken cannot be measured. Its cost is assumed to fall by this share with each flush, so that it is
 /// tried again some time.
 const FADING: f64 = 1.0 / 4096.0;
+/// A disk is fast if a flush has ever taken less than this.
+const FAST_FLUSH: f64 = 0.0005;
 /// Syncs of 1, 2 to 3, 4 to 7, … logs are measured apart.
 const SIZES: usize = 8;
 
@@ -32,7 +34,8 @@ pub(crate) struct DiskWork {
 /// All times are in seconds.
 pub(crate) struct FlushCosts {
     /// Fewer bytes of a log are always journalled, and take the disk no time worth measuring.
-    pub(crate) least_bytes: usize,
+    least_bytes: usize,
+    is_fast: bool,
     /// The time of an empty record.
     latency: f64,
     /// The averages of a record's bytes, and of the time that it takes beyond the latency.
@@ -46,11 +49,18 @@ impl FlushCosts {
     pub(crate) fn new(least_bytes: usize) -> Self {
         Self {
             least_bytes,
+            is_fast: false,
             latency: FIRST_LATENCY,
             record_bytes: SEGMENT_SYNC_BYTES as f64,
             record_time: FIRST_LATENCY,
             sync_times: [None; SIZES],
         }
+    }
+
+    /// Fewer bytes of a log are journalled. Behind a fast disk the processors are the limit: they pay for each sync, and
+    /// their delays would be taken for the time of the journal's bytes.
+    pub(crate) fn least_synced_bytes(&self) -> usize {
+        if self.is_fast { SEGMENT_SYNC_BYTES } else { self.least_bytes }
     }
 
     /// Whether to sync this many logs instead of journalling their bytes.
@@ -63,6 +73,8 @@ impl FlushCosts {
 
     /// Learns from a flush.
     pub(crate) fn record(&mut self, work: DiskWork, took: Duration, has_journal_apart: bool) {
+        // A flush without entries may not have reached the disk.
+        self.is_fast |= work.journalled_bytes > 0 && took.as_secs_f64() < FAST_FLUSH;
         if work.synced_logs > 0 {
             self.record_syncs(work, took.as_secs_f64(), has_journal_apart);
         } else {
@@ -171,6 +183,17 @@ mod tests {
     fn a_journal_on_its_own_disk_takes_what_it_can_write_sooner() {
         let disk = Disk { has_journal_apart: true, ..SLOW };
         assert!(percent_synced(&mut started_on(disk), disk, 12, 640_000) <= 2);
+    }
+
+    #[test]
+    fn a_fast_disk_journals_small_logs_even_after_stalls() {
+        let mut costs = started_on(FAST);
+        percent_synced(&mut costs, SLOW, 12, 640_000);
+        assert_eq!(costs.least_synced_bytes(), SEGMENT_SYNC_BYTES);
+
+        let mut costs = started_on(SLOW);
+        costs.record(DiskWork::default(), Duration::ZERO, false);
+        assert_eq!(costs.least_synced_bytes(), LEAST_SEGMENT_SYNC_BYTES);
     }
 
     #[test]

@@ -476,7 +476,8 @@ impl World {
             }
             ProcessEvent::Flush => {
                 self.hosts[host].is_flushing = false;
-                let took = std::time::Duration::from_micros(100 + self.now_us % self.hosts[host].flush_us.max(1));
+                // Never as quick as a fast disk, on which these small flushes would all take the journal.
+                let took = std::time::Duration::from_micros(500 + self.now_us % self.hosts[host].flush_us.max(1));
                 let has_failed = self.with(host, |node, _, effects| {
                     node.flush(effects)
                         .map(|report| report.inspect(|report| node.record_flush_time(report, took)))
