@@ -1,5 +1,4 @@
-//! Memory maps of files: to read indexes, and to ask which pages are in memory. This is the only unsafe code of the
-//! workspace.
+//! Memory maps of files: to read indexes, and to ask which pages are in memory.
 //!
 //! The code never touches a byte of a mapped file. If the device could not read it, or the file had become shorter, the
 //! kernel would send SIGBUS and end the process. The kernel copies the bytes instead, and then returns an error.
