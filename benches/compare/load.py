@@ -60,9 +60,14 @@ def topic(broker: Broker, partitions: int, suffix: str = "") -> str:
 
 def await_leaders(broker: Broker, name: str) -> None:
     # Kafka names a leader before that has created its log. This command also asks each leader for its end offset.
-    describe = [Build.program("highwater"), "topic", "describe", name, *broker.client]
+    describe = [Build.program("highwater"), "topic", "describe", name, "--json", *broker.client]
+
+    def serves() -> bool:
+        done = subprocess.run(describe, capture_output=True)
+        return done.returncode == 0 and all(partition["end_offset"] is not None for partition in json.loads(done.stdout)["partitions"])
+
     deadline = time.monotonic() + LEADERS_TIMEOUT_S
-    while subprocess.run(describe, capture_output=True).returncode:
+    while not serves():
         if time.monotonic() > deadline:
             raise TimeoutError(f"some partitions of {name} have no leader after {LEADERS_TIMEOUT_S} s")
         time.sleep(0.2)

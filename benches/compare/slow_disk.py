@@ -91,7 +91,7 @@ CASES = [
     slow_case("1 partition", 1, fixed(SHARE, 75), fixed(WRITTEN, 1.25)),
     TWELVE,
     slow_case("100 partitions", 100, fixed(SHARE, 50)),
-    slow_case("1,000 partitions", 1000, fixed(SHARE, 45), has_rival=True),
+    slow_case("1,000 partitions", 1000, fixed(SHARE, 45)),
     slow_case("100 partitions, journal on a second one", 100, fixed(SHARE, 85), disks=2),
     slow_case("1,000 partitions, journal on a second one", 1000, fixed(SHARE, 85), disks=2),
 ]
