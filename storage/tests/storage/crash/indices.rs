@@ -51,8 +51,12 @@ pub(crate) fn equal_rebuilt_ones(disk: &SimDisk) -> Result<(), String> {
     kept.store.compute_timestamps();
     are_among(&without_indices, &unchanged).or_else(|_| {
         // A start reads only headers. A torn page is found when it is used, at the latest by the scrub.
-        drop(kept.store.scrub(u64::MAX));
-        kept.store.maintain().map_err(|error| error.to_string())?;
+        // As in a node, maintenance follows each step: the memory of these tests holds only one rebuilt index.
+        let mut is_pass_over = false;
+        while !is_pass_over {
+            is_pass_over = kept.store.scrub(1).is_pass_over;
+            kept.store.maintain().map_err(|error| error.to_string())?;
+        }
         kept.store.compute_timestamps();
         are_among(&without_indices, &unchanged)
     })
