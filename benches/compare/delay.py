@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 from brokers import DATA, Build, Highwater
 from case import P50, P99, Case, Figures, Goal
-from load import run, single_records
+from load import profiled, run, single_records
 
 # In each direction.
 DELAY_US = 1000
@@ -39,7 +39,8 @@ def proxies(broker: Highwater) -> Iterator[None]:
 
 def acknowledgement(broker: Highwater) -> Figures:
     seconds_before, count_before = flush_totals(broker)
-    found = single_records(broker, broker.seconds)
+    with profiled(broker):
+        found = single_records(broker, broker.seconds)
     seconds, count = flush_totals(broker)
     found["node_flush_ms"] = (seconds - seconds_before) / (count - count_before) * 1000
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from brokers import HERE, ROOT, TARGET, Broker
 from case import CPU, MB_S, P50, P99, Case, Figures, relative
-from load import measured, topic
+from load import measured, profiled, topic
 
 JARS = TARGET / "kafka" / "tools"
 # The options that Apache's scripts give to these tools.
@@ -90,7 +90,8 @@ class EndToEnd:
             seconds *= CLIENT_WARM_UP
         assert self.process.stdin and self.process.stdout
         print(broker.address, topic(broker, 100), END_TO_END_RATE, seconds, file=self.process.stdin, flush=True)
-        line = self.process.stdout.readline()
+        with profiled(broker):
+            line = self.process.stdout.readline()
         if not line:
             self.stop()
             raise RuntimeError("EndToEnd.java failed, and has printed the reason")

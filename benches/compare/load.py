@@ -106,10 +106,14 @@ def bare(verb, broker, seconds, size, depth):
     return json.loads(run("ceiling", verb, broker.addresses[0], "--bytes", size, "--depth", str(depth), "--seconds", str(seconds)))
 
 
+def profiled(broker: Broker) -> contextlib.AbstractContextManager[None]:
+    return time_spent.printed(broker.name, broker.pids) if broker.is_profiled else contextlib.nullcontext()
+
+
 def measured(broker, load):
     """Runs a load and adds the processor time that the broker used."""
     before = sum(broker.cpu_seconds())
-    with time_spent.printed(broker.name, broker.pids) if broker.is_profiled else contextlib.nullcontext():
+    with profiled(broker):
         result = load()
         result["cpu_s_per_gb"] = (sum(broker.cpu_seconds()) - before) / (result["bytes"] / 1e9)
     return result
