@@ -19,7 +19,7 @@ use crate::error::{Context, StorageError};
 const MAGIC: &[u8; 4] = b"HWAF";
 const VERSION: u8 = 1;
 const HEADER: usize = 9;
-const TEMPORARY: &str = ".tmp";
+pub(crate) const TEMPORARY: &str = ".tmp";
 
 /// Replaces `dir/name` by `content`. Durable on return.
 pub fn write(disk: &dyn Disk, dir: &Path, name: &str, content: &[u8]) -> Result<(), StorageError> {

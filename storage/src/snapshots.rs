@@ -51,14 +51,15 @@ impl Snapshot {
     }
 }
 
-/// Saves a snapshot durably and deletes all but the newest `kept` ones.
+/// Saves a snapshot durably. Deletes all but the newest `kept` ones, and those that a crash has left unfinished. Only one
+/// thread may save the snapshots of a directory.
 pub(crate) fn save(disk: &dyn Disk, dir: &Path, snapshot: &Snapshot, kept: usize) -> Result<(), StorageError> {
     atomic_file::write(disk, dir, &file_name(snapshot.id.index), &snapshot.encode())?;
-    let all = indices(disk, dir)?;
-    for index in all.iter().rev().skip(kept) {
-        remove_if_there(disk, &dir.join(file_name(*index)))?;
-    }
-    Ok(())
+    let entries = disk.list(dir).context("list", dir)?;
+    let names = entries.iter().map(|entry| entry.name.as_str());
+    let old = names.clone().rev().filter(|name| index_of(name).is_some()).skip(kept);
+    let unfinished = names.filter(|name| name.strip_suffix(atomic_file::TEMPORARY).and_then(index_of).is_some());
+    old.chain(unfinished).try_for_each(|name| remove_if_there(disk, &dir.join(name)))
 }
 
 /// Returns the newest snapshot at or below an index.
@@ -85,6 +86,9 @@ pub(crate) fn newest(disk: &dyn Disk, dir: &Path) -> Result<Option<Index>, Stora
 
 fn indices(disk: &dyn Disk, dir: &Path) -> Result<Vec<Index>, StorageError> {
     let entries = disk.list(dir).context("list", dir)?;
-    let index = |name: &str| name.strip_suffix(".snapshot").and_then(|digits| digits.parse().ok()).map(Index);
-    Ok(entries.iter().filter_map(|entry| index(&entry.name)).collect())
+    Ok(entries.iter().filter_map(|entry| index_of(&entry.name)).collect())
+}
+
+fn index_of(name: &str) -> Option<Index> {
+    name.strip_suffix(".snapshot")?.parse().ok().map(Index)
 }

@@ -678,3 +678,18 @@ fn slice_can_be_read_after_its_file_was_deleted() {
     store.delete_log(log.id()).unwrap();
     check("removed");
 }
+
+/// The file stayed for ever unless a snapshot of the same entry followed.
+#[test]
+fn a_snapshot_deletes_old_ones_and_those_that_a_crash_left_unfinished() {
+    let (disk, _store, mut log) = fresh("one");
+    let dir = Path::new(common::ROOT).join("logs/one");
+    disk.open(&dir.join("00000000000000000007.snapshot.tmp"), OpenMode::CreateNew).unwrap();
+    for _ in 0..3 {
+        append_internal(&mut log, FrameKind::Noop, 1);
+        save_snapshot(&log, log.last().index);
+    }
+    let names = disk.list(&dir).unwrap().into_iter().map(|entry| entry.name);
+    let snapshots: Vec<String> = names.filter(|name| name.contains("snapshot")).collect();
+    assert_eq!(snapshots, ["00000000000000000002.snapshot", "00000000000000000003.snapshot"]);
+}
