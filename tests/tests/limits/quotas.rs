@@ -1,7 +1,7 @@
 //! Quotas: what users, client ids and addresses may use of a broker, also if they ignore that they should wait.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
@@ -64,33 +64,41 @@ fn a_thousand_connections_of_a_user_share_its_quota() {
     let kafka = process.kafka();
     set_quota(&mut wire, ("user", "ANONYMOUS"), "producer_byte_rate", RATE as f64);
     let (written, muted, is_done) = (AtomicUsize::new(0), AtomicUsize::new(0), AtomicBool::new(false));
+    let (batch, longest_ms) = (batch(BYTES), AtomicI32::new(0));
     let write = |number: usize| {
         // Another client id does not escape the quota of the user.
         let mut wire = client(kafka, &format!("client-{number}"));
-        let (batch, mut was_muted) = (batch(BYTES), false);
+        let mut was_muted = false;
         while !is_done.load(Ordering::Relaxed) {
-            let is_muted = produce(&mut wire, batch.clone()) > 0;
+            let wait_ms = produce(&mut wire, batch.clone());
             written.fetch_add(batch.len(), Ordering::Relaxed);
-            muted.fetch_add(usize::from(is_muted && !was_muted), Ordering::Relaxed);
-            was_muted |= is_muted;
+            longest_ms.fetch_max(wait_ms, Ordering::Relaxed);
+            muted.fetch_add(usize::from(wait_ms > 0 && !was_muted), Ordering::Relaxed);
+            was_muted |= wait_ms > 0;
         }
     };
     let reached = |count: &AtomicUsize, least: usize| {
         while count.load(Ordering::Relaxed) < least {
             pause();
         }
-        (written.load(Ordering::Relaxed), Instant::now())
+        written.load(Ordering::Relaxed)
     };
-    let rate = std::thread::scope(|scope| {
+    let begun = Instant::now();
+    let (bytes, seconds) = std::thread::scope(|scope| {
         (0..CONNECTIONS).for_each(|number| drop(scope.spawn(move || write(number))));
         // After the burst, each connection has to wait.
-        let (before, begun) = reached(&muted, CONNECTIONS);
-        let (after, ended) = reached(&written, before + scaled(3, 60) * RATE);
+        let before = reached(&muted, CONNECTIONS);
+        let bytes = reached(&written, before + scaled(3, 60) * RATE);
         is_done.store(true, Ordering::Relaxed);
-        (after - before) as f64 / (ended - begun).as_secs_f64()
+        (bytes, begun.elapsed().as_secs_f64())
     });
+
+    // Each connection may be one batch ahead of the quota. Both limits hold however slow the host is.
+    let ahead = (CONNECTIONS * batch.len()) as f64 / RATE as f64;
+    let (rate, longest_ms) = (bytes as f64 / (BURST as f64 + ahead + seconds), longest_ms.into_inner());
     println!("{CONNECTIONS} connections write {rate:.0} bytes per second with a quota of {RATE}");
-    assert!((rate / RATE as f64 - 1.0).abs() < 0.1, "{rate:.0} bytes per second with a quota of {RATE}");
+    assert!(rate < 1.01 * RATE as f64, "{rate:.0} bytes per second with a quota of {RATE}");
+    assert!(f64::from(longest_ms) < 1050.0 * ahead, "{longest_ms} ms is too long a wait to reach the quota");
 }
 
 #[test]
