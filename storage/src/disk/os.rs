@@ -35,6 +35,8 @@ const MIN_FILES_FOR_BULK_SYNC: usize = 256;
 
 /// The first Linux version in which syncfs reports failed write-backs.
 const SYNCFS_REPORTS_ERRORS: (u32, u32) = (5, 8);
+/// ext4 and XFS, by their numbers in linux/magic.h. On overlayfs, syncfs hides failed writes, and on FUSE it may do nothing.
+const SYNCFS_IS_RELIABLE: [i64; 2] = [0xef53, 0x5846_5342];
 
 /// The file system of this host.
 #[derive(Clone, Copy, Debug, Default)]
@@ -244,7 +246,8 @@ impl DiskFile for OsFile {
     }
 
     fn sync_file_system(&self) -> io::Result<()> {
-        if kernel_version() < Some(SYNCFS_REPORTS_ERRORS) {
+        if kernel_version() < Some(SYNCFS_REPORTS_ERRORS) || !SYNCFS_IS_RELIABLE.contains(&fstatfs(&self.file)?.f_type)
+        {
             return Err(io::ErrorKind::Unsupported.into());
         }
         Ok(rustix::fs::syncfs(&self.file)?)
@@ -278,4 +281,15 @@ fn kernel_version() -> Option<(u32, u32)> {
     let release = fs::read_to_string("/proc/sys/kernel/osrelease").ok()?;
     let mut numbers = release.split(|other: char| !other.is_ascii_digit()).map_while(|digits| digits.parse().ok());
     Some((numbers.next()?, numbers.next()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_file_system_is_not_synced_as_a_whole() {
+        let file = OsDisk.open(Path::new("/proc/self/status"), OpenMode::Read).expect("opens");
+        assert_eq!(file.sync_file_system().expect_err("is not trusted").kind(), io::ErrorKind::Unsupported);
+    }
 }
