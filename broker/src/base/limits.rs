@@ -13,6 +13,8 @@ pub(crate) const READ_BYTES: usize = 64 * 1024;
 /// The space for a connection that fills such a read, and how many connections get it at a time. Batches of one read share a write.
 pub(crate) const WIDE_READ_BYTES: usize = 256 * 1024;
 pub(crate) const WIDE_READERS: usize = 32;
+/// A connection keeps its buffer for the next request, unless it has grown for one that is larger than this.
+pub(crate) const REUSED_BUFFER_BYTES: usize = 2 << 20;
 /// A connection whose requests are smaller than this keeps no buffer.
 pub(crate) const SMALL_BYTES: usize = 4 * 1024;
 /// Response bytes that a connection writes before other tasks get a turn.

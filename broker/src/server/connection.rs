@@ -28,7 +28,8 @@ use crate::base::actions::Actions;
 use crate::base::counters::CountedClient;
 use crate::base::limits::{
     FAILED_LOGIN_DELAY, IDLE_BUFFER, LOGIN_GRACE, MEMORY_WAIT, PENDING_REQUESTS, READ_BYTES, READ_STALL,
-    READ_STALL_BYTES, SMALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WIDE_READ_BYTES, WRITE_BATCH_BYTES,
+    READ_STALL_BYTES, REUSED_BUFFER_BYTES, SMALL_BYTES, STOP_GRACE, UNSENT_RESPONSE_BYTES, WIDE_READ_BYTES,
+    WRITE_BATCH_BYTES,
 };
 use crate::base::memory::Permit;
 use crate::security::{Session, SessionEnd};
@@ -235,6 +236,9 @@ impl Connection {
             // A small last request takes the whole buffer, which frees it.
             let is_last = self.read.len() == length && length < SMALL_BYTES;
             let frame = if is_last { self.take_buffer() } else { self.read.split_to(length) };
+            if length > REUSED_BUFFER_BYTES {
+                self.read = BytesMut::from(&self.read[..]);
+            }
             // The rest is the beginning of another request, whose time limit starts now.
             self.restart_progress();
             self.shell.metrics.bytes_in.fetch_add(length as u64, Ordering::Relaxed);

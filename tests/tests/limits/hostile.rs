@@ -111,6 +111,27 @@ fn impossible_lengths_close_the_connection() {
     assert_serves(&process);
 }
 
+/// Each connection kept a buffer of that size for as long as it sent anything.
+#[test]
+fn a_busy_connection_gives_back_the_memory_of_a_large_request() {
+    let (_dir, process) = node(&[]);
+    assert_serves(&process);
+    let before = process.resident();
+    let mut wires: Vec<Wire> = (0..10).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
+    let send = |wire: &mut Wire, bytes| {
+        let answer = calls::produce(wire, "unknown", 0, -1, batch(1, bytes)).expect("answers");
+        assert_ne!(answer.error_code, 0);
+    };
+    for large in 0..wires.len() {
+        send(&mut wires[large], 12 << 20);
+        wires.iter_mut().for_each(|wire| send(wire, 5000));
+    }
+    highwater_tests::wait::until("the memory is back", LOG_DEADLINE, || {
+        wires.iter_mut().for_each(|wire| send(wire, 5000));
+        process.resident() < before + 60 * MIB
+    });
+}
+
 /// The broker must not allocate the announced length of a request before its bytes arrive.
 #[test]
 fn announced_bytes_take_no_memory() {
