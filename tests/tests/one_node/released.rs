@@ -508,6 +508,15 @@ fn the_journal_of_level_10_is_found_moved_and_never_forgotten() {
     let text = String::from_utf8_lossy(&refused.stderr);
     assert!(!refused.status.success() && text.contains("log.journal.dir is not set"), "{text}");
 
+    // Without the journal, each log can still be read.
+    let (journal, away) = (dir.path().join("journal"), dir.path().join("away"));
+    std::fs::rename(&journal, &away).expect("renames");
+    let segment = highwater_tests::process::segment_of(&dir.path().join("data"), "t-0");
+    let inspected = Command::new(binary()).args(["inspect", "--json"]).arg(segment.parent().expect("a log")).output();
+    let text = String::from_utf8(inspected.expect("runs").stdout).expect("text");
+    assert!(text.contains("is missing") && text.contains(r#""records":2,"damages":1,"#), "{text}");
+    std::fs::rename(&away, &journal).expect("renames");
+
     for (journal, line) in [("other", "c\n"), ("data", "d\n")] {
         let mut process = start(dir.path(), journal);
         produce_lines(&process, "t", line);

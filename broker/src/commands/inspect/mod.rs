@@ -191,8 +191,14 @@ fn inspect_log_dir(
     let logs = dir.parent().filter(|parent| parent.ends_with("logs"));
     let root = logs.and_then(Path::parent).filter(|root| root.join("journal").is_dir());
     let is_used = root.is_some_and(|root| usage(root) != Usage::Free);
-    let replay = match root {
-        Some(root) => Some(journal::read(disk, root, is_used).map_err(unreadable)?.replay),
+    let replay = match root.map(|root| (root, journal::read(disk, root, is_used))) {
+        Some((_, Ok(journal))) => Some(journal.replay),
+        // The records can still be saved.
+        Some((root, Err(error @ StorageError::WrongJournal { .. }))) => {
+            tally.findings.push(Finding::of(&error, &root.join("journal")));
+            None
+        }
+        Some((_, Err(error))) => return Err(unreadable(error)),
         None => None,
     };
     tally.is_part = true;
