@@ -29,6 +29,13 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
             "keeps its old certificate, and would not start with the new files ({reason}): repair them, and it reads them again"
         )
     }));
+    if shell.node.store().has_journal_apart() && shell.image().lacks_journal_links() {
+        warnings.push(
+            "cannot return to the previous release, because its journal has moved: finish the upgrade, or restart it with \
+             log.journal.dir set to its data directory"
+                .to_owned(),
+        );
+    }
     warnings.extend(unwritten_letters(shell));
     warnings.iter().map(|warning| format!("node {} {warning}", config.node_id)).collect()
 }
