@@ -11,7 +11,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::UNIX_EPOCH;
 
 use highwater_protocol::ids::Timestamp;
-use rustix::fs::{Advice, FlockOperation, fadvise, fdatasync, flock, fstatfs, statvfs};
+use rustix::fs::{Advice, FlockOperation, fadvise, fdatasync, flock, fstatfs, statfs, statvfs};
 use rustix::io::{Errno, ReadWriteFlags};
 
 use super::write_back::write_back;
@@ -41,6 +41,11 @@ const SYNCFS_IS_RELIABLE: [i64; 2] = [0xef53, 0x5846_5342];
 /// The file system of this host.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OsDisk;
+
+/// Whether a directory is on tmpfs, which a restart of the host empties.
+pub fn is_in_memory(dir: &Path) -> bool {
+    statfs(dir).is_ok_and(|found| found.f_type == TMPFS)
+}
 
 /// Locks a data directory for this process.
 #[derive(Debug)]

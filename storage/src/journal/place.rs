@@ -35,6 +35,8 @@ pub struct Place {
     folder: Option<PathBuf>,
     /// The journal has had this record.
     reached: u64,
+    /// The folder names a data directory that is not in sight. This one may be a copy of it.
+    has_other_owner: bool,
 }
 
 /// The content of `link` or `owner`.
@@ -57,7 +59,7 @@ impl Place {
             {
                 return Err(refusal(&home, "was moved to another disk, but its file `link` is missing: put that back"));
             }
-            return Ok(Self { root, folder: None, reached: 0 });
+            return Ok(Self::empty(root, None));
         };
 
         let named = configured.map(|dir| disk.real_path(dir).join(link.path.file_name().unwrap_or_default()));
@@ -77,7 +79,8 @@ impl Place {
             let link = Note::read(disk, &root.join(JOURNAL), LINK).ok().flatten();
             link.is_some_and(|link| disk.real_path(&link.path) == disk.real_path(&folder))
         };
-        if disk.real_path(&owner.path) != root && links_to_it(&owner.path) {
+        let has_other_owner = disk.real_path(&owner.path) != root;
+        if has_other_owner && links_to_it(&owner.path) {
             let owner = owner.path.display();
             let reason =
                 format!("belongs to {owner}: copy the journal too, and name the place of the copy in log.journal.dir");
@@ -94,7 +97,29 @@ impl Place {
             );
             return Err(refusal(&folder, &reason));
         }
-        Ok(Self { root, folder: Some(folder), reached: link.sequence })
+        Ok(Self { root, folder: Some(folder), reached: link.sequence, has_other_owner })
+    }
+
+    fn empty(root: PathBuf, folder: Option<PathBuf>) -> Self {
+        Self { root, folder, reached: 0, has_other_owner: false }
+    }
+
+    /// Fails if the data directory is new, although `dir` has a journal of it. Probably its volume is not mounted.
+    pub fn check_no_journal_waits(&self, disk: &dyn Disk, dir: &Path) -> Result<(), StorageError> {
+        if disk.list(&self.root.join(JOURNAL)).is_ok() {
+            return Ok(());
+        }
+        let is_ours = |folder: &PathBuf| {
+            let owner = Note::read(disk, folder, OWNER).ok().flatten();
+            owner.is_some_and(|owner| disk.real_path(&owner.path) == self.root)
+        };
+        let mut folders = disk.list(dir).context("list", dir)?.into_iter().map(|entry| dir.join(entry.name));
+        let Some(folder) = folders.find(is_ours) else { return Ok(()) };
+        let reason = format!(
+            "belongs to {}, which does not have its data: mount that volume. If the data is lost or set aside, move this folder aside too",
+            self.root.display()
+        );
+        Err(refusal(&folder, &reason))
     }
 
     /// The directory with the journal's files.
@@ -137,14 +162,19 @@ impl Place {
     pub(crate) fn prepare(&self, disk: &dyn Disk, configured: &Path, random: u64) -> Result<Self, StorageError> {
         let Some(dir) = self.outside(disk, configured) else {
             remove_journal_files(disk, &self.root.join(JOURNAL))?;
-            return Ok(Self { root: self.root.clone(), folder: None, reached: 0 });
+            return Ok(Self::empty(self.root.clone(), None));
         };
         let folder = dir.join(format!("{JOURNAL}-{random:016x}"));
         disk.create_dir(&folder).context("create", &folder)?;
-        for dir in folder.ancestors().skip(1).take(2) {
-            disk.sync_dir(dir).context("sync the directory", dir)?;
+        disk.sync_dir(&dir).context("sync the directory", &dir)?;
+        // The operator may have created the directory a moment ago, in one that the node cannot read.
+        if let Some(parent) = dir.parent() {
+            match disk.sync_dir(parent) {
+                Err(error) if error.kind() == ErrorKind::PermissionDenied => {}
+                synced => synced.context("sync the directory", parent)?,
+            }
         }
-        Ok(Self { root: self.root.clone(), folder: Some(folder), reached: 0 })
+        Ok(Self::empty(self.root.clone(), Some(folder)))
     }
 
     /// Switches to a place in which a new journal is durable. Writing or removing the link is the one step that decides, so a
@@ -166,7 +196,7 @@ impl Place {
             }
         }
 
-        if let Some(old) = &self.folder {
+        if let Some(old) = self.folder.as_ref().filter(|_| !self.has_other_owner) {
             remove_if_there(disk, &old.join(OWNER))?;
             remove_journal_files(disk, old)?;
             // Other files in it do no harm.

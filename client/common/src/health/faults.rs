@@ -66,7 +66,7 @@ impl Symptoms {
                 Cause::Lost,
                 format!("the data directory of {named} was replaced"),
                 "no majority any more",
-                "If the earlier directory still exists, for example on a volume that was not mounted, run `highwater recover-cluster --rejoin` on it, and start its node with it. Then, or if it is lost, see `highwater partition recover --dry-run`",
+                "If the earlier directory still exists with its journal, for example on a volume that was not mounted, run `highwater recover-cluster --rejoin` on it, and start its node with it. Then, or if it is lost, see `highwater partition recover --dry-run`",
             ),
             _ => (
                 Cause::Lost,

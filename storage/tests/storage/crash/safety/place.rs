@@ -87,6 +87,32 @@ fn a_copy_of_the_data_directory_does_not_get_the_journal() {
     assert!(refusal(&disk).contains("`link` is missing"));
 }
 
+/// The original was on a volume that was not mounted, and never started again.
+#[test]
+fn a_move_leaves_the_journal_of_a_directory_that_is_not_in_sight() {
+    let (_, disk) = two_moments();
+    let before = files(&disk, &folder(&disk));
+    disk.rename(Path::new(ROOT), Path::new("/copy")).unwrap();
+    let options = Options { journal_dir: Some("/second".into()), ..small_options() };
+    let mut random = highwater_protocol::random::Random(3);
+    Store::open(std::sync::Arc::new(disk.clone()), Path::new("/copy"), options, &mut || random.draw()).unwrap();
+    assert_eq!(files(&disk, &folder(&disk)), before);
+}
+
+/// The data volume was not mounted, and the node began a new cluster.
+#[test]
+fn a_new_data_directory_is_refused_beside_the_journal_of_an_old_one() {
+    let (_, disk) = two_moments();
+    let check = |root: &str| {
+        let place = Place::find(&disk, Path::new(root), Some(Path::new("/first"))).unwrap();
+        place.check_no_journal_waits(&disk, Path::new("/first"))
+    };
+    check(ROOT).unwrap();
+    disk.rename(Path::new(ROOT), Path::new("/unmounted")).unwrap();
+    assert!(check(ROOT).unwrap_err().to_string().contains("belongs to /data, which does not have its data"));
+    check("/another").unwrap();
+}
+
 #[test]
 fn a_move_may_be_interrupted_at_any_step() {
     for (from, to) in [(ROOT, "/first"), ("/first", "/second"), ("/first", ROOT)] {
