@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use highwater_core::controller::security::quotas::QuotaKey;
 use highwater_node::{CompactionPass, FlushReport};
@@ -11,7 +11,7 @@ use highwater_protocol::api::ApiKey;
 use highwater_storage::compaction::CompactionResult;
 use parking_lot::Mutex;
 
-use super::limits::CLIENT_SOFTWARES;
+use super::limits::{CLIENT_SOFTWARES, STUCK_FLUSH};
 use super::page::Page;
 use super::traffic::Traffic;
 
@@ -61,6 +61,8 @@ pub(crate) struct Metrics {
     flushed_bytes: AtomicU64,
     flushed_segments: AtomicU64,
     flush_seconds: Histogram,
+    /// When the running flush began.
+    flush_began: Mutex<Option<Instant>>,
     requests: BTreeMap<ApiKey, (AtomicU64, Histogram)>,
     software: Mutex<BTreeSet<(String, String)>>,
     /// Open connections, by TLS and login.
@@ -133,6 +135,7 @@ impl Metrics {
             flushes: AtomicU64::new(0),
             flushed_bytes: AtomicU64::new(0),
             flushed_segments: AtomicU64::new(0),
+            flush_began: Mutex::default(),
             flush_seconds: Histogram::default(),
             requests: keys.map(|key| (key, Default::default())).collect(),
             software: Mutex::default(),
@@ -160,6 +163,15 @@ impl Metrics {
         let Some((_, histogram)) = self.requests.get(&key) else { return (0, 0) };
         let count = histogram.buckets.iter().map(|bucket| bucket.load(Ordering::Relaxed)).sum();
         (count, histogram.sum_us.load(Ordering::Relaxed))
+    }
+
+    pub(crate) fn set_running_flush(&self, began: Option<Instant>) {
+        *self.flush_began.lock() = began;
+    }
+
+    /// For how long the running flush has waited, if it is stuck. The histogram has only flushes that have ended.
+    pub(crate) fn stuck_flush(&self) -> Option<Duration> {
+        self.flush_began.lock().map(|began| began.elapsed()).filter(|waited| *waited >= STUCK_FLUSH)
     }
 
     pub(crate) fn record_flush(&self, report: &FlushReport, took: Duration) {
@@ -238,6 +250,11 @@ impl Metrics {
         );
         page.family("highwater_flush_seconds", "histogram", "Duration of flushes.");
         self.flush_seconds.write(page, "highwater_flush_seconds", "");
+        page.gauge(
+            "highwater_flush_stuck",
+            "1 while a flush has waited for the disk for 10 s or more.",
+            usize::from(self.stuck_flush().is_some()),
+        );
     }
 
     fn write_clients(&self, page: &mut Page) {

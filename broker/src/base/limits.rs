@@ -8,6 +8,8 @@ pub(crate) use highwater_outgoing::limits::{BUCKET_OBJECT_BYTES, BUCKET_SLOW_TIM
 pub(crate) const PENDING_REQUESTS: usize = 128;
 /// Finished response bytes of one connection. While more are unsent, its next request waits.
 pub(crate) const UNSENT_RESPONSE_BYTES: usize = 1 << 20;
+/// A flush that has run for this long is reported as stuck.
+pub(crate) const STUCK_FLUSH: Duration = Duration::from_secs(10);
 /// Minimum buffer space for a read from a socket.
 pub(crate) const READ_BYTES: usize = 64 * 1024;
 /// The space for a connection that fills such a read, and how many connections get it at a time. Batches of one read share a write.

@@ -184,12 +184,17 @@ async fn cluster_id(State(started): State<StartedShell>) -> Result<impl IntoResp
     Ok(([(CONTENT_TYPE, "application/json")], body.to_string()))
 }
 
-/// A node is ready if it hears from a controller and its disk has room for records. Offline partitions are listed, but
+/// A node is ready if it hears from a controller and its disk responds and has room for records. Offline partitions are listed, but
 /// do not make a node unready. With `?exclude=disk`, neither does a full disk: clients need the node to make room.
 async fn ready(State(started): State<StartedShell>, uri: axum::http::Uri) -> (StatusCode, String) {
     let Some(shell) = started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
     if !shell.node.is_ready() {
         return (StatusCode::SERVICE_UNAVAILABLE, "not registered with the controller yet\n".to_owned());
+    }
+    if let Some(waited) = shell.metrics.stuck_flush() {
+        let reason =
+            format!("a flush has waited for the disk for {} s: check the disks of this node\n", waited.as_secs());
+        return (StatusCode::SERVICE_UNAVAILABLE, reason);
     }
     if shell.node.controller_node().is_none() {
         return (

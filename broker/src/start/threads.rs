@@ -2,7 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::task::Waker;
 use std::time::{Duration, Instant};
 
@@ -24,6 +24,8 @@ use crate::shell::Shell;
 const EXIT_FATAL: i32 = 70;
 /// How often a node's timers are checked.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
+/// A node that has missed this many of these checks, those of 10 s, stops its heartbeats.
+const MAX_MISSED_TICKS: u32 = 200;
 /// How often to check for background work.
 const MAINTENANCE_INTERVAL: Duration = Duration::from_millis(50);
 /// How often the reader looks for work without being notified.
@@ -64,6 +66,8 @@ pub(crate) struct NodeThreads {
     buckets: Arc<Buckets>,
     remote_reads: Arc<RemoteReads>,
     stopping: Arc<AtomicBool>,
+    /// Rounds of the heartbeat thread since the ticker finished one. Time would also pass while the whole process is paused.
+    missed_ticks: Arc<AtomicU32>,
     retention_check: Duration,
     linger: Option<Duration>,
 }
@@ -78,6 +82,7 @@ impl NodeThreads {
             buckets: Arc::clone(&shell.buckets),
             remote_reads: Arc::clone(&shell.reads.remote),
             stopping: Arc::default(),
+            missed_ticks: Arc::default(),
             retention_check: shell.config.retention_check,
             linger: shell.config.linger,
         }
@@ -134,7 +139,9 @@ impl NodeThreads {
         while !self.is_stopping() {
             self.notifiers.flusher.wait(pacer.next_flush());
             let started = Instant::now();
+            self.metrics.set_running_flush(Some(started));
             let flushed = self.node.flush(&mut actions).unwrap_or_else(|error| self.exit_fatal(&error));
+            self.metrics.set_running_flush(None);
             let (took, waiting_bytes) = (started.elapsed(), self.node.unflushed_bytes());
             actions.run(&self.notifiers);
 
@@ -152,6 +159,7 @@ impl NodeThreads {
             self.notifiers.ticker.wait(TICK_INTERVAL);
             self.node.tick(self.clocks.read(), &mut actions);
             actions.run(&self.notifiers);
+            self.missed_ticks.store(0, Ordering::Relaxed);
         }
     }
 
@@ -224,13 +232,25 @@ impl NodeThreads {
         }
     }
 
-    /// Sends node heartbeats, which no other work may delay.
+    /// Sends node heartbeats, which no other work may delay. But a write that never returns holds its replica, and with it the
+    /// ticker. Then the heartbeats stop, so that the other nodes elect leaders.
     fn heartbeats(&self) {
-        let mut actions = Actions::default();
+        let (mut actions, mut had_stuck_flush) = (Actions::default(), false);
         while !self.is_stopping() {
             self.notifiers.heartbeats.wait(TICK_INTERVAL);
-            self.node.send_heartbeat(self.clocks.read(), &mut actions);
-            actions.run(&self.notifiers);
+            let missed = self.missed_ticks.fetch_add(1, Ordering::Relaxed);
+            if missed < MAX_MISSED_TICKS {
+                self.node.send_heartbeat(self.clocks.read(), &mut actions);
+                actions.run(&self.notifiers);
+            } else if missed == MAX_MISSED_TICKS {
+                tracing::warn!("this node is stuck, and leaves its partitions to the others; check its data disk");
+            }
+
+            let has_stuck_flush = self.metrics.stuck_flush().is_some();
+            if has_stuck_flush && !had_stuck_flush {
+                tracing::warn!("a flush is stuck; check the disks of the data directory and of the journal");
+            }
+            had_stuck_flush = has_stuck_flush;
         }
     }
 

@@ -1,7 +1,9 @@
 //! What a node reports about itself. Only Highwater has this request.
 
+use std::time::Duration;
+
 use highwater_protocol::acl::Operation;
-use highwater_protocol::message::DescribeNodesRequest;
+use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 
 use super::Admin;
 use crate::denial::Needs;
@@ -20,11 +22,31 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn node_warnings(&self, node: i32) -> Result<Vec<String>> {
+        Ok(self.node_report(node).await?.warnings)
+    }
+
+    /// Returns for how long a flush of a node has waited for the disk, if that is 10 s or more. A node of an older release
+    /// returns `None`.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// if let Some(waited) = admin.stuck_flush(1).await? {
+    ///     eprintln!("the disk of node 1 has not responded for {waited:?}");
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub async fn stuck_flush(&self, node: i32) -> Result<Option<Duration>> {
+        let waited_ms = self.node_report(node).await?.stuck_flush_ms;
+        Ok(u64::try_from(waited_ms).ok().filter(|ms| *ms > 0).map(Duration::from_millis))
+    }
+
+    async fn node_report(&self, node: i32) -> Result<DescribeNodesResponse> {
         let request = DescribeNodesRequest { only_warnings: true, ..Default::default() };
         let response = self.client.call(node, &request).await?;
         let action = || format!("asking node {node} for its warnings");
         let checked = check_code(response.error_code, action, response.error_message.as_deref());
         checked.needs(&self.client, Operation::Describe, "")?;
-        Ok(response.warnings)
+        Ok(response)
     }
 }

@@ -6,6 +6,7 @@ message DescribeNodesResponse key=32000 response versions=0-0 flexible=0+
   warnings []string 0+ tag=1
   http_port i32 0+ tag=2
   has_https bool 0+ tag=3
+  stuck_flush_ms i64 0+ tag=4
   nodes []DescribedNode 0+
     node_id i32 0+
     peer_address string 0+

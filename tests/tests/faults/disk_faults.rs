@@ -3,6 +3,7 @@
 //! strace makes a sync of the unmodified binary fail with EIO.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
@@ -15,8 +16,9 @@ use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
 use highwater_tests::http::get;
 use highwater_tests::loop_disk::{ENDS_WITH_THE_TEST, LoopDisk};
-use highwater_tests::process::{Process, Start, any_port, segment_of};
+use highwater_tests::process::{Process, Start, any_port, binary, segment_of};
 use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::writer::Writer;
 
@@ -34,7 +36,11 @@ const FLOOR: u64 = 64 << 20;
 
 /// Starts a broker in which the `nth` sync of these files fails in each thread. strace logs all syncs.
 fn start_failing(start: &Start<'_>, log: &Path, files: &[PathBuf], nth: u32) -> Process {
-    let inject = format!("inject=fdatasync:error=EIO:when={nth}");
+    start_with_fault(start, log, files, &format!("error=EIO:when={nth}"))
+}
+
+fn start_with_fault(start: &Start<'_>, log: &Path, files: &[PathBuf], fault: &str) -> Process {
+    let inject = format!("inject=fdatasync:{fault}");
     let mut strace =
         vec!["strace", "-D", "-f", "-q", "-e", "signal=none", "-e", "trace=fdatasync", "-e", &inject, "-o"];
     strace.push(log.to_str().expect("text"));
@@ -114,6 +120,41 @@ fn a_failed_sync_of_the_journal_ends_the_process_and_loses_no_record() {
     let records = writer.check(&mut wire).expect("reads");
     assert!(records > 0 && count.into_inner() > 0, "something was acknowledged before");
     println!("a failed sync of the journal: status 70, {records} records acknowledged, {records} found, lost 0");
+}
+
+/// The node said that it was ready and healthy while all producers waited.
+#[test]
+fn a_flush_that_is_stuck_is_reported_until_it_ends() {
+    if skips(Size::Full, "strace") {
+        return;
+    }
+    let temp = tempfile::tempdir().expect("a directory");
+    let (dir, log) = (temp.path().join("data"), temp.path().join("syncs"));
+    let start = Start { dir: &dir, settings: &[], kafka: any_port() };
+    let journals: Vec<PathBuf> = (0..8).map(|number| dir.join(format!("journal/{number:010}.journal"))).collect();
+    let node = start_with_fault(&start, &log, &journals, &format!("delay_enter=16s:when={NTH_JOURNAL_SYNC}"));
+    let mut wire = Wire::connect(node.kafka()).expect("it serves");
+    create(&mut wire, "t");
+    let health = || {
+        let output = Command::new(binary()).args(["cluster", "health", "-b", &node.kafka().to_string()]).output();
+        let output = output.expect("runs");
+        (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
+    };
+    let ready = || get(node.http(), "/readyz").expect("answers");
+
+    std::thread::scope(|scope| {
+        // One of these records waits, and may time out.
+        scope.spawn(|| (0..NTH_JOURNAL_SYNC).all(|_| calls::produce(&mut wire, "t", 0, -1, batch(10)).is_ok()));
+        let (_, reason) = wait::until_some("the node is not ready", 2 * DEADLINE, || {
+            Some(ready()).filter(|(status, _)| *status == 503)
+        });
+        assert!(reason.starts_with("a flush has waited for the disk for 1"), "{reason}");
+        assert!(get(node.http(), "/metrics").expect("answers").1.contains("\nhighwater_flush_stuck 1\n"));
+        let (status, said) = health();
+        assert!(status == Some(4) && said.contains("a disk of node 1 does not respond"), "{said}");
+    });
+    wait::until("the node is ready again", DEADLINE, || ready().0 == 200);
+    assert_eq!(health().0, Some(0));
 }
 
 #[test]

@@ -109,6 +109,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot read old records from the bucket"
           description: "Their consumers wait. Run `highwater cluster health` to see which object fails, and why."
+      - alert: HighwaterFlushStuck
+        expr: highwater_flush_stuck{job="<job>"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A disk of node {{ $labels.instance }} does not respond"
+          description: "Producers wait for it. Check the disks of its data directory and its journal."
       - alert: HighwaterFlushesSlow
         expr: histogram_quantile(0.99, rate(highwater_flush_seconds_bucket{job="<job>"}[5m])) > 0.5
         for: 10m

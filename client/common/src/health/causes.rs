@@ -21,7 +21,7 @@ pub(super) struct Symptoms {
     /// `None` if the controller did not answer in time.
     pub(super) quorum: Option<highwater_client::Result<Quorum>>,
     /// The problems of disks.
-    pub(super) full: Vec<Problem>,
+    pub(super) disks: Vec<Problem>,
     /// What needs an operator.
     pub(super) faults: Faults,
 }
@@ -37,7 +37,7 @@ impl Symptoms {
         let urgent = [self.silent(), self.no_controller(), self.no_leader()];
         let others = [self.behind(), self.denied()];
         let lasting = self.lasting_problems().into_iter();
-        lasting.chain(urgent.into_iter().flatten()).chain(self.full).chain(others.into_iter().flatten()).collect()
+        lasting.chain(urgent.into_iter().flatten()).chain(self.disks).chain(others.into_iter().flatten()).collect()
     }
 
     fn silent(&self) -> Option<Problem> {
@@ -109,7 +109,8 @@ impl Symptoms {
             [id] => format!("node {id} is behind"),
             _ => format!("nodes {} are behind", wording::ranges(&brokers)),
         };
-        let advice = if self.full.iter().flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
+        let full = self.disks.iter().filter(|disk| disk.kind == Cause::DiskFull);
+        let advice = if full.flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
             "Replicas go offline on a full disk, and are copied again once it has room"
         } else {
             "This passes after a start or a move: wait for it before you stop another node"
@@ -228,7 +229,7 @@ mod tests {
             topics: vec![Topic { name: "t".to_owned(), id: uuid::Uuid::nil(), is_internal: false, partitions }],
             silent: silent.iter().map(|id| (*id, "why".to_owned())).collect(),
             quorum: Some(Ok(quorum)),
-            full: Vec::new(),
+            disks: Vec::new(),
             faults: Faults::default(),
         }
     }

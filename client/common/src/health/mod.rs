@@ -87,6 +87,8 @@ pub enum Cause {
     Bucket,
     /// Partitions or groups are being restored from the bucket.
     Restoring,
+    /// A disk of a broker does not complete a flush.
+    DiskStuck,
 }
 
 impl std::fmt::Display for Problem {
@@ -132,11 +134,11 @@ async fn examine(client: &Client) -> Result<Health, String> {
     for node in nodes.iter().flatten().flat_map(|all| &all.nodes) {
         free_bytes.entry(node.id).and_modify(|free| *free = node.free_bytes);
     }
-    let (full, mut warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
+    let (disks, mut warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
     warnings.push(two_replicas::warnings(&topics, cluster.brokers.len()));
     warnings.extend([stuck, of_mirrors]);
     let faults = nodes.iter().flatten().map(Faults::of).next().unwrap_or_default();
-    let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), full: full.concat(), faults };
+    let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), disks: disks.concat(), faults };
     // Apache Kafka and older releases cannot describe nodes.
     let modes =
         nodes.into_iter().flatten().flat_map(|all| all.nodes).filter_map(|node| unusual_mode(node.id, node.mode));
@@ -157,13 +159,13 @@ fn unusual_mode(id: i32, mode: NodeMode) -> Option<String> {
     }
 }
 
-/// Returns the full disks and the warnings of a broker. What the broker does not report is skipped.
+/// Returns the problems of the disks of a broker, and its warnings. What the broker does not report is skipped.
 async fn details(client: &Client, broker: i32) -> (Vec<Problem>, Vec<String>) {
     let (admin, names) = (client.admin(), [FREE_SPACE_FLOOR.to_owned(), ENFORCE.to_owned()]);
     let found = admin.describe_configs(&ConfigResource::Broker(broker), Some(&names), false).await;
     let settings: BTreeMap<String, String> =
         found.unwrap_or_default().into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
-    let full = match settings.get(FREE_SPACE_FLOOR).and_then(|floor| floor.parse().ok()) {
+    let mut disks = match settings.get(FREE_SPACE_FLOOR).and_then(|floor| floor.parse().ok()) {
         Some(floor) => full_disks(broker, floor, &admin.describe_log_dirs(broker).await.unwrap_or_default()),
         None => Vec::new(),
     };
@@ -172,8 +174,22 @@ async fn details(client: &Client, broker: i32) -> (Vec<Problem>, Vec<String>) {
     let expiry = client.certificate_expiry(broker).await.ok().flatten();
     let expiring = expiry.and_then(|expiry| expiring_certificate(broker, expiry, SystemTime::now()));
     // An older node asks all others before it answers, and one of them may be silent.
-    let reported = timeout(PATIENCE / 2, admin.node_warnings(broker)).await.into_iter().flatten().flatten();
-    (full, open.into_iter().chain(expiring).chain(reported).collect())
+    let (reported, waited) = tokio::join!(
+        timeout(PATIENCE / 2, admin.node_warnings(broker)),
+        timeout(PATIENCE / 2, admin.stuck_flush(broker))
+    );
+    disks.extend(waited.into_iter().flatten().flatten().map(|waited| stuck_disk(broker, waited)));
+    (disks, open.into_iter().chain(expiring).chain(reported.into_iter().flatten().flatten()).collect())
+}
+
+fn stuck_disk(broker: i32, waited: Duration) -> Problem {
+    Problem {
+        kind: Cause::DiskStuck,
+        brokers: vec![broker],
+        cause: format!("a disk of node {broker} does not respond"),
+        effects: vec![format!("a flush has waited for {} s, and so do producers", waited.as_secs())],
+        advice: "Check the disks of its data directory and its journal. If its partitions have replicas elsewhere, kill the node, and they elect other leaders".to_owned(),
+    }
 }
 
 fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {

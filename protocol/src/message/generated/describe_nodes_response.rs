@@ -13,6 +13,7 @@ pub struct DescribeNodesResponse {
     pub warnings: Vec<String>,
     pub http_port: i32,
     pub has_https: bool,
+    pub stuck_flush_ms: i64,
     pub nodes: Vec<DescribedNode>,
     pub moves: Vec<DescribedMove>,
     pub unusable_replicas: Vec<DescribedReplica>,
@@ -28,6 +29,7 @@ impl Default for DescribeNodesResponse {
             warnings: Default::default(),
             http_port: Default::default(),
             has_https: Default::default(),
+            stuck_flush_ms: Default::default(),
             nodes: Default::default(),
             moves: Default::default(),
             unusable_replicas: Default::default(),
@@ -52,6 +54,7 @@ impl DescribeNodesResponse {
                     1 => value.warnings = inner.array(flexible, 1, |reader| reader.string(flexible))?,
                     2 => value.http_port = inner.i32()?,
                     3 => value.has_https = inner.bool()?,
+                    4 => value.stuck_flush_ms = inner.i64()?,
                     5 => {
                         value.unusable_replicas =
                             inner.array(flexible, 10, |reader| DescribedReplica::read(reader, version))?
@@ -109,6 +112,12 @@ impl DescribeNodesResponse {
                     Ok(())
                 })?;
             }
+            if !(self.stuck_flush_ms == Default::default()) {
+                tags.add(4, |inner| {
+                    inner.i64(self.stuck_flush_ms);
+                    Ok(())
+                })?;
+            }
             if !(self.unusable_replicas.is_empty()) {
                 tags.add(5, |inner| {
                     inner.array_length(self.unusable_replicas.len(), flexible)?;
@@ -129,6 +138,9 @@ impl DescribeNodesResponse {
         if !flexible && !(!self.has_https) {
             return Err(EncodeError::missing("has_https", version));
         }
+        if !flexible && !(self.stuck_flush_ms == Default::default()) {
+            return Err(EncodeError::missing("stuck_flush_ms", version));
+        }
         if !flexible && !(self.unusable_replicas.is_empty()) {
             return Err(EncodeError::missing("unusable_replicas", version));
         }
@@ -148,6 +160,7 @@ impl DescribeNodesResponse {
         value.warnings = chance.array(|chance| chance.string());
         value.http_port = chance.i32();
         value.has_https = chance.bool();
+        value.stuck_flush_ms = chance.i64();
         value.nodes = chance.array(|chance| DescribedNode::draw(chance, version));
         value.moves = chance.array(|chance| DescribedMove::draw(chance, version));
         value.unusable_replicas = chance.array(|chance| DescribedReplica::draw(chance, version));

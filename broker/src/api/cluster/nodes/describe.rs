@@ -1,5 +1,5 @@
 //! DescribeNodes (key 32000): all nodes with their state and load, and the partitions that are moving, with the bytes left.
-//! With `only_warnings`, it returns the warnings of the node that answers instead, and with `only_http_port` its HTTP port.
+//! With `only_warnings`, it returns what the answering node reports about itself instead, and with `only_http_port` its HTTP port.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -41,7 +41,14 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
     }
     if request.only_warnings {
         let warnings = crate::api::cluster::warnings::current(&context.shell);
-        return context.respond(&DescribeNodesResponse { error_message: None, warnings, ..Default::default() });
+        let waited = context.shell.metrics.stuck_flush().unwrap_or_default();
+        let stuck_flush_ms = i64::try_from(waited.as_millis()).unwrap_or(i64::MAX);
+        return context.respond(&DescribeNodesResponse {
+            error_message: None,
+            warnings,
+            stuck_flush_ms,
+            ..Default::default()
+        });
     }
     let (shell, include_moves) = (Arc::clone(&context.shell), request.include_moves);
     context.respond_later(async move {
