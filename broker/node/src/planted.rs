@@ -39,6 +39,7 @@ highwater_protocol::plantable! {
     HandoverNeverEnds: "a leadership transfer never times out",
     FilesTakenAnyway: "a segment transfer replaces a log that has caught up in the meantime",
     MovesToTheAbsent: "a membership change goes ahead although most of the new voters are down",
+    LearnerToldToLead: "a leader transfers its leadership to a new voter that still takes itself for a learner",
     JointSkipped: "a change of several voters skips joint consensus",
     CommitForgotten: "a restart forgets the commit index, and with it committed membership changes",
     OlderTermCommits: "an entry of an older term counts as committed once a majority has it",

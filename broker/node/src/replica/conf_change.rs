@@ -72,6 +72,14 @@ fn next_step(now: &Membership, wanted: &WantedMembers, own: u64, is_close: &dyn 
     }
 }
 
+impl<M: Machine> Inner<M> {
+    /// Whether a follower knows that the last membership change is committed. Until then it may take itself for a learner, and
+    /// ignore a transfer of the leadership, which stops all writes for an election timeout.
+    pub(crate) fn knows_members(&self, raft_id: u64) -> bool {
+        self.raw.raft.prs().get(raft_id).is_some_and(|progress| progress.committed_index >= self.membership_index.0)
+    }
+}
+
 impl<M: Machine> Replica<M> {
     /// Takes the next step towards the wanted voters, if this replica leads. Returns whether the group has the
     /// wanted members, and each voter knows that the change is committed.
@@ -104,9 +112,12 @@ impl<M: Machine> Replica<M> {
             Step::Done => {
                 // Removed replicas are needed until all others know durably that they were removed.
                 let Index(since) = inner.membership_index;
-                let knows = |id: u64| raft.prs().get(id).is_some_and(|progress| progress.committed_index >= since);
                 let knows_durably = |id: u64| {
-                    if id == raft.id { inner.unpersisted.is_durable(inner.membership_ready) } else { knows(id) }
+                    if id == raft.id {
+                        inner.unpersisted.is_durable(inner.membership_ready)
+                    } else {
+                        inner.knows_members(id)
+                    }
                 };
                 return wanted.voters.iter().all(|id| has(*id, since) && knows_durably(*id));
             }
@@ -114,7 +125,8 @@ impl<M: Machine> Replica<M> {
                 let has_room = |id: u64| !self.context().heartbeats.is_full(node_of(id));
                 let fitness = |id: &u64| (has_room(*id), raft.prs().get(*id).map(|progress| progress.matched));
                 let next = wanted.voters.iter().copied().filter(|id| answers(*id)).max_by_key(fitness);
-                if let Some(next) = next {
+                inner.wake();
+                if let Some(next) = next.filter(|next| inner.knows_members(*next)) {
                     inner.raw.transfer_leader(next);
                 }
                 return false;

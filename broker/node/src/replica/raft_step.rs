@@ -209,12 +209,18 @@ impl<M: Machine> RaftReplica for Replica<M> {
                 .prs()
                 .get(raft_id)
                 .is_some_and(|next| next.matched.saturating_add(NEARLY_CAUGHT_UP_ENTRIES) >= last);
-            let gives = inner.why_not_serving().is_none()
+            // A second transfer would start a second election, and split the votes.
+            let is_able = inner.why_not_serving().is_none()
                 && is_close
                 && raft_id != raft.id
-                && raft.prs().conf().voters().contains(raft_id);
+                && raft.prs().conf().voters().contains(raft_id)
+                && raft.lead_transferee.is_none_or(|next| next == raft_id);
+            if !is_able {
+                return false;
+            }
+            inner.wake();
+            let gives = inner.knows_members(raft_id) || planted!(LearnerToldToLead);
             if gives {
-                inner.wake();
                 inner.raw.transfer_leader(raft_id);
             }
             gives

@@ -91,6 +91,36 @@ fn a_partition_waits_for_those_that_it_goes_to() {
     check(story, 3, &[Bug::MovesToTheAbsent]);
 }
 
+/// A new voter ignored a transfer of the leadership, because it had not heard that the change was committed. Writes stopped until
+/// the transfer timed out.
+#[test]
+fn a_new_voter_leads_only_when_it_knows_that_it_votes() {
+    let story = |world: &mut World| {
+        world.be_quiet(true);
+        again(world, 4, |world, place, leader| {
+            let next = (leader + 1) % 3;
+            world.move_to(place, &[leader]);
+            world.live(3000)?;
+            world.move_to(place, &[leader, next]);
+            world.wait(3000, |world| world.agree(place, leader, next))?;
+            // The change is committed a while after the new voter has it.
+            world.slow_disk(leader, 300);
+            world.live_up_to(400)?;
+            world.cut_off(&[next]);
+            world.live(400)?;
+            world.mend();
+            world.hand_to(place, next);
+            world.live(700)?;
+            let leading = world.serving(place).and_then(|host| world.node(host).partition(place.0, place.1));
+            if !leading.is_some_and(|replica| replica.takes_requests()) {
+                return Err(Violation("the partition takes no requests 700 ms after a transfer".to_owned()));
+            }
+            world.live(2000)
+        })
+    };
+    check(story, 3, &[Bug::LearnerToldToLead]);
+}
+
 /// A node was away until the others had trimmed the entries that it lacked. After a segment transfer, its leaders
 /// continued to offer transfers, because the node did not tell them what it has.
 #[test]
