@@ -219,7 +219,10 @@ impl<M: Machine> RaftReplica for Replica<M> {
                 return false;
             }
             inner.wake();
-            let gives = inner.knows_members(raft_id) || planted!(LearnerToldToLead);
+            let mut gives = inner.knows_members(raft_id);
+            if planted!(LearnerToldToLead) {
+                gives = true;
+            }
             if gives {
                 inner.raw.transfer_leader(raft_id);
             }
