@@ -4,9 +4,16 @@ use std::time::Duration;
 
 use highwater_client::admin::NewTopic;
 use highwater_client::{Client, Record};
+use highwater_protocol::coordinator_record::{Key, QueueKey, QueueValue, kind, read_value};
+use highwater_protocol::records::batch::Batch;
+use highwater_protocol::records::record::records;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::endpoint::{Call, Endpoint, Reply};
+use highwater_tests::wire::Wire;
+use highwater_tests::{calls, wait};
 
+const DEADLINE: Duration = Duration::from_secs(60);
+const OFFSETS: &str = "__consumer_offsets";
 const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "a majority of the replicas does not answer"];
 const SETTINGS: &[(&str, &str)] = &[("push.allow", "127.0.0.1:*"), ("offsets.topic.num.partitions", "1")];
 
@@ -28,6 +35,16 @@ async fn produce(client: &Client, records: &[(&'static str, &'static str)]) {
     }
 }
 
+/// Returns the failed attempts of the first unfinished record, as the coordinator has stored them.
+fn saved_attempts(cluster: &Cluster) -> Option<u32> {
+    let mut wire = Wire::connect(cluster.kafka(cluster.leaders(OFFSETS)[0])).expect("connects");
+    let fetched = calls::fetch(&mut wire, OFFSETS, 0, 0).expect("answers").records?;
+    let batches = Batch::all(fetched.bytes()?.clone()).expect("whole batches");
+    let stored = batches.iter().flat_map(|batch| records(batch, 1 << 20).expect("inflates")).flatten();
+    let last = stored.filter(|record| record.key.as_deref().and_then(kind) == Some(QueueKey::KIND)).last()?;
+    Some(read_value::<QueueValue>(&last.value?).expect("decodes").unfinished.first()?.attempts)
+}
+
 /// Each failure is followed by a new leader. If each began with the first attempt and without a pause, a bad record would never
 /// become a dead letter, and the endpoint would get no rest.
 #[tokio::test]
@@ -36,7 +53,8 @@ async fn attempts_and_back_off_outlive_a_leader() {
     let (mut cluster, client) = start(&endpoint, &[("retry.min_ms", "2500"), ("retry.max_ms", "2500")]).await;
     produce(&client, &[("k", "bad")]).await;
     for attempt in 1..=2 {
-        endpoint.wait_for_calls(attempt);
+        // An attempt whose failure is not saved yet would be repeated.
+        wait::until("the failure is saved", DEADLINE, || saved_attempts(&cluster) == Some(attempt));
         let leader = cluster.leaders("t")[0];
         cluster.stop(leader);
         cluster.start_missing();
@@ -75,7 +93,7 @@ async fn a_failed_record_keeps_its_place_when_the_leader_and_the_lanes_change() 
 
     endpoint.set(|_| Reply::Status(200));
     let of_key = || endpoint.accepted().into_iter().filter(|value| value != "free").collect::<Vec<_>>();
-    highwater_tests::wait::until("all records arrive", Duration::from_secs(60), || of_key().len() >= 3);
+    wait::until("all records arrive", DEADLINE, || of_key().len() >= 3);
     assert_eq!(of_key(), ["first", "second", "third"]);
     cluster.finish(EXPECTED);
 }
