@@ -4,6 +4,8 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
+use highwater_storage::disk::os::is_in_memory;
+
 fn highwater(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
     command.args(arguments).env_clear().stdin(Stdio::null());
@@ -85,6 +87,18 @@ fn a_directory_in_use_is_rejected() {
     check_refused(serve_in(dir.path(), &[]), 1, &[dir.path().to_str().expect("text"), "another process uses"]);
     first.kill().expect("kills");
     first.wait().expect("waits");
+}
+
+#[test]
+fn a_journal_on_tmpfs_is_rejected() {
+    let [data, journal] =
+        [env!("CARGO_TARGET_TMPDIR"), "/dev/shm"].map(|parent| tempfile::tempdir_in(parent).expect("a directory"));
+    // A reboot would take both, so there is nothing to reject.
+    if is_in_memory(data.path()) {
+        return;
+    }
+    let setting = format!("log.journal.dir={}", journal.path().display());
+    check_refused(serve_in(data.path(), &["-D", &setting]), 1, &["log.journal.dir", "is on tmpfs"]);
 }
 
 /// The node logged that it was ready, and then ended because it could not listen.
