@@ -526,6 +526,26 @@ fn the_journal_of_level_10_is_found_moved_and_never_forgotten() {
     assert_eq!(values(&process, "t"), "0 a, 1 b, 2 c, 3 d");
 }
 
+/// The previous release would not find the journal.
+#[test]
+fn the_journal_moves_once_the_upgrade_from_level_7_is_finished() {
+    let (dir, journal) = (unpacked("level-7"), tempfile::tempdir().expect("a directory"));
+    let (data, journal) = (dir.path().join("data"), journal.path().to_str().expect("text"));
+    let serve = ["serve", "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0", "-D"];
+    let setting = format!("log.journal.dir={journal}");
+    let refused = Command::new(binary()).args(serve).args([&setting, "--dir"]).arg(&data).output().expect("runs");
+    let text = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && text.contains("run `highwater cluster upgrade finish`"), "{text}");
+
+    let process = Process::start(&Start { dir: &data, settings: &[], kafka: any_port() });
+    run(&process, &["cluster", "upgrade", "finish", "--yes"]);
+    let topics = run(&process, &["topic", "list"]);
+    assert!(process.stop().success());
+    let process = Process::start(&Start { dir: &data, settings: &[("log.journal.dir", journal)], kafka: any_port() });
+    assert_eq!(run(&process, &["topic", "list"]), topics);
+    assert!(std::fs::read_dir(journal).expect("lists").next().is_some(), "the journal has moved");
+}
+
 /// The settings of a topic whose records leave the disk at once.
 const TIERED: [(&str, &str); 3] =
     [("remote.storage.enable", "true"), ("local.retention.ms", "1"), ("retention.ms", "-1")];
