@@ -45,6 +45,9 @@ func push(c *cluster) figures {
 		producer.Produce(background, kgo.SliceRecord(value), func(_ *kgo.Record, err error) { check(err) })
 	})
 
+	// The last records may be pushed before they are acknowledged.
+	check(producer.Flush(background))
+
 	times := make([]time.Duration, measured)
 	for number := range times {
 		select {
