@@ -30,7 +30,6 @@ def raw_produce(broker: Broker) -> Figures:
 def raw_fetch(broker: Broker) -> Figures:
     if broker.topic not in broker.topics:
         one_node.fill_for_fetches(broker)
-        broker.topics.add(broker.topic)
     found: Figures = {}
     for name, size in FETCH_BYTES.items():
         result = measured(broker, functools.partial(one_node.fetches, broker, size, broker.seconds))

@@ -39,21 +39,21 @@ def read(broker, *arguments):
 
 
 def create(broker, topic, partitions, settings=()):
-    """Creates a topic with a replica on each node. This may take a while for many partitions, and is not measured."""
+    """Creates a topic with a replica on each node, and waits until all its partitions serve."""
     patient = [*broker.client, "-X", "request.timeout.ms=300000"]
     configs = [word for setting in settings for word in ("-c", setting)]
     # Kafka rejects 10,000 at once.
     run("highwater", "topic", "create", topic, "-p", str(min(partitions, 5000)), "-r", str(broker.nodes), *configs, *patient)
     if partitions > 5000:
         run("highwater", "topic", "add-partitions", topic, "--to", str(partitions), *patient)
+    await_leaders(broker, topic)
 
 
 def topic(broker: Broker, partitions: int, suffix: str = "") -> str:
-    """Returns the name of the broker's topic. The first call creates it, and waits until all its partitions serve."""
+    """Returns the name of the broker's topic. The first call creates it."""
     name = broker.topic + suffix
     if name not in broker.topics:
         create(broker, name, partitions, broker.topic_settings)
-        await_leaders(broker, name)
         broker.topics.add(name)
     return name
 
@@ -96,8 +96,8 @@ def stream(broker, seconds, batch, depth, acks="all", partitions=1):
     """Writes batches of this many bytes as fast as possible."""
     if isinstance(broker, Ceiling):
         return bare("produce", broker, seconds, batch, depth)
-    return write(broker, "--batch-size", batch, "--acks", acks, "--depth", str(depth), "--partitions", str(partitions),
-                 "--for", duration(seconds))  # fmt: skip
+    shape = ["--batch-size", batch, "--acks", acks, "--depth", str(depth)]
+    return write(broker, "--topic", topic(broker, partitions), *shape, "--for", duration(seconds))
 
 
 def bare(verb, broker, seconds, size, depth):
@@ -129,7 +129,7 @@ def produce(batch, acks, depth=5, partitions=1):
 
 def idle_mib(broker):
     """Returns the memory of the largest node after one record."""
-    write(broker, "--batch-size", "1", "--rate", "1/s", "--for", "1s")
+    write(broker, "--topic", topic(broker, 1), "--batch-size", "1", "--rate", "1/s", "--for", "1s")
     time.sleep(5)
     return max(broker.resident_mib())
 

@@ -10,7 +10,7 @@ import time
 
 from brokers import Build, Ceiling
 from case import Case
-from load import bench, create, idle_mib, idle_partitions, measured, run, stream, write
+from load import bench, create, idle_mib, idle_partitions, measured, run, stream, topic, write
 
 # Three JVMs on a small host need this long to compile their hot code.
 WARM_UP = {"highwater": "3s", "kafka": "30s"}
@@ -40,7 +40,7 @@ def latency(broker):
     for rate in RATES:
         shape = ["--rate", f"{rate}/s", "--warmup", "1s", "--for", f"{broker.seconds}s"]
         acknowledged = write(broker, "--batch-size", "1", "--depth", "64", *shape)
-        read = bench("e2e", broker, "--replication", str(broker.nodes), *shape)
+        read = bench("e2e", broker, "--topic", topic(broker, 1, "-e2e"), *shape)
         for what, result in (("ack", acknowledged), ("end to end", read)):
             # A broker that cannot hold the rate may never send the records that were due after the warm-up.
             found |= {f"{what} {rate} {name}": result.get(f"latency_ms_{name}", math.inf) for name in QUANTILES}
@@ -56,12 +56,12 @@ def throughput(broker):
     return found
 
 
-def leader_killed(broker, topic):
+def leader_killed(broker, name):
     """Kills the leader of the first partition, and measures the time until the next record is acknowledged there."""
-    described = json.loads(run("highwater", "topic", "describe", "--json", topic, "-b", broker.address))
+    described = json.loads(run("highwater", "topic", "describe", "--json", name, "-b", broker.address))
     begun = time.monotonic()
     os.kill(broker.pids[described["partitions"][0]["leader"] - 1], signal.SIGKILL)
-    run("highwater", "produce", topic, "-p", "0", "-b", broker.address, "-X", "retry.backoff.ms=5", text="next\n")
+    run("highwater", "produce", name, "-p", "0", "-b", broker.address, "-X", "retry.backoff.ms=5", text="next\n")
     return {"next_ack_ms": (time.monotonic() - begun) * 1000}
 
 
