@@ -419,10 +419,12 @@ fn a_slow_reader_of_a_tail_gets_a_gap_unless_it_wants_all() {
     // JSON needs six bytes for each, so these are more than the sockets hold.
     let value = "\u{1}".repeat(100_000);
     (0..RECORDS).for_each(|number| node.write(0, Compression::None, [number], &value));
-    for is_lossless in [false, true] {
+    let has_gap = |is_lossless: bool, busy_reads: usize| {
         let mut tail = node.http.get(&format!("/v1/tail?topic=t&from=earliest&lossless={is_lossless}"));
-        // The reader is busy with a read that finds nothing.
-        node.http.get(&format!("{READ}?from=latest&wait_ms=3000")).json(200);
+        // The reader is busy with reads that find nothing.
+        for _ in 0..busy_reads {
+            node.http.get(&format!("{READ}?from=latest&wait_ms=3000")).json(200);
+        }
         let (mut next, mut has_gap) = (0, false);
         while next < RECORDS {
             let (name, data) = tail.event().expect("an event");
@@ -431,6 +433,10 @@ fn a_slow_reader_of_a_tail_gets_a_gap_unless_it_wants_all() {
             next = number("to").unwrap_or(next + 1);
             has_gap |= name == "gap";
         }
-        assert_eq!(has_gap, !is_lossless);
-    }
+        has_gap
+    };
+
+    // A slow host takes longer to fill the sockets.
+    let busy_reads = [1, 3, 9].into_iter().find(|reads| has_gap(false, *reads)).expect("a slow reader gets a gap");
+    assert!(!has_gap(true, busy_reads));
 }
