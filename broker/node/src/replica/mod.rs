@@ -8,6 +8,7 @@
 pub(crate) mod catch_up;
 pub(crate) mod conf_change;
 pub(crate) mod conflict;
+mod doubted;
 pub(crate) mod flush_mailbox;
 pub(crate) mod flush_request;
 pub(crate) mod held;

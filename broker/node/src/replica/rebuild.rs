@@ -9,6 +9,7 @@ use highwater_storage::entry::{Frame, FrameKind};
 use highwater_storage::log::{Batches, Log, Snapshot};
 
 use crate::error::NodeError;
+use crate::replica::doubted::Doubted;
 
 /// The state that the log contains.
 pub(crate) struct RebuiltState<M: Machine> {
@@ -50,9 +51,15 @@ impl<M: Machine> RebuiltState<M> {
             return Ok(());
         }
         let wanted = if M::READS_RECORDS { Batches::Whole } else { Batches::Headers };
+        let mut doubted = Doubted::default();
         log.scan(from, to, wanted, &mut |id: EntryId, frame: Frame<'_>| {
             match frame {
-                Frame::Batch(header, bytes) => self.machine.fold(id, Entry::Batch(&header, bytes)),
+                Frame::Batch(header, bytes) => {
+                    if wanted == Batches::Headers {
+                        doubted.see(id.index, &header);
+                    }
+                    self.machine.fold(id, Entry::Batch(&header, bytes))
+                }
                 Frame::Internal { kind: FrameKind::Command, payload, .. } => {
                     self.machine.fold(id, Entry::Command(payload))
                 }
@@ -64,6 +71,9 @@ impl<M: Machine> RebuiltState<M> {
                 }
             };
         })?;
+        for range in doubted.ranges {
+            log.scan(*range.start(), *range.end(), Batches::Whole, &mut |_, _| {})?;
+        }
         self.views.push((to, self.machine.view()));
         Ok(())
     }

@@ -246,6 +246,28 @@ fn a_bad_crc_met_by_a_reader_takes_the_partition_offline() {
     assert_eq!(bench.produce(good, &Sent::new("after")), 1);
 }
 
+/// A start believed the header, and then rejected the producer because its epoch was 256.
+#[test]
+fn a_flipped_bit_in_the_producer_of_a_batch_is_found_at_the_start() {
+    const FIRST_BATCH: usize = 31;
+    const ID_EPOCH_AND_SEQUENCE: std::ops::Range<usize> = 43..57;
+    const FILE: &str = "00000000000000000000.log";
+    for (batch, position) in (0..3).flat_map(|batch| ID_EPOCH_AND_SEQUENCE.map(move |position| (batch, position))) {
+        let mut bench = Bench::new(13);
+        let bad = bench.topic("bad", &[]);
+        for sequence in 0..3 {
+            // So large that each is checked alone.
+            bench.produce(bad, &Sent::big("x", 70_000).numbered(7, 0, sequence));
+        }
+        let batch_bytes = (usize::try_from(bench.files(bad)[FILE]).expect("a short file") - FIRST_BATCH) / 3;
+        // The second start trusts the checkpoint of the first.
+        let bench = bench.after_kill().after_kill();
+        let path = format!("/data/logs/{bad}-0/{FILE}");
+        bench.disk.flip_bit(path.as_ref(), FIRST_BATCH + batch * batch_bytes + position);
+        assert!(offline(&bench.after_kill(), bad).contains("CRC-32C"), "byte {position} of batch {batch}");
+    }
+}
+
 /// If a partition's folder was missing, a start used to create an empty log, and the records were forgotten silently.
 #[test]
 fn a_partition_whose_folder_is_gone_is_offline_until_it_is_back() {

@@ -1,0 +1,58 @@
+//! Chooses the batches whose CRC a rebuild checks.
+//!
+//! A rebuild folds headers, because reading all records of every active segment would make a start slow. But a flipped bit in a
+//! header could fence a producer, or open a transaction that never ends. Such a header does not continue the previous batch of its
+//! producer, and few intact ones do not.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use highwater_protocol::ids::Index;
+use highwater_protocol::records::batch::{BatchHeader, sequence_after};
+
+/// Reading a range begins up to so many bytes before it, so closer ones are joined.
+const JOINED_BYTES: usize = 64 << 10;
+
+/// What the next batch of a producer usually has.
+#[derive(PartialEq, Eq)]
+struct Expected {
+    epoch: i16,
+    sequence: i32,
+    is_transactional: bool,
+}
+
+/// The entries to check, among those seen so far.
+#[derive(Default)]
+pub(super) struct Doubted {
+    pub(super) ranges: Vec<RangeInclusive<Index>>,
+    bytes_since_last: usize,
+    producers: BTreeMap<i64, Expected>,
+}
+
+impl Doubted {
+    /// Takes the next batch of the log.
+    pub(super) fn see(&mut self, index: Index, header: &BatchHeader) {
+        if self.is_expected(header) {
+            self.bytes_since_last += header.total_bytes();
+            return;
+        }
+        match self.ranges.last_mut() {
+            Some(last) if self.bytes_since_last < JOINED_BYTES => *last = *last.start()..=index,
+            _ => self.ranges.push(index..=index),
+        }
+        self.bytes_since_last = 0;
+    }
+
+    fn is_expected(&mut self, header: &BatchHeader) -> bool {
+        let (epoch, is_transactional) = (header.producer_epoch, header.is_transactional());
+        if header.is_control() {
+            return false;
+        }
+        if !header.is_idempotent() {
+            return epoch < 0 && !is_transactional;
+        }
+        let found = Expected { epoch, sequence: header.base_sequence, is_transactional };
+        let next = Expected { sequence: sequence_after(header.last_sequence(), 1), ..found };
+        self.producers.insert(header.producer_id, next) == Some(found)
+    }
+}
