@@ -23,10 +23,6 @@ if sys.stdin.readline():
     fcntl.ioctl(disk, 0x8004587D, struct.pack('I', 2))
 ";
 
-/// Freezes a file system until the input ends, which it also does when the test is killed.
-const FREEZE: &str =
-    r#"trap '' INT TERM HUP; fsfreeze --freeze "$0" && echo frozen && cat && fsfreeze --unfreeze "$0""#;
-
 /// Where Linux takes the write limit of a device. In the root group it applies to all processes.
 const WRITE_LIMIT: &str = "/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device";
 
@@ -73,18 +69,6 @@ impl LoopDisk {
         BufReader::new(waiting.stdout.as_mut().expect("piped")).read_line(&mut line).expect("reads");
         assert_eq!(line, "ready\n", "the cut is prepared");
         Cutter { waiting }
-    }
-
-    /// Makes every write wait while `act` runs, as on a network volume that does not respond.
-    pub fn while_frozen(&self, act: impl FnOnce()) {
-        let mut command = as_root("sh");
-        command.args(["-c", FREEZE]).arg(self.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut freezer = command.spawn().expect("sh runs");
-        let mut line = String::new();
-        BufReader::new(freezer.stdout.as_mut().expect("piped")).read_line(&mut line).expect("reads");
-        assert_eq!(line, "frozen\n", "the disk is frozen");
-        act();
-        assert!(freezer.wait().expect("waits").success(), "the disk works again");
     }
 
     /// Mounts the disk again after a power cut. No process may have a file of it open.

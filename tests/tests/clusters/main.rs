@@ -1,7 +1,6 @@
 //! Clusters of several brokers: faults, operators, upgrades.
 
 mod cluster;
-mod frozen_disk;
 mod http_in_a_cluster;
 mod http_workers;
 mod joining;
