@@ -232,8 +232,8 @@ impl NodeThreads {
         }
     }
 
-    /// Sends node heartbeats, which no other work may delay. But a write that never returns holds its replica, and with it the
-    /// ticker. Then the heartbeats stop, so that the other nodes elect leaders.
+    /// Sends node heartbeats, which no other work may delay. They stop while the ticker is stuck, as behind a write that never
+    /// returns, so that the other nodes elect leaders. A stuck flush does not hold up the ticker, and is only logged.
     fn heartbeats(&self) {
         let (mut actions, mut had_stuck_flush) = (Actions::default(), false);
         while !self.is_stopping() {
