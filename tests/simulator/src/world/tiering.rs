@@ -57,7 +57,9 @@ impl World {
 
     /// The offset below which a partition may lack records above its log start.
     pub(super) fn given_up(&self, place: PartitionId) -> Offset {
-        self.switches.given_up.get(&place).copied().unwrap_or_default()
+        let noted = self.switches.given_up.get(&place).copied().unwrap_or_default();
+        // All nodes may have been down at each look since the switch.
+        if self.is_switched_off() && place.0 == self.topics[0] { noted.max(self.reach_of_bucket(place)) } else { noted }
     }
 
     /// Brings the topics into the state that the operator wants, and sometimes wants another.
@@ -85,20 +87,22 @@ impl World {
         }
     }
 
-    /// Notes how far the bucket may have reached, while some node knows that tiering is switched off.
+    /// Remembers what is given up, for the time after tiering is switched on again.
     pub(super) fn note_given_up(&mut self) {
-        let nodes = self.hosts.iter().filter_map(|host| host.node());
+        self.switches.given_up = self.places().into_iter().map(|place| (place, self.given_up(place))).collect();
+    }
+
+    /// Whether some node knows that tiering of the first topic is switched off.
+    fn is_switched_off(&self) -> bool {
         let is_off = |node: &Arc<Node>| node.is_ready() && !node.image().is_tiered("topic0");
-        if self.bucket_counts.switches == 0 || !nodes.clone().any(is_off) {
-            return;
-        }
-        for place in self.places().into_iter().filter(|place| place.0 == self.topics[0]) {
-            let starts = nodes.clone().filter_map(|node| node.partition(place.0, place.1));
-            let ends = starts
-                .map(|replica| replica.reader().first_offset().max(replica.manifest().unwrap_or_default().tiered_to));
-            let known = self.bucket_watch.newest.get(&place).map(|(_, manifest)| manifest.tiered_to);
-            let given_up = self.switches.given_up.entry(place).or_default();
-            *given_up = ends.chain(known).fold(*given_up, Offset::max);
-        }
+        self.bucket_counts.switches > 0 && self.hosts.iter().filter_map(|host| host.node()).any(is_off)
+    }
+
+    /// Returns how far the bucket may have reached.
+    fn reach_of_bucket(&self, place: PartitionId) -> Offset {
+        let replicas = self.hosts.iter().filter_map(|host| host.node()?.partition(place.0, place.1));
+        let ends = replicas.map(|one| one.reader().first_offset().max(one.manifest().unwrap_or_default().tiered_to));
+        let known = self.bucket_watch.newest.get(&place).map(|(_, manifest)| manifest.tiered_to);
+        ends.chain(known).max().unwrap_or_default()
     }
 }
