@@ -86,8 +86,6 @@ impl Producer {
             Some(Answer::Rejected { code: ErrorCode::NotEnoughReplicas | ErrorCode::LeaderNotAvailable, .. }) => {
                 Ok(None)
             }
-            // The leader's clock was set back while the request was on its way.
-            Some(Answer::Rejected { code: ErrorCode::InvalidTimestamp, .. }) => Ok(None),
             Some(other) => {
                 let value = self.value();
                 Err(Violation(format!("{:?}: unexpected response to the produce of {value}: {other:?}", self.place)))

@@ -93,8 +93,13 @@ impl World {
             }
             let (topic, partition) = producer.place;
             let Some(host) = self.leader((topic, partition)) else { continue };
-            let request = self.producers[number].request(self.hosts[host].clock(self.now_us).wall.0);
+            let sent_at = self.hosts[host].clock(self.now_us).wall;
+            let request = self.producers[number].request(sent_at.0);
             let pending = self.ask(host, Late::Read, move |node, clock, effects| {
+                // The clock was set back meanwhile, so the node might rightly reject the timestamp. The request is lost instead.
+                if clock.wall < sent_at {
+                    return None;
+                }
                 node.check_space().ok()?;
                 let replica = node.data(topic, partition)?;
                 if number.is_multiple_of(3) {
