@@ -47,6 +47,7 @@ def create(broker, topic, partitions, settings=()):
     if partitions > 5000:
         run("highwater", "topic", "add-partitions", topic, "--to", str(partitions), *patient)
     await_leaders(broker, topic)
+    broker.topics.add(topic)
 
 
 def topic(broker: Broker, partitions: int, suffix: str = "") -> str:
@@ -54,7 +55,6 @@ def topic(broker: Broker, partitions: int, suffix: str = "") -> str:
     name = broker.topic + suffix
     if name not in broker.topics:
         create(broker, name, partitions, broker.topic_settings)
-        broker.topics.add(name)
     return name
 
 
