@@ -233,7 +233,7 @@ impl NodeThreads {
     }
 
     /// Sends node heartbeats, which no other work may delay. They stop while the ticker is stuck, as behind a write that never
-    /// returns, so that the other nodes elect leaders. A stuck flush does not hold up the ticker, and is only logged.
+    /// returns, so that the other nodes elect leaders. A stuck flush is logged, but need not hold up the ticker.
     fn heartbeats(&self) {
         let (mut actions, mut had_stuck_flush) = (Actions::default(), false);
         while !self.is_stopping() {
