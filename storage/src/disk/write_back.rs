@@ -1,6 +1,7 @@
 //! Writes the changed pages of a file to the device, ahead of its sync.
 #![allow(unsafe_code, reason = "no safe function offers sync_file_range")]
 
+use std::ffi::c_uint;
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd;
@@ -13,12 +14,26 @@ pub(super) fn write_back(file: &File, step: WriteBack) -> io::Result<()> {
         WriteBack::Start => libc::SYNC_FILE_RANGE_WRITE,
         WriteBack::Wait => libc::SYNC_FILE_RANGE_WAIT_BEFORE,
     };
+    unless_forbidden(flags, |flags| sync_file_range(file, flags))
+}
+
+fn unless_forbidden(flags: c_uint, call: impl Fn(c_uint) -> io::Result<()>) -> io::Result<()> {
+    let Err(error) = call(flags) else { return Ok(()) };
+    match error.raw_os_error() {
+        Some(libc::ENOSYS) => Ok(()),
+        // A network file system reports failed writes with these codes too, and the sync would not report them again (safety
+        // rule 23). Without flags the call touches no page, so only a sandbox makes it fail.
+        Some(libc::EPERM | libc::EACCES | libc::EINVAL | libc::EOPNOTSUPP) if call(0).is_err() => Ok(()),
+        _ => Err(error),
+    }
+}
+
+fn sync_file_range(file: &File, flags: c_uint) -> io::Result<()> {
     // SAFETY: the call takes no pointer, and the descriptor is open as long as `file` is borrowed.
     if unsafe { libc::sync_file_range(file.as_raw_fd(), 0, 0, flags) } == 0 {
         return Ok(());
     }
-    let error = io::Error::last_os_error();
-    if matches!(error.raw_os_error(), Some(libc::ENOSYS | libc::EPERM)) { Ok(()) } else { Err(error) }
+    Err(io::Error::last_os_error())
 }
 
 #[cfg(test)]
@@ -36,6 +51,17 @@ mod tests {
         for step in [WriteBack::Start, WriteBack::Wait] {
             write_back(&file, step).expect("writes back");
             assert_eq!(write_back(&pipe, step).expect_err("has no pages").raw_os_error(), Some(libc::ESPIPE));
+        }
+    }
+
+    #[test]
+    fn a_forbidden_call_is_skipped_but_a_failed_write_with_the_same_code_is_not() {
+        sync_file_range(&tempfile::tempfile().expect("a file"), 0).expect("the kernel accepts a call without flags");
+        for code in [libc::EPERM, libc::EACCES, libc::EINVAL, libc::EOPNOTSUPP] {
+            let sandbox = |_| Err(io::Error::from_raw_os_error(code));
+            let failed_write = |flags| if flags == 0 { Ok(()) } else { sandbox(flags) };
+            assert!(unless_forbidden(libc::SYNC_FILE_RANGE_WAIT_BEFORE, sandbox).is_ok());
+            assert!(unless_forbidden(libc::SYNC_FILE_RANGE_WAIT_BEFORE, failed_write).is_err());
         }
     }
 }
