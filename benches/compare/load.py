@@ -14,7 +14,7 @@ BATCH_HEADER_BYTES = 61
 # With a value of 1 KiB.
 RECORD_BYTES = 1033
 # A JVM needs longer, to compile its hot code.
-WARM_UP_S = {"highwater": 2, "ceiling": 2, "kafka": 8}
+WARM_UP_S = {"highwater": 2, "before": 2, "ceiling": 2, "kafka": 8}
 LEADERS_TIMEOUT_S = 120
 
 

@@ -7,7 +7,7 @@ from case import P50, P99, Case
 from load import create, run
 
 # A JVM needs this long to compile its hot code.
-WARM_UP_S = {"highwater": 2, "ceiling": 2, "kafka": 15}
+WARM_UP_S = {"highwater": 2, "before": 2, "ceiling": 2, "kafka": 15}
 
 
 def clients(broker: Broker, partitions: int, *shape: str) -> dict[str, float]:

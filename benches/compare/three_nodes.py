@@ -13,7 +13,7 @@ from case import Case
 from load import bench, create, idle_mib, idle_partitions, measured, run, stream, topic, write
 
 # Three JVMs on a small host need this long to compile their hot code.
-WARM_UP = {"highwater": "3s", "kafka": "30s"}
+WARM_UP = {"highwater": "3s", "before": "3s", "kafka": "30s"}
 # Then the disk gets the time to finish earlier writes.
 SETTLE_S = 5
 BATCHES = {"16 KiB": "16384", "64 KiB": "65536", "900 KB": "900000"}

@@ -12,7 +12,7 @@ from load import create, run
 
 PARTITIONS = 3
 # Three JVMs need this long to compile their hot code.
-WARM_UP_S = {"highwater": 2, "kafka": 25}
+WARM_UP_S = {"highwater": 2, "before": 2, "kafka": 25}
 MANY = ("--producers", "64")
 LARGE = ("--producers", "16", "--records", "64", "--record-bytes", "16384")
 # Each load has a topic of its name.
