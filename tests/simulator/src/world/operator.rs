@@ -1,4 +1,4 @@
-//! The operator: moves partitions, restarts nodes after disk errors, and adds missing replicas.
+//! The operator: moves and recovers partitions, restarts nodes after disk errors, and adds missing replicas.
 
 use std::sync::Arc;
 
@@ -22,6 +22,7 @@ impl World {
         self.at(ROUND_US, Event::Operate);
         let Some(image) = self.newest_image().filter(|_| self.is_operated) else { return };
         self.forget_rot(&image);
+        self.recover_damaged(&image);
         self.forget_lost_disk(&image);
         self.bring_nodes_back(&image);
         self.switch_tiering(&image);

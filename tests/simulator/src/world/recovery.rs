@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use highwater_core::controller::Request;
-use highwater_core::controller::image::Partition;
+use highwater_core::controller::image::{Image, Partition};
 use highwater_node::{Node, StoppedNode};
 use highwater_storage::disk::sim::SimDisk;
 
@@ -64,7 +64,40 @@ impl World {
         Ok(())
     }
 
+    /// Recovers partitions that have no majority because one replica is damaged and another has lost its page cache.
+    pub(super) fn recover_damaged(&mut self, image: &Image) {
+        for (place, (damaged, _)) in self.rotten.clone() {
+            let Some(partition) = image.partition(place.0, place.1) else { continue };
+            let is_undamaged = |node_id| node_id != self.nodes[damaged];
+            // If the controller knows that the majority is gone, it must choose a log without help.
+            let is_left_to_operator = !partition.log_ends.is_empty() && !partition.lacks_majority();
+            if !is_left_to_operator || partition.has_majority(is_undamaged) || !self.reports_damage(damaged, place) {
+                continue;
+            }
+
+            let can_vote = |node_id: i32| partition.voters(|other| other == node_id).1 > 0;
+            let intact = partition.nodes().find(|node_id| is_undamaged(*node_id) && can_vote(*node_id));
+            if let Some(host) = intact.and_then(|node_id| self.place_of(node_id)) {
+                self.forget_told(place);
+                self.request_recovery(place, host);
+            }
+        }
+    }
+
+    fn reports_damage(&self, host: usize, (topic, index): PartitionId) -> bool {
+        let stopped = self.hosts[host].node().map(|node| node.local_usage(false).stopped).unwrap_or_default();
+        stopped.iter().any(|replica| replica.topic_id == topic.as_bytes() && replica.partition == index)
+    }
+
     fn recover(&mut self, place: PartitionId, host: usize) -> Result<(), Violation> {
+        self.request_recovery(place, host);
+        if self.wait(RECOVERY_MS, |world| world.serving(place) == Some(host))? {
+            return Ok(());
+        }
+        Err(Violation(format!("{place:?} is not served by host {host} after {RECOVERY_MS} ms")))
+    }
+
+    fn request_recovery(&mut self, place: PartitionId, host: usize) {
         self.queue_history.allow_duplicates();
         let image = self.newest_image().unwrap_or_default();
         let raft_id = image.partition(place.0, place.1).and_then(|found| found.raft_id_on(self.nodes[host]));
@@ -73,9 +106,5 @@ impl World {
         let visit =
             move |node: &Arc<Node>, clock, effects: &mut Effects| drop(node.ask_controller(request, clock, effects));
         self.inside(0, host, ProcessEvent::Client(Box::new(visit)));
-        if self.wait(RECOVERY_MS, |world| world.serving(place) == Some(host))? {
-            return Ok(());
-        }
-        Err(Violation(format!("{place:?} is not served by host {host} after {RECOVERY_MS} ms")))
     }
 }

@@ -46,6 +46,25 @@ fn whoever_comes_back_after_a_recovery_takes_over_the_history_that_was_chosen() 
     check(story, 5, &[Bug::OldHistoryKept]);
 }
 
+/// With `flush.mode=os`, one replica is damaged and another loses its page cache. The third may lag behind both, so the partition
+/// waits for the operator, who comes at the end of the story.
+#[test]
+fn an_operator_recovers_a_partition_after_damage_and_a_lost_page_cache() {
+    let story = |world: &mut World| {
+        world.acknowledge_from_page_cache()?;
+        let place = world.first_place();
+        world.wait_for_a_record(place, 20_000)?;
+        world.fail(&[2], true, 1000);
+        world.damage(1, place);
+        world.live(20_000)?;
+        match world.serving(place) {
+            Some(host) => Err(Violation(format!("host {host} leads without a majority"))),
+            None => Ok(()),
+        }
+    };
+    check::<Bug>(story, 3, &[]);
+}
+
 /// The other replicas were back when the operator recovered the partition from one. They drop their logs and follow it.
 #[test]
 fn a_recovery_that_nobody_needed_ends_well() {
