@@ -231,7 +231,7 @@ fn run(arguments: &ServeArguments, trial: Option<u16>, is_json: &mut bool) -> Re
         let is_for_kafka = configs.iter().any(|config| config.foreign.is_present);
         raise_open_file_limit();
         // Start all nodes at once, because each of them waits for the others.
-        let starts = runtimes.iter().zip(configs).map(|(runtime, config)| runtime.run(Box::pin(start(config))));
+        let starts = runtimes.iter().zip(configs).map(|(runtime, config)| runtime.run(start(config)));
         let running = tokio::select! {
             running = try_join_all(starts) => running?,
             _ = terminate.recv() => return Ok(()),

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::{Duration, SystemTime};
 
 use bytes::{Bytes, BytesMut};
+use futures_core::future::BoxFuture;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error::EncodeError;
 use highwater_protocol::frame;
@@ -129,12 +130,15 @@ impl SentRequest {
 
 impl Connection {
     /// Connects and fetches the broker's API versions.
-    pub(crate) async fn connect(address: &str, settings: &Settings) -> Result<Self> {
-        let start = Instant::now();
-        let connected = Self::resolve_and_connect(address, settings).await;
-        let attempt = ConnectAttempt { address, duration: start.elapsed(), error: connected.as_ref().err() };
-        settings.hooks.call(|hooks| hooks.on_connect(&attempt));
-        connected
+    pub(crate) fn connect<'a>(address: &'a str, settings: &'a Settings) -> BoxFuture<'a, Result<Self>> {
+        // Without the box, each crate that awaits a request would compile TLS, logins and the connection's task again.
+        Box::pin(async move {
+            let start = Instant::now();
+            let connected = Self::resolve_and_connect(address, settings).await;
+            let attempt = ConnectAttempt { address, duration: start.elapsed(), error: connected.as_ref().err() };
+            settings.hooks.call(|hooks| hooks.on_connect(&attempt));
+            connected
+        })
     }
 
     async fn resolve_and_connect(address: &str, settings: &Settings) -> Result<Self> {

@@ -16,6 +16,7 @@ mod two_replicas;
 use std::net::Ipv4Addr;
 use std::sync::{Arc, OnceLock};
 
+use futures_util::future::BoxFuture;
 use highwater_node::{Formation, Node};
 use highwater_storage::disk::os::OsDisk;
 use parking_lot::Mutex;
@@ -64,7 +65,12 @@ type Tasks = Vec<tokio::task::JoinHandle<()>>;
 
 /// Starts a node. Clients can connect when this returns. Run it with [`NodeRuntime::run`](events::NodeRuntime::run), or its log
 /// lines do not become events.
-pub async fn start(config: Config) -> Result<Running, StartError> {
+pub fn start(config: Config) -> BoxFuture<'static, Result<Running, StartError>> {
+    // The caller of an async function compiles it, and with it all tasks of the node. A boxed one is compiled here, once.
+    Box::pin(start_node(config))
+}
+
+async fn start_node(config: Config) -> Result<Running, StartError> {
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(version, node_id = config.node_id, dir = %config.dir.display(), "node is starting");
 
