@@ -22,9 +22,10 @@ pub mod released;
 pub mod rights;
 pub mod s3;
 pub mod sasl;
-pub mod size;
 pub mod wait;
 pub mod wire;
 pub mod workload;
 pub mod writer;
 pub mod wrong_clock;
+
+pub use test_size as size;

@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 use highwater_tests::certificates::{Certificates, TestCa};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::size::{Size, leaves_out, skips};
 use highwater_tests::wrong_clock::Clock;
 
 use crate::test_broker::{DEADLINE, OK, TestBroker, UNHEALTHY, USAGE, finish, spawn, spawn_with};
@@ -110,6 +111,9 @@ fn the_dates_of_a_certificate_are_checked() {
     let tls = dir.path().to_str().expect("text");
     let broker = TestBroker::with_settings(&[("tls.dir", tls)]);
     check(&address(&broker), &["--tls", tls], &[("warning", "certificate", "Renew it soon")]);
+    if leaves_out("the expired certificate, which needs libfaketime") {
+        return;
+    }
     assert!(with_clock("+5d", &["-b", &address(&broker), "--tls", tls]).contains("its certificate expired 2 days ago"));
 }
 
@@ -124,6 +128,9 @@ fn with_clock(offset: &str, options: &[&str]) -> String {
 
 #[test]
 fn a_wrong_clock_is_named() {
+    if skips(Size::Full, "libfaketime") {
+        return;
+    }
     let broker = TestBroker::new();
     check(&address(&broker), &[], &[("ok", "clock", "agree")]);
     let ahead = with_clock("+2h", &["-b", &address(&broker)]);

@@ -61,7 +61,7 @@ fn every_crash_point() {
     let is_set = |name| std::env::var_os(name).is_some();
     let images = if is_long() || is_set("CRASH_SEEDS") {
         u64::MAX
-    } else if is_set("TEST_SIZE") {
+    } else if test_size::size() == test_size::Size::Full {
         MANY_IMAGES
     } else {
         FEW_IMAGES
@@ -105,7 +105,7 @@ fn every_crash_point() {
 
 /// Whether this is a run of `tests/long`.
 fn is_long() -> bool {
-    std::env::var("TEST_SIZE").is_ok_and(|size| size == "long")
+    test_size::size() == test_size::Size::Long
 }
 
 /// Returns the workloads to run.

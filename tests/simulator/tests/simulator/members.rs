@@ -162,8 +162,7 @@ fn a_node_that_was_away_for_long_takes_the_place_of_a_lost_leader() {
 /// leader. Then the files are complete, but end before entries that the node has acknowledged.
 #[test]
 fn files_that_come_too_late_take_nothing_away() {
-    // The planted bug shows in one of 70 seeds: a long run has the time.
-    if std::env::var("TEST_SIZE").as_deref() != Ok("long") {
+    if test_size::skips(test_size::Size::Long, "70 seeds to show its planted bug") {
         return;
     }
     let story = |world: &mut World| {

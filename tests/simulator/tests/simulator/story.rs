@@ -4,6 +4,7 @@
 use highwater_simulator::ledger::{PartitionId, Violation};
 use highwater_simulator::planted::{Bug, plant};
 use highwater_simulator::world::World;
+use test_size::{Size, scaled, size};
 
 /// What happens to a cluster without other faults.
 pub(crate) type Story = fn(&mut World) -> Result<(), Violation>;
@@ -13,20 +14,10 @@ const GOOD: u64 = 3;
 /// Seeds after which a mistake counts as unnoticed.
 const PATIENCE: u64 = 100;
 
-/// Whether this is a plain `cargo test`, and neither `tests/run` nor `tests/long`.
-pub(crate) fn is_small_run() -> bool {
-    std::env::var_os("TEST_SIZE").is_none()
-}
-
-/// Whether this is `tests/long`.
-pub(crate) fn is_long_run() -> bool {
-    std::env::var("TEST_SIZE").is_ok_and(|size| size == "long")
-}
-
 /// Runs a story with a few seeds, then with each mistake. A small run has no mistakes.
 pub(crate) fn check<M: Copy + Into<Bug>>(story: Story, nodes: i32, mistakes: &[M]) {
-    let good = if is_long_run() { GOOD } else { 1 };
-    let mistakes = if is_small_run() { &[] } else { mistakes };
+    let good = scaled(1, GOOD);
+    let mistakes = if size() == Size::Small { &[] } else { mistakes };
     for seed in 0..good {
         if let Err(violation) = told(story, nodes, seed) {
             panic!("seed {seed}: {}", violation.0);

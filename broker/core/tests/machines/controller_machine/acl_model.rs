@@ -98,7 +98,7 @@ fn denying_the_prefix_star_leaves_the_other_names_of_a_wildcard() {
 }
 
 fn cases() -> u32 {
-    if std::env::var("TEST_SIZE").is_ok_and(|size| size == "long") { 50_000 } else { 512 }
+    test_size::scaled(512, 50_000)
 }
 
 proptest! {

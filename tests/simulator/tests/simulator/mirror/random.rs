@@ -3,7 +3,6 @@
 use highwater_protocol::random::Random;
 
 use super::*;
-use crate::story::is_long_run;
 
 const STEPS: usize = 120;
 const PRODUCERS: u64 = 3;
@@ -70,7 +69,7 @@ fn run(seed: u64) -> Verdict {
 
 #[test]
 fn the_copy_equals_its_source_whatever_fails() {
-    for seed in 1..=if is_long_run() { 100 } else { 3 } {
+    for seed in 1..=test_size::scaled(3, 100) {
         assert_eq!(run(seed), Ok(()), "seed {seed}");
     }
 }

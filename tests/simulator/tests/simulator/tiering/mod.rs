@@ -51,7 +51,7 @@ fn check(nodes: i32, mistakes: &[(Bug, &str)], schedule: Schedule) {
 
 /// Waiting for deletions takes long, so only `tests/long` makes the mistakes.
 fn check_run(mistakes: &[(Bug, &str)], run: impl Fn() -> Verdict) {
-    crate::schedule::check_run(if crate::story::is_long_run() { mistakes } else { &[] }, run);
+    crate::schedule::check_run(test_size::scaled(&[], mistakes), run);
 }
 
 fn plan() -> BucketPlan {
