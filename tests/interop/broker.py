@@ -1,16 +1,33 @@
 """Starts brokers for a test, which can be killed and restarted at the same address."""
 
-import itertools
 import json
 import pathlib
-import random
 import socket
 import subprocess
 import threading
+from collections.abc import Iterator
 from typing import Any
 
 # Below the range for outgoing connections, which could take the port of a stopped broker.
-PORTS = itertools.count(random.randrange(20000, 30000))
+ALL_PORTS = range(20000, 30000)
+BLOCK = 100
+
+
+def own_ports() -> Iterator[int]:
+    """Yields ports that no other test on this host takes. A socket with a block's name claims it until this process ends."""
+    claims = []
+    for first in ALL_PORTS[::BLOCK]:
+        claim = socket.socket(socket.AF_UNIX)
+        try:
+            claim.bind(f"\0highwater-test-ports-{first}")
+        except OSError:
+            claim.close()
+            continue
+        claims.append(claim)
+        yield from range(first, first + BLOCK)
+
+
+PORTS = own_ports()
 lock = threading.Lock()
 
 

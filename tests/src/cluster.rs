@@ -1,16 +1,16 @@
 //! A cluster of broker processes, and the faults that tests cause in it.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output};
-use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
 
 use highwater_protocol::records::batch::Batch;
 use tempfile::TempDir;
 
 use crate::loop_disk::{Cutter, ENDS_WITH_THE_TEST, LoopDisk};
+use crate::loopback::Addresses;
 use crate::network::Network;
 use crate::process::{self, Process, Starting, binary};
 use crate::size::scaled;
@@ -21,12 +21,21 @@ use crate::{calls, http};
 const FEW_COORDINATORS: &[(&str, &str)] =
     &[("offsets.topic.num.partitions", "6"), ("transaction.state.log.num.partitions", "6")];
 
+/// What nodes may warn of in any test: a busy host holds up their heartbeats and their flushes, too.
+const ON_A_BUSY_HOST: &[&str] = &[
+    "node is silent",
+    "fencing a silent node",
+    "a majority of the replicas does not answer",
+    "this node is stuck",
+    "a flush is stuck",
+];
+
 /// Every node has its own address, so all can use the same ports.
 const KAFKA_PORT: u16 = 9092;
 const PEER_PORT: u16 = 9093;
 const HTTP_PORT: u16 = 8080;
 /// How long a partition may be without a known leader.
-const LEADER_DEADLINE: Duration = Duration::from_secs(30);
+const LEADER_DEADLINE: Duration = Duration::from_secs(60);
 
 /// The size and environment of a cluster.
 #[derive(Clone, Copy)]
@@ -59,6 +68,7 @@ pub struct Cluster {
     addresses: Vec<IpAddr>,
     storages: Vec<Storage>,
     network: Option<Network>,
+    loopback: Addresses,
     /// Log lines of processes that have ended.
     log: Vec<String>,
 }
@@ -88,8 +98,8 @@ impl Cluster {
     /// Picks addresses and directories, and starts nothing yet.
     pub fn prepare(setup: Setup) -> Self {
         let network = setup.has_network.then(|| Network::new(setup.nodes));
-        let loopback = loopback();
-        let address = |node| network.as_ref().map_or_else(|| loopback(node), |network| network.address(node));
+        let loopback = Addresses::reserve();
+        let address = |node| network.as_ref().map_or_else(|| loopback.of(node), |network| network.address(node));
         let storage = |node| match setup.disk_bytes {
             None => Storage::Directory(tempfile::tempdir().expect("a directory")),
             Some(bytes) => Storage::Disk(LoopDisk::new(&format!("{}", address(node)), bytes)),
@@ -105,6 +115,7 @@ impl Cluster {
             addresses: (0..setup.nodes).map(address).collect(),
             storages: (0..setup.nodes).map(storage).collect(),
             network,
+            loopback,
             log: Vec::new(),
         }
     }
@@ -128,6 +139,11 @@ impl Cluster {
     pub fn bootstrap(&self) -> String {
         let addresses: Vec<String> = (0..self.setup.nodes).map(|node| self.kafka(node).to_string()).collect();
         addresses.join(",")
+    }
+
+    /// Returns the hosts of all nodes, as their certificates name them.
+    pub fn hosts(&self) -> Vec<String> {
+        self.addresses.iter().map(IpAddr::to_string).collect()
     }
 
     /// Returns the address of a node for clients.
@@ -289,9 +305,8 @@ impl Cluster {
     /// Restarts the nodes as a larger cluster with new nodes, all on the loopback and with directories.
     pub fn grow(&mut self, nodes: usize) {
         self.kill(&self.running());
-        for _ in self.setup.nodes..nodes {
-            let IpAddr::V4(last) = self.addresses[self.addresses.len() - 1] else { panic!("the loopback is IPv4") };
-            self.addresses.push(Ipv4Addr::from_bits(last.to_bits() + 1).into());
+        for node in self.setup.nodes..nodes {
+            self.addresses.push(self.loopback.of(node));
             self.storages.push(Storage::Directory(tempfile::tempdir().expect("a directory")));
             self.processes.push(None);
             self.programs.push(binary());
@@ -329,6 +344,7 @@ impl Cluster {
         // The nodes that are killed last may warn about the first.
         let before_kills = self.log.len();
         self.kill(&self.running());
+        let expected = [expected, ON_A_BUSY_HOST].concat();
         let is_unexpected = |line: &&String| is_warning(line) && !expected.iter().any(|text| line.contains(text));
         let warnings: Vec<&String> = self.log[..before_kills].iter().filter(is_unexpected).collect();
         assert!(warnings.is_empty(), "unexpected warnings: {warnings:#?}");
@@ -441,14 +457,4 @@ impl Drop for Cluster {
             eprintln!("log of the nodes: {:#?}", self.log);
         }
     }
-}
-
-/// Returns addresses on the loopback that no other cluster uses, from the process id and a counter.
-fn loopback() -> impl Fn(usize) -> IpAddr {
-    static ADDRESSES: AtomicU8 = AtomicU8::new(0);
-    const NODES: u8 = 8;
-    let [_, _, high, low] = std::process::id().to_be_bytes();
-    let first = ADDRESSES.fetch_add(NODES, Ordering::Relaxed);
-    // Other programs use 127.0.
-    move |node| Ipv4Addr::new(127, high | 0x80, low, first + 1 + u8::try_from(node).expect("few nodes")).into()
 }

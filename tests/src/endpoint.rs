@@ -113,6 +113,11 @@ impl Endpoint {
         self.state.lock().expect("no panic").1.clone()
     }
 
+    /// Returns the requests since the last call of this function, and forgets them.
+    pub fn take_calls(&self) -> Vec<Call> {
+        std::mem::take(&mut self.state.lock().expect("no panic").1)
+    }
+
     /// Waits for at least so many requests in all, and returns them.
     pub fn wait_for_calls(&self, count: usize) -> Vec<Call> {
         let has_enough = || self.state.lock().expect("no panic").1.len() >= count;

@@ -8,10 +8,12 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, WaitOptions, waitpid};
+use rustix::process::{Pid, Resource, Signal, WaitOptions, getrlimit, kill_process, setrlimit, waitpid};
+
+use crate::task_stat::TaskStat;
 
 /// How long a start or a stop may take.
-const START_DEADLINE: Duration = Duration::from_secs(20);
+const START_DEADLINE: Duration = Duration::from_secs(60);
 
 /// A running broker. Killed when dropped.
 pub struct Process {
@@ -188,6 +190,20 @@ impl Process {
         self.child.id()
     }
 
+    /// The processor time that it has used. Unlike the time on the clock, other work on the host adds little to it.
+    pub fn processor_time(&self) -> Duration {
+        let stat = TaskStat::read(Path::new(&format!("/proc/{}/stat", self.pid()))).expect("it runs");
+        stat.processor_time
+    }
+
+    /// Returns the niceness of each thread with this name.
+    pub fn niceness_of(&self, thread: &str) -> Vec<i32> {
+        let tasks = std::fs::read_dir(format!("/proc/{}/task", self.pid())).expect("it runs");
+        // A thread may end meanwhile.
+        let stats = tasks.flatten().filter_map(|task| TaskStat::read(&task.path().join("stat")));
+        stats.filter(|stat| stat.name == thread).map(|stat| stat.niceness).collect()
+    }
+
     /// Resident memory, in bytes.
     pub fn resident(&self) -> u64 {
         self.memory("VmRSS:")
@@ -243,7 +259,7 @@ impl Process {
 
     /// Pauses the broker with SIGSTOP. Its connections stay open.
     pub fn pause(&self) {
-        self.signal("STOP");
+        self.signal(Signal::STOP);
         // Other threads run until one of them has handled the signal.
         let stopped = waitpid(Some(Pid::from_child(&self.child)), WaitOptions::UNTRACED).expect("it is a child");
         assert!(stopped.is_some_and(|(_, status)| status.stopped()), "the broker is paused");
@@ -251,12 +267,11 @@ impl Process {
 
     /// Continues a paused broker with SIGCONT.
     pub fn resume(&self) {
-        self.signal("CONT");
+        self.signal(Signal::CONT);
     }
 
-    fn signal(&self, name: &str) {
-        let sent = Command::new("kill").args(["-s", name]).arg(self.pid().to_string()).status().expect("kill runs");
-        assert!(sent.success(), "the broker runs");
+    fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_child(&self.child), signal).expect("the broker runs");
     }
 
     /// Stops the broker with SIGTERM and returns its exit status.
@@ -266,7 +281,7 @@ impl Process {
 
     /// As [`Process::stop`], but the log can still be read.
     pub(crate) fn end(&mut self) -> ExitStatus {
-        self.signal("TERM");
+        self.signal(Signal::TERM);
         self.wait(START_DEADLINE).unwrap_or_else(|| panic!("the broker stops within {START_DEADLINE:?}"))
     }
 
@@ -294,6 +309,15 @@ impl Drop for Process {
 /// Waits a moment before a condition is checked again, and leaves the processors to the broker.
 pub fn pause() {
     std::thread::park_timeout(Duration::from_millis(1));
+}
+
+/// Lets this test open as many files as the host allows, which must be enough for so many connections. The usual limit is 1,024.
+pub fn raise_open_files(connections: usize) {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    setrlimit(Resource::Nofile, limit).expect("the limit of open files goes up to its maximum");
+    let allowed = limit.maximum.unwrap_or(u64::MAX);
+    assert!(allowed > connections as u64 + 1000, "the maximum of open files is {allowed}: raise it (ulimit -Hn)");
 }
 
 /// An address on the loopback whose port the kernel picks.
@@ -344,7 +368,7 @@ fn spawn(program: &Path, wrapper: &[&str], arguments: &[String]) -> Child {
 }
 
 /// Returns the lines of a pipe. A thread reads them, so that the process never blocks.
-pub(crate) fn lines(pipe: impl Read + Send + 'static) -> mpsc::Receiver<String> {
+pub fn lines(pipe: impl Read + Send + 'static) -> mpsc::Receiver<String> {
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || {
         for line in BufReader::new(pipe).lines() {

@@ -6,6 +6,8 @@ use crate::process::pause;
 
 /// The time between two checks of an async condition. Most of them send a request.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// The time between two attempts that may fail. Most of them run a command.
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Blocks until a condition holds.
 #[track_caller]
@@ -23,6 +25,19 @@ pub fn until_some<T>(what: &str, within: Duration, mut attempt: impl FnMut() -> 
         }
         assert!(Instant::now() < deadline, "not within {within:?}: {what}");
         pause();
+    }
+}
+
+/// Blocks until an attempt succeeds, and returns its value. A timeout shows the error of the last attempt.
+#[track_caller]
+pub fn until_ok<T>(what: &str, within: Duration, mut attempt: impl FnMut() -> Result<T, String>) -> T {
+    let deadline = Instant::now() + within;
+    loop {
+        match attempt() {
+            Ok(value) => return value,
+            Err(error) => assert!(Instant::now() < deadline, "not within {within:?}: {what}: {error}"),
+        }
+        std::thread::park_timeout(RETRY_INTERVAL);
     }
 }
 

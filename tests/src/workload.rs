@@ -24,7 +24,7 @@ use tokio::task::JoinHandle;
 
 use crate::foreign::{self, Library, Pace};
 use crate::recorder::Recorder;
-use crate::size::{Size, scaled, size};
+use crate::size::{Size, leaves_out, scaled, size};
 
 /// The topic of all clients.
 pub const TOPIC: &str = "log";
@@ -142,8 +142,7 @@ impl Workload {
                 foreign::Member::start(library, bootstrap, TOPIC, member, group),
             )
         };
-        // Only larger runs have them installed.
-        let are_installed = size() > Size::Small;
+        let are_installed = !leaves_out("the clients of other projects");
         let mut foreign: Vec<_> = FOREIGN.into_iter().filter(|_| are_installed).map(start_foreign).collect();
         [READER, MEMBER].iter().for_each(|client| shared.recorder.reads(*client, BEGIN_DEADLINE));
         foreign.iter_mut().for_each(|(_, member)| member.wait_for_a_commit());
@@ -339,10 +338,19 @@ impl Shared {
         }
     }
 
+    /// Returns an answer that the watcher got. An admin call gives up after seconds without a leader, as a busy host can cause them.
+    /// The watcher asks again, so only an error that this cannot help is recorded.
+    fn watched<T>(&self, answer: highwater_client::Result<T>) -> Option<T> {
+        match answer {
+            Err(error) if error.is_retriable() => None,
+            other => self.recorder.checked(other),
+        }
+    }
+
     async fn ask_committed(&self, client: &Client, group: u32, name: &str) {
         let invoked = Recorder::now();
         // Without an answer there is nothing to check.
-        let Some(committed) = self.recorder.checked(client.admin().group_offsets(name).await) else { return };
+        let Some(committed) = self.watched(client.admin().group_offsets(name).await) else { return };
         for partition in partitions() {
             let found = committed.iter().find(|found| found.partition == partition.index.cast_signed());
             let offset = found.map(|found| found.offset);
@@ -355,7 +363,7 @@ impl Shared {
         let wanted: Vec<(String, i32, StartFrom)> =
             (0..PARTITIONS).map(|index| (TOPIC.to_owned(), index.cast_signed(), StartFrom::Latest)).collect();
         let invoked = Recorder::now();
-        let ends = self.recorder.checked(client.admin().list_offsets(&wanted).await).unwrap_or_default();
+        let ends = self.watched(client.admin().list_offsets(&wanted).await).unwrap_or_default();
         for end in &ends {
             let (partition, offset) = (partition(end.partition), end.offset);
             self.recorder.record(invoked, Action::ListEnd { partition, offset });

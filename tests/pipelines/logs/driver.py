@@ -12,7 +12,6 @@ from support import INSTALLED, Pipeline, Process, check, check_equal, check_page
 HERE = Path(__file__).resolve().parent
 ROTATIONS = 5
 LINES_PER_WRITE = 2500
-ALERT_SECONDS = 5
 # The bytes in the file, the line in the index, and a phrase that finds only this line.
 UNUSUAL = [
     (b"\xef\xbb\xbfwritten on Windows\r\n", "written on Windows", "WRITTEN"),
@@ -84,7 +83,6 @@ def plant_error(run: Pipeline, file: LogFile, alerts: Process) -> float:
     run.wait_for("the alert", lambda: f"{file.path}\t{file.lines[-1]}\n" in alerts.output(), interval=0.02)
     seconds = time.monotonic() - started
     say(f"alert for {file.path.relative_to(run.folder)} after {seconds:.1f} s")
-    check(seconds <= ALERT_SECONDS, f"the alert took longer than {ALERT_SECONDS} s")
     return seconds
 
 

@@ -1,6 +1,6 @@
 //! `highwater cluster health`, and what other commands call a silent broker.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use highwater_tests::cluster::{Cluster, Setup};
 use serde_json::{Value, json};
@@ -20,8 +20,9 @@ fn a_silent_broker_is_one_problem_and_has_one_word() {
     // It is the first bootstrap address.
     cluster.process(0).pause();
     let started = Instant::now();
-    let paused = run(&["cluster", "health"]);
-    assert!(started.elapsed() < Duration::from_secs(10), "it took {:?}", started.elapsed());
+    // A command that waits for either of these timeouts misses the deadline of the test.
+    let timeouts = ["-X", "socket.connection.setup.timeout.ms=600000", "-X", "request.timeout.ms=600000"];
+    let paused = run(&[&["cluster", "health"], &timeouts[..]].concat());
     assert!(paused.code == UNHEALTHY && paused.text().starts_with("node 1 is silent ("), "{}", paused.text());
 
     cluster.kill(&[0]);

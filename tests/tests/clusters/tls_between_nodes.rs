@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::binary;
+use highwater_tests::process::{binary, raise_open_files};
 use highwater_tests::size::{Size, scaled, skips};
 
 const DEADLINE: Duration = Duration::from_secs(20);
@@ -99,6 +99,7 @@ fn strangers_get_nothing_from_the_port_for_nodes() {
         let said = String::from_utf8_lossy(&said);
         assert!(said.contains(answer) && said.is_empty() == answer.is_empty(), "{said}");
     }
+    raise_open_files(1000);
     for wave in 0..scaled(1, 20) {
         let silent: Vec<TcpStream> = (0..1000).filter_map(|_| TcpStream::connect(peer).ok()).collect();
         cluster.operate(&["topic", "create", &format!("t{wave}"), "-p", "3", "-r", "3"]);

@@ -1,19 +1,20 @@
 //! A cluster of the previous release is upgraded node by node, while clients work.
 
+use std::path::Path;
 use std::process::{Command, Output};
-use std::time::Duration;
 
 use highwater_client::{Client, Record};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::binary;
 use highwater_tests::released;
+use highwater_tests::size::{Size, skips};
 use highwater_tests::workload::Workload;
 use tokio::runtime::Runtime;
 
-const NODES: usize = 3;
+use crate::rolling_restart::{NODES, SETUP, WITHIN, restart_each_node_under_load};
+
 /// The load around each upgrade, in acknowledged records of our own client.
 const LOAD: usize = 500;
-const LOAD_WITHIN: Duration = Duration::from_secs(30);
 /// What new nodes get. ACLs decide once all of them know ACLs.
 const WITH_ACLS: [&str; 4] =
     ["-D", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "-D", "super.users=User:ANONYMOUS"];
@@ -66,6 +67,62 @@ fn a_cluster_without_tiered_storage_is_upgraded() {
     upgrade("d35f0b7", 7);
 }
 
+#[test]
+fn a_cluster_with_the_newest_level_is_upgraded() {
+    let Some(previous) = released::program("d7336341") else { return };
+    let mut cluster = Cluster::start_program(SETUP, &previous);
+    for node in 0..NODES {
+        cluster.set_program(node, &binary());
+    }
+    restart_each_node_under_load(cluster);
+}
+
+/// The part of an upgrade that needs no old program: three nodes run on the data of a release with level 2, and finish under load.
+#[test]
+fn the_level_of_old_data_is_raised_under_load() {
+    if skips(Size::Full, "the clients of other projects") {
+        return;
+    }
+    let mut cluster = Cluster::prepare(Setup { nodes: 1, ..SETUP });
+    let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/one_node/released/level-2.tar.gz");
+    let folder = cluster.directory(0).with_file_name("");
+    assert!(Command::new("tar").arg("xzf").arg(archive).arg("-C").arg(folder).status().expect("tar runs").success());
+    cluster.grow(NODES);
+    cluster.wait_until_healthy(WITHIN);
+    let workload = Workload::start(&cluster.bootstrap());
+
+    for node in 0..NODES {
+        cluster.restart(node);
+        cluster.wait_until_healthy(WITHIN);
+        workload.recorder().writes(LOAD / NODES, WITHIN);
+    }
+    let status = cluster.operate(&["cluster", "upgrade", "status", "--json"]);
+    assert!(status.contains(r#""highest":10,"level":2"#), "{status}");
+    let error = commit_a_transaction(&cluster).expect_err("an old node could still return");
+    assert!(error.to_string().contains("cluster upgrade finish"), "{error}");
+
+    finish_upgrade(&cluster);
+    workload.recorder().writes(LOAD, WITHIN);
+    check_clients(workload);
+}
+
+/// Finishes the upgrade, and uses what that allows.
+fn finish_upgrade(cluster: &Cluster) {
+    cluster.operate(&["cluster", "upgrade", "finish", "--yes"]);
+    commit_a_transaction(cluster).expect("commits");
+    // The nodes have entered their addresses by themselves.
+    cluster.operate(&["cluster", "add", "4=127.0.0.1:1", "--dry-run"]);
+    cluster.operate(&["cluster", "drain", "1", "--wait"]);
+    cluster.operate(&["cluster", "undrain", "1"]);
+}
+
+fn check_clients(workload: Workload) {
+    let recording = workload.stop();
+    assert!(recording.errors.is_empty(), "{:#?}", recording.errors);
+    let verdict = highwater_checker::check(&recording.history);
+    assert!(verdict.is_clean(), "{verdict}");
+}
+
 /// Upgrades the last release with a level of `highwater.version`. Nothing new is stored before the upgrade is finished, and no old node
 /// joins after that.
 fn upgrade(commit: &str, level: i16) {
@@ -73,10 +130,9 @@ fn upgrade(commit: &str, level: i16) {
     let bucket = tempfile::tempdir().expect("a folder");
     let with_bucket = format!("remote.bucket=file://{}", bucket.path().display());
     let arguments = [&WITH_ACLS[..], &["-D", &with_bucket]].concat();
-    let setup = Setup { nodes: NODES, has_network: false, disk_bytes: None, settings: &[] };
-    let mut cluster = Cluster::start_program(setup, &previous);
+    let mut cluster = Cluster::start_program(SETUP, &previous);
     let workload = Workload::start(&cluster.bootstrap());
-    workload.recorder().writes(LOAD, LOAD_WITHIN);
+    workload.recorder().writes(LOAD, WITHIN);
     for node in 0..NODES {
         let (is_finished, text) = run(&cluster, &["cluster", "upgrade", "finish", "--yes"]);
         assert_eq!(is_finished, node == 0, "{text}");
@@ -84,8 +140,8 @@ fn upgrade(commit: &str, level: i16) {
         cluster.set_program(node, &binary());
         cluster.set_arguments(node, &arguments);
         cluster.start_missing();
-        cluster.wait_until_healthy(LOAD_WITHIN);
-        workload.recorder().writes(LOAD, LOAD_WITHIN);
+        cluster.wait_until_healthy(WITHIN);
+        workload.recorder().writes(LOAD, WITHIN);
         if level < 3 {
             let error = commit_a_transaction(&cluster).expect_err("old nodes would not know that it is open");
             assert!(node < NODES - 1 || error.to_string().contains("cluster upgrade finish"), "{error}");
@@ -109,18 +165,13 @@ fn upgrade(commit: &str, level: i16) {
     }
     let (_, text) = run(&cluster, &["cluster", "upgrade", "status", "--json"]);
     assert!(text.contains(&format!(r#""highest":10,"level":{level}"#)), "{text}");
-    cluster.operate(&["cluster", "upgrade", "finish", "--yes"]);
+    finish_upgrade(&cluster);
     for change in CHANGES {
         let (is_made, text) = run(&cluster, change);
         assert!(is_made, "{text}");
     }
-    commit_a_transaction(&cluster).expect("commits");
     cluster.operate(&CREATE_TIERED);
-    // The nodes have entered their addresses by themselves.
-    cluster.operate(&["cluster", "add", "4=127.0.0.1:1", "--dry-run"]);
-    cluster.operate(&["cluster", "drain", "1", "--wait"]);
-    cluster.operate(&["cluster", "undrain", "1"]);
-    workload.recorder().writes(LOAD, LOAD_WITHIN);
+    workload.recorder().writes(LOAD, WITHIN);
 
     // The way back is closed.
     cluster.stop(2);
@@ -131,10 +182,7 @@ fn upgrade(commit: &str, level: i16) {
     cluster.set_program(2, &binary());
     cluster.set_arguments(2, &arguments);
     cluster.start_missing();
-    cluster.wait_until_healthy(LOAD_WITHIN);
+    cluster.wait_until_healthy(WITHIN);
 
-    let recording = workload.stop();
-    assert!(recording.errors.is_empty(), "{:#?}", recording.errors);
-    let verdict = highwater_checker::check(&recording.history);
-    assert!(verdict.is_clean(), "{verdict}");
+    check_clients(workload);
 }

@@ -23,8 +23,8 @@ const PARTITIONS: usize = 4;
 /// Limit for the requests that are acknowledged before a kill: a few segments.
 const MOST_REQUESTS: u64 = 1500;
 const LOAD_DEADLINE: Duration = Duration::from_secs(60);
-/// A release build has a second; a debug build on a busy host needs more.
-const READY_WITHIN: Duration = Duration::from_secs(if cfg!(debug_assertions) { 5 } else { 1 });
+/// The processor time that a start may take. A debug build needs more.
+const START_COST: Duration = Duration::from_secs(if cfg!(debug_assertions) { 5 } else { 1 });
 
 const SETTINGS: &[(&str, &str)] = &[("log.segment.bytes", "1048576"), ("log.journal.file.bytes", "4194304")];
 
@@ -56,8 +56,9 @@ fn no_acknowledged_record_is_lost_by_kills() {
         }
         drop(process);
         process = Process::start(&start);
+        let cost = process.processor_time();
+        assert!(cost <= START_COST, "the start after kill {kills} took {cost:?} of processor time");
         slowest = slowest.max(process.ready_after());
-        assert!(process.ready_after() <= READY_WITHIN, "ready after {:?}, kill {kills}", process.ready_after());
         let mut wire = Wire::connect(process.kafka()).expect("it serves");
         records += writers.iter_mut().map(|writer| writer.check(&mut wire).expect("reads")).sum::<u64>();
         churn.lock().expect("no panic").check(&mut wire);

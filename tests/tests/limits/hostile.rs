@@ -20,7 +20,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
 use highwater_tests::login_node::LoginNode;
-use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::process::{Process, Start, any_port, raise_open_files};
 use highwater_tests::sasl::{self, Scram};
 use highwater_tests::size::{Size, scaled, skips};
 use highwater_tests::wire::Wire;
@@ -33,14 +33,11 @@ const IDLE_CONNECTION_BYTES: u64 = 16 * 1024;
 const READ_BUFFER: u64 = 64 * 1024;
 /// Taken by tests with many connections: a process may have only 20,000 files.
 static CROWD: Mutex<()> = Mutex::new(());
+const MANY_FILES: &str = "a limit of more than 10,000 open files";
+/// How often a user logs in beside hostile clients.
+const LOGINS: usize = 100;
 const LOG_DEADLINE: Duration = Duration::from_secs(60);
 const MIB: u64 = 1 << 20;
-
-/// Returns the latency that is allowed beside hostile clients. On a slow or busy host, making their load takes the processors, too.
-/// Only `tests/long` can count on a quiet one.
-fn allowed(calm: Duration) -> Duration {
-    (calm * 2).max(Duration::from_millis(scaled(150, 20)))
-}
 
 fn node(settings: &[(&str, &str)]) -> (TempDir, Process) {
     let dir = tempfile::tempdir().expect("a directory");
@@ -136,6 +133,7 @@ fn a_busy_connection_gives_back_the_memory_of_a_large_request() {
 #[test]
 fn announced_bytes_take_no_memory() {
     const CONNECTIONS: usize = 1000;
+    raise_open_files(CONNECTIONS);
     let (_dir, process) = node(&[]);
     assert_serves(&process);
     let mut announcing = Vec::new();
@@ -161,7 +159,7 @@ fn a_very_slow_request_is_not_awaited() {
     let begun = Instant::now();
     let mut trickling: Vec<Wire> = (0..200).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
     let mut sent = 0;
-    while begun.elapsed() < Duration::from_secs(20) && !trickling.is_empty() {
+    while begun.elapsed() < LOG_DEADLINE && !trickling.is_empty() {
         // A byte a second each, the first four of them a length of a mebibyte.
         let byte = (1i32 << 20).to_be_bytes().get(sent).copied().unwrap_or(0);
         trickling.retain_mut(|wire| wire.send_bytes(&[byte]).is_ok());
@@ -295,7 +293,7 @@ fn ten_thousand_idle_connections_take_little_memory() {
         return;
     }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
-    raise_open_files();
+    raise_open_files(IDLE_CONNECTIONS);
     let (_dir, process) = node(&[]);
     assert_serves(&process);
     let before = process.resident();
@@ -343,145 +341,105 @@ fn a_burst_without_acknowledgements_is_stored() {
     assert_eq!(end, i64::from(REQUESTS), "records of {} bytes sent at once", burst.len());
 }
 
-/// 10,000 idle connections, and 500 new ones a second with one request each.
+/// Beside 10,000 idle connections, a new connection and a record cost a node what they cost without them.
 #[test]
-fn many_connections_do_not_slow_down_the_others() {
-    const REQUESTS: usize = 2000;
-    const NEW_A_SECOND: u32 = 500;
-    let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
-    raise_open_files();
-    let (_dir, process) = node(&[]);
-    assert_serves(&process);
-    let address = process.kafka();
-    let calm = latency(address, REQUESTS, || false);
-    let idle: Vec<Wire> = (0..IDLE_CONNECTIONS).map(|_| Wire::connect(address).expect("connects")).collect();
-    let measured = std::sync::atomic::AtomicBool::new(false);
-    let (stormy, new) = std::thread::scope(|scope| {
-        let storm = scope.spawn(|| {
-            let begun = Instant::now();
-            let mut new = 0;
-            while !measured.load(std::sync::atomic::Ordering::Acquire) {
-                let mut wire = Wire::connect(address).expect("connects");
-                wire.call(&ApiVersionsRequest::default(), 0).expect("answers");
-                new += 1;
-                let next = begun + Duration::from_secs(1) * new / NEW_A_SECOND;
-                std::thread::park_timeout(next.saturating_duration_since(Instant::now()));
-            }
-            (new, begun.elapsed())
-        });
-        let begun = Instant::now();
-        let stormy = latency(address, REQUESTS, || begun.elapsed() < Duration::from_secs(4));
-        measured.store(true, std::sync::atomic::Ordering::Release);
-        (stormy, storm.join().expect("storms"))
-    });
-    println!("p99 of produce: {calm:?} alone; {stormy:?} beside {} idle and {new:?} new connections", idle.len());
-    assert!(stormy < allowed(calm), "p99 of produce went from {calm:?} to {stormy:?}");
-}
-
-/// Returns the 99th percentile of the latency of produce.
-fn latency(address: std::net::SocketAddr, requests: usize, more: impl Fn() -> bool) -> Duration {
-    let mut wire = Wire::connect(address).expect("connects");
-    p99(requests, more, || {
-        let answer = calls::produce(&mut wire, "witness", 0, 1, batch(1, 100)).expect("answers");
-        assert_eq!(answer.error_code, 0);
-    })
-}
-
-/// Returns the 99th percentile of the time that something takes.
-fn p99(times: usize, more: impl Fn() -> bool, mut act: impl FnMut()) -> Duration {
-    let mut took = Vec::new();
-    while took.len() < times || more() {
-        let begun = Instant::now();
-        act();
-        took.push(begun.elapsed());
+fn idle_connections_do_not_make_other_requests_dearer() {
+    const REQUESTS: usize = 1000;
+    if skips(Size::Full, MANY_FILES) {
+        return;
     }
-    took.sort_unstable();
-    took[took.len() * 99 / 100]
+    let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
+    raise_open_files(IDLE_CONNECTIONS);
+    let (_dir, process) = node(&[]);
+    let cost = || {
+        // This is answered after the node has accepted all earlier connections.
+        assert_serves(&process);
+        let before = process.processor_time();
+        for _ in 0..REQUESTS {
+            produce(&mut Wire::connect(process.kafka()).expect("connects"));
+        }
+        process.processor_time() - before
+    };
+
+    let alone = cost();
+    let _idle: Vec<Wire> = (0..IDLE_CONNECTIONS).map(|_| Wire::connect(process.kafka()).expect("connects")).collect();
+    let beside = cost();
+    println!(
+        "processor time of {REQUESTS} connections with a record each: {alone:?} alone, {beside:?} beside idle ones"
+    );
+    assert!(beside < alone * 3, "the processor time went from {alone:?} to {beside:?}");
 }
 
-/// Returns the 99th percentile of the time that a login takes.
-fn login_latency(node: &LoginNode, more: impl Fn() -> bool) -> Duration {
-    const LOGINS: usize = 200;
-    p99(LOGINS, more, || {
-        let answer = sasl::log_in(&mut node.outside(), Scram::Sha256, "orders", "secret");
-        assert_eq!(answer.expect("is not closed").error_code, 0);
-    })
+fn produce(wire: &mut Wire) {
+    let answer = calls::produce(wire, "witness", 0, 1, batch(1, 100)).expect("answers");
+    assert_eq!(answer.error_code, 0);
+}
+
+fn assert_logs_in(node: &LoginNode) {
+    let answer = sasl::log_in(&mut node.outside(), Scram::Sha256, "orders", "secret");
+    assert_eq!(answer.expect("is not closed").error_code, 0);
 }
 
 /// Clients that connect and send nothing, from one address and from many, could use up the room for logins.
 #[test]
 fn half_open_connections_do_not_keep_others_from_logging_in() {
     const HALF_OPEN: usize = 10_000;
+    if skips(Size::Full, MANY_FILES) {
+        return;
+    }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
-    raise_open_files();
+    raise_open_files(HALF_OPEN);
     let node = LoginNode::start(&[]);
-    let calm = login_latency(&node, || false);
     for addresses in [1, 200].repeat(scaled(1, 5)) {
         let connect = |number: usize| {
             let host = Ipv4Addr::new(127, 0, 2, u8::try_from(1 + number % addresses).expect("few"));
             Wire::connect_from(host.into(), node.process.kafka()).expect("connects")
         };
-        let half_open: Vec<Wire> = (0..HALF_OPEN).map(connect).collect();
-        // Answered after the broker has accepted all of them.
+        let _half_open: Vec<Wire> = (0..HALF_OPEN).map(connect).collect();
+        for _ in 0..LOGINS {
+            assert_logs_in(&node);
+        }
         assert_eq!(sasl::log_in_plain(&mut node.outside(), "orders", "secret").expect("answers").error_code, 0);
-        let stormy = login_latency(&node, || false);
-        println!("p99 of a login: {calm:?} alone; {stormy:?} beside {} silent ones of {addresses}", half_open.len());
-        assert!(stormy < allowed(calm), "p99 of a login went from {calm:?} to {stormy:?}");
     }
 }
 
-/// Checking a password is slow on purpose. Somebody guesses a thousand a second.
+/// Checking a password is slow on purpose. While somebody guesses far more than a node can check, others log in and produce, and
+/// the checks run with a low priority.
 #[test]
-fn wrong_passwords_do_not_slow_down_the_others() {
-    const GUESSES_A_SECOND: u32 = 1000;
+fn wrong_passwords_do_not_hold_up_the_others() {
+    const GUESSES_PER_LOGIN: usize = 20;
     const OPEN: usize = 2000;
     if skips(Size::Full, "ten seconds or more") {
         return;
     }
     let _crowd = CROWD.lock().unwrap_or_else(PoisonError::into_inner);
-    raise_open_files();
+    raise_open_files(OPEN);
     let node = LoginNode::start(&[]);
-    let (inside, outside) = (node.address("INSIDE"), node.process.kafka());
-    calls::create_topic(&mut node.inside(), "witness", 1, &[]).expect("answers").expect("is created");
-    let calm = (latency(inside, 1000, || false), login_latency(&node, || false));
-    let measured = std::sync::atomic::AtomicBool::new(false);
-    let (stormy, guesses) = std::thread::scope(|scope| {
-        let guessing = scope.spawn(|| {
-            let (begun, mut guesses, mut open) = (Instant::now(), 0, VecDeque::new());
-            while !measured.load(std::sync::atomic::Ordering::Acquire) {
-                let host = Ipv4Addr::new(127, 0, 3, u8::try_from(1 + guesses % 200).expect("few"));
-                let mut wire = Wire::connect_from(host.into(), outside).expect("connects");
-                let handshake = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
-                let guess = SaslAuthenticateRequest { auth_bytes: format!("\0orders\0{guesses}").into() };
-                // Closed already if there are too many.
-                drop(wire.send(&handshake, 1).and_then(|_| wire.send(&guess, 2)));
-                open.push_back(wire);
-                if open.len() > OPEN {
-                    open.pop_front();
-                }
-                guesses += 1;
-                let next = begun + Duration::from_secs(1) * guesses / GUESSES_A_SECOND;
-                std::thread::park_timeout(next.saturating_duration_since(Instant::now()));
-            }
-            guesses
-        });
-        // Other work on the host only adds to a measurement, and the guesses would add to each. So the lowest counts.
-        let mut stormy = (Duration::MAX, Duration::MAX);
-        for _ in 0..3 {
-            let begun = Instant::now();
-            let more = || begun.elapsed() < Duration::from_secs(scaled(3, 60));
-            stormy = (stormy.0.min(latency(inside, 1000, more)), stormy.1.min(login_latency(&node, || false)));
-            if stormy.0 < allowed(calm.0) && stormy.1 < allowed(calm.1) {
-                break;
-            }
+    let mut inside = node.inside();
+    calls::create_topic(&mut inside, "witness", 1, &[]).expect("answers").expect("is created");
+
+    let mut open = VecDeque::new();
+    let mut niceness = Vec::new();
+    for guess in 0..LOGINS * GUESSES_PER_LOGIN * scaled(1, 20) {
+        let host = Ipv4Addr::new(127, 0, 3, u8::try_from(1 + guess % 200).expect("few"));
+        let mut wire = Wire::connect_from(host.into(), node.process.kafka()).expect("connects");
+        let handshake = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
+        let password = SaslAuthenticateRequest { auth_bytes: format!("\0orders\0{guess}").into() };
+        // Closed already if there are too many.
+        drop(wire.send(&handshake, 1).and_then(|_| wire.send(&password, 2)));
+        open.push_back(wire);
+        if open.len() > OPEN {
+            open.pop_front();
         }
-        measured.store(true, std::sync::atomic::Ordering::Release);
-        (stormy, guessing.join().expect("guesses"))
-    });
-    println!("p99 of produce and of a login: {calm:?} alone; {stormy:?} beside {guesses} guesses");
-    for (calm, stormy) in [(calm.0, stormy.0), (calm.1, stormy.1)] {
-        assert!(stormy < allowed(calm), "p99 went from {calm:?} to {stormy:?}");
+
+        if guess % GUESSES_PER_LOGIN == 0 {
+            assert_logs_in(&node);
+            produce(&mut inside);
+            niceness.extend(node.process.niceness_of("password"));
+        }
     }
+    // A thread that has just started still has the priority of the node.
+    assert!(niceness.iter().any(|niceness| *niceness >= 10), "the checks run with the niceness {niceness:?}");
 }
 
 #[test]
@@ -619,13 +577,4 @@ fn answers_do_not_wait_for_memory() {
         assert_eq!(code, ErrorCode::MessageTooLarge);
     }
     sending.join().expect("ends").expect("all was taken");
-}
-
-fn raise_open_files() {
-    use rustix::process::{Resource, getrlimit, setrlimit};
-    let mut limit = getrlimit(Resource::Nofile);
-    limit.current = limit.maximum;
-    setrlimit(Resource::Nofile, limit).expect("the limit of open files goes up to its maximum");
-    let allowed = limit.maximum.unwrap_or(u64::MAX);
-    assert!(allowed > IDLE_CONNECTIONS as u64 + 1000, "the maximum of open files is {allowed}: raise it (ulimit -Hn)");
 }

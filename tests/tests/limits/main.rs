@@ -1,4 +1,4 @@
-//! What clients may cost a broker, however they behave. Some tests measure latency and memory: nothing else runs beside them.
+//! What clients may cost a broker, however they behave. They are judged by memory, counts and processor time.
 
 mod greedy;
 mod hostile;

@@ -13,7 +13,7 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
-use highwater_tests::process::{Process, Start, any_port, pause};
+use highwater_tests::process::{Process, Start, any_port, pause, raise_open_files};
 use highwater_tests::size::scaled;
 use highwater_tests::wire::Wire;
 use tempfile::TempDir;
@@ -58,8 +58,10 @@ fn produce(wire: &mut Wire, batch: BytesMut) -> i32 {
 #[test]
 fn a_thousand_connections_of_a_user_share_its_quota() {
     const CONNECTIONS: usize = 1000;
+    // Under 200 requests a second, so that also a busy host is faster than the quota.
     const BYTES: usize = 10_000;
-    const RATE: usize = 5_000_000;
+    const RATE: usize = 1_500_000;
+    raise_open_files(CONNECTIONS);
     let (_dir, process, mut wire) = node();
     let kafka = process.kafka();
     set_quota(&mut wire, ("user", "ANONYMOUS"), "producer_byte_rate", RATE as f64);

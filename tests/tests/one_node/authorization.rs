@@ -397,7 +397,7 @@ fn a_waiting_fetch_returns_nothing_that_was_forbidden_meanwhile() {
         .1
         .contains("highwater_requests_total{api=\"Fetch\"} 2\n")
     {
-        assert!(begun.elapsed() < Duration::from_secs(10), "the fetch does not arrive");
+        assert!(begun.elapsed() < Duration::from_secs(30), "the fetch does not arrive");
         pause();
     }
     let deny = Acl { permission: Permission::Deny, ..allow(Operation::Read, ResourceType::Topic, "own-", host) };

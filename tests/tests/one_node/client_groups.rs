@@ -16,6 +16,7 @@ use highwater_client::{
 use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::size::{Size, skips};
 use highwater_tests::wait;
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
@@ -634,8 +635,7 @@ async fn the_command_line_is_a_member_and_leaves_at_a_signal() {
         assert_eq!(shown["epoch"].is_null(), protocol == "classic", "{shown}");
         let listed = run(&["group", "list", "--json", "--type", protocol]).wait_with_output().expect("ends");
         assert!(String::from_utf8_lossy(&listed.stdout).contains(GROUP), "{listed:?}");
-        let sent = Command::new("kill").args(["-TERM", &second.id().to_string()]).status().expect("kill runs");
-        assert!(sent.success());
+        kill_process(Pid::from_child(&second), Signal::TERM).expect("it runs");
         assert!(second.wait().expect("ends").success(), "a signal is no failure");
         assert_eq!(stand.described().await.members.len(), 0, "it left");
         for verb in [

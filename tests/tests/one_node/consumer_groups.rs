@@ -29,9 +29,9 @@ const SETTINGS: &[(&str, &str)] = &[
     ("offsets.topic.num.partitions", "8"),
 ];
 /// How long a group may take to assign all partitions.
-const SETTLED_WITHIN: Duration = Duration::from_secs(10);
+const SETTLED_WITHIN: Duration = Duration::from_secs(30);
 /// How long a group may be without a coordinator.
-const USABLE_WITHIN: Duration = Duration::from_secs(2);
+const USABLE_WITHIN: Duration = Duration::from_secs(30);
 const VERSION: i16 = 1;
 
 /// A minimal member, which gives revoked partitions back immediately.

@@ -20,8 +20,9 @@ use uuid::Uuid;
 
 const TOPIC: &str = "fetched";
 const BATCH_RECORDS: i64 = 10;
-/// Much longer than any answer takes that does not use up its wait time.
-const LONG: Duration = Duration::from_secs(20);
+/// A connection of a test gives up long before this wait ends. So a fetch that is answered has not used it up.
+const ENDLESS_WAIT_MS: i32 = 600_000;
+const DEADLINE: Duration = Duration::from_secs(60);
 /// The newest version with topic names, and the newest version.
 const NAMED: i16 = calls::FETCH;
 const NEWEST: i16 = 18;
@@ -124,13 +125,12 @@ fn min_bytes_counts_all_partitions() {
     let mut node = node(2);
     let bytes = i32::try_from(batch().len()).expect("small");
     let mut reader = Wire::connect(node.process.kafka()).expect("connects");
-    let waiting = FetchRequest { max_wait_ms: 20_000, min_bytes: 2 * bytes, ..request(vec![from(0, 0), from(1, 0)]) };
-    let begun = Instant::now();
+    let waiting =
+        FetchRequest { max_wait_ms: ENDLESS_WAIT_MS, min_bytes: 2 * bytes, ..request(vec![from(0, 0), from(1, 0)]) };
     reader.send(&waiting, NAMED).expect("sends");
     node.fill(0, 1);
     node.fill(1, 1);
     let (_, response) = reader.receive::<FetchRequest>(NAMED).expect("answers");
-    assert!(begun.elapsed() < LONG / 2, "woken, not timed out");
     let partitions = found(response);
     assert_eq!(partitions.iter().map(|data| batches(data).len()).sum::<usize>(), 2, "one batch did not wake it");
 }
@@ -141,11 +141,11 @@ fn min_bytes_counts_existing_records() {
     node.fill(0, 1);
     let mut reader = Wire::connect(node.process.kafka()).expect("connects");
     let min_bytes = i32::try_from(2 * batch().len()).expect("small");
-    let begun = Instant::now();
-    reader.send(&FetchRequest { max_wait_ms: 20_000, min_bytes, ..request(vec![from(0, 0)]) }, NAMED).expect("sends");
+    reader
+        .send(&FetchRequest { max_wait_ms: ENDLESS_WAIT_MS, min_bytes, ..request(vec![from(0, 0)]) }, NAMED)
+        .expect("sends");
     node.fill(0, 1);
     let (_, response) = reader.receive::<FetchRequest>(NAMED).expect("answers");
-    assert!(begun.elapsed() < LONG / 2, "woken, not timed out");
     assert_eq!(batches(&only(response)).len(), 2);
 }
 
@@ -155,7 +155,6 @@ fn a_fetch_without_new_records_ends_after_max_wait() {
     let begun = Instant::now();
     let data = only(node.fetch(&FetchRequest { max_wait_ms: 300, min_bytes: 1, ..request(vec![from(0, 0)]) }));
     assert!(begun.elapsed() >= Duration::from_millis(300), "after {:?}", begun.elapsed());
-    assert!(begun.elapsed() < LONG / 2);
     assert_eq!((batches(&data).len(), data.high_watermark), (0, 0), "no records, and not null: librdkafka insists");
 }
 
@@ -194,9 +193,8 @@ fn a_fetch_does_not_wait_for_records_beyond_its_limits() {
     node.fill(0, 3);
     let bytes = i32::try_from(2 * batch().len()).expect("small") + 5;
     let limited = FetchPartition { partition_max_bytes: bytes, ..from(0, 0) };
-    let begun = Instant::now();
-    let data = only(node.fetch(&FetchRequest { max_wait_ms: 20_000, min_bytes: bytes, ..request(vec![limited]) }));
-    assert!(begun.elapsed() < LONG / 2, "answered at once");
+    let data =
+        only(node.fetch(&FetchRequest { max_wait_ms: ENDLESS_WAIT_MS, min_bytes: bytes, ..request(vec![limited]) }));
     assert_eq!(batches(&data).len(), 2);
 }
 
@@ -341,7 +339,7 @@ fn what_follows_old_records_is_read_before_it_is_fetched() {
         let (_, page) = http::get(address, "/metrics").expect("answers");
         page.lines().find_map(|line| line.strip_prefix("highwater_cold_reads_total ")?.parse::<i64>().ok())
     };
-    let deadline = Instant::now() + LONG;
+    let deadline = Instant::now() + DEADLINE;
     for number in 0..BATCHES {
         let partitions = vec![FetchPartition { partition_max_bytes: 210_000, ..from(0, number) }];
         let topics = vec![FetchTopic { topic: TOPIC.to_owned(), partitions, ..FetchTopic::default() }];

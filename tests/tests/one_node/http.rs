@@ -14,7 +14,7 @@ use highwater_tests::http::get;
 use highwater_tests::process::{Process, Start, any_port};
 use highwater_tests::wire::Wire;
 
-const COORDINATOR_WITHIN: Duration = Duration::from_secs(10);
+const COORDINATOR_WITHIN: Duration = Duration::from_secs(30);
 const METRICS_PAGE: &str = include_str!("../../../docs/reference/metrics.md");
 
 fn batch() -> bytes::BytesMut {
