@@ -1,6 +1,7 @@
 //! Clusters of several brokers: faults, operators, upgrades.
 
 mod cluster;
+mod everything;
 mod http_in_a_cluster;
 mod http_workers;
 mod joining;
