@@ -73,8 +73,9 @@ unpack_debian() {
   rm -rf lists ./*.deb
 }
 
-# Builds the broker if it is missing, and runs a driver, which can import support.py.
+# Builds the broker if it is missing, and runs a driver, which can import support.py. With INSTALL_ONLY=1, the script ends here.
 drive() { # name of the Python environment, driver, arguments...
+  [ -z "${INSTALL_ONLY:-}" ] || exit 0
   export HIGHWATER=${HIGHWATER:-${CARGO_TARGET_DIR:-$root/target}/debug/highwater}
   if [ ! -x "$HIGHWATER" ]; then
     command -v cargo > /dev/null || { echo "$HIGHWATER is missing, and so is cargo: install Rust with rustup" >&2; exit 1; }

@@ -1,0 +1,1 @@
+"""What tests/run and tests/long share."""

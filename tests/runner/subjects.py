@@ -1,0 +1,136 @@
+"""Every subject of the tests, with its short form for tests/run and its long form for tests/long."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Subject:
+    """Commands are for bash, and run in the root of the project. tests/long continues after the last one that has passed."""
+
+    name: str
+    short: list[str]
+    long: list[str]
+    # Whether it only computes. It then runs at the lowest priority, while the others wait for brokers and disks.
+    computes: bool = False
+    # Downloads what the short form needs, while the compiler works. The long form installs what else it needs by itself.
+    install: str = ""
+
+
+def same(name: str, command: str, computes: bool = False, install: str = "") -> Subject:
+    """Returns a subject whose command takes its size from TEST_SIZE, or has only one."""
+    return Subject(name, [command], [command], computes, install)
+
+
+BROKER = "target/debug/highwater"
+PYTHON = "target/interop/venv/bin/python -B"
+SIMULATOR = "cargo test --profile long --workspace --locked --quiet --no-run --test simulator && target/long/highwater-sim"
+OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341"]
+PIPELINES = ["shop", "logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
+ARCHIVE_CHECKS = "catalog kafka kills minio other-engines partitions schemas small-commits spark sql sql-shell".split()
+FUZZ_TARGETS = "requests responses batches inflate tokens journal segment machines text properties jaas http schemas payloads".split()
+
+# The tests that have a subject of their own. The subjects `operations`, `disks` and `units` have all others.
+CLUSTER = "clusters --only cluster:: --skip _cluster::"
+RESTART = "clusters --only rolling_restart::"
+RESTORE = "clusters --only restore::"
+UPGRADE = "clusters --only upgrade::"
+EVERYTHING = "clusters --only everything::"
+KILLS = "faults --only no_acknowledged_record_is_lost"
+OTHER_CLUSTERS = "clusters " + " ".join(
+    f"--skip {name}" for name in ["lose_no_acknowledged_record", "rolling_restart::", "restore::", "upgrade::", "everything::"]
+)
+OF_OTHER_SUBJECTS = "clusters faults limits one_node cli agreement broker order_service simulator machines storage corpus"
+
+# Those that take longest come first, so that no lane is left alone at the end.
+SUBJECTS = [
+    Subject("everything", [f"tests/binaries {EVERYTHING}"], [f"tests/binaries {EVERYTHING}"], install="tests/archive/install"),
+    same("operations", f"tests/binaries {OTHER_CLUSTERS}"),
+    Subject(
+        "cluster",
+        [f"tests/binaries {CLUSTER}"],
+        [f"tests/binaries --optimized clusters --only cluster::{test}" for test in ("killed_nodes", "network_and_disk", "power_cuts")],
+    ),
+    same("node", "tests/binaries one_node"),
+    Subject(
+        "mirror",
+        ["tests/mirror/run 3.9"],
+        ["tests/mirror/run 4.4", "tests/mirror/run 3.9"],
+        install="INSTALL_ONLY=1 tests/mirror/run 3.9",
+    ),
+    Subject(
+        "clients",
+        ["tests/with-broker tests/quickstart", "tests/interop/run --nodes 3"],
+        ["tests/with-broker tests/interop/run", "tests/interop/run --nodes 3"],
+    ),
+    same("console", "tests/console/run", install="INSTALL_ONLY=1 tests/console/run"),
+    same("commands", "tests/binaries cli broker order_service"),
+    same("limits", "tests/binaries limits"),
+    same("agreement", "tests/binaries agreement"),
+    same("disks", "tests/binaries faults --skip no_acknowledged_record_is_lost"),
+    Subject("kills", [f"tests/binaries {KILLS}"], [f"tests/binaries --optimized --threads 1 {KILLS}"]),
+    Subject("restart", [f"tests/binaries {RESTART}"], [f"tests/binaries --optimized {RESTART}"]),
+    Subject(
+        "upgrade",
+        [f"tests/binaries {UPGRADE}"],
+        [*(f"tests/old-release {commit}" for commit in OLD_RELEASES), f"tests/binaries --threads 1 {UPGRADE}"],
+    ),
+    Subject("restore", [f"tests/binaries {RESTORE}"], [f"tests/binaries --optimized --threads 1 {RESTORE}"]),
+    Subject(
+        "groups",
+        ["tests/interop/groups/run --nodes 3 --only '^(java-4.4 consumer|confluent-kafka cooperative|franz-go)$'"],
+        ["tests/interop/groups/run", "tests/interop/groups/run --nodes 3 --once"],
+    ),
+    Subject("share", ["tests/interop/share/run --short"], ["tests/interop/share/run"]),
+    Subject(
+        "transactions",
+        [f"{PYTHON} tests/interop/transactions.py {BROKER} 12 --seed 1 --faults kill"],
+        [f"{PYTHON} tests/interop/transactions.py {BROKER}"],
+    ),
+    Subject(
+        "connect",
+        ["tests/interop/connect/run --exactly-once"],
+        ["tests/interop/connect/run", "tests/interop/connect/run --exactly-once"],
+    ),
+    Subject(
+        "logins",
+        [f"{PYTHON} tests/interop/secure.py {BROKER}"],
+        [f"{PYTHON} tests/interop/secure.py {BROKER}", f"python3 -B tests/interop/tools.py {BROKER}"],
+    ),
+    Subject(
+        "registry",
+        ["tests/interop/registry/run --short"],
+        ["tests/interop/registry/run"],
+        install="tests/interop/registry/install --short",
+    ),
+    Subject(
+        "pipelines",
+        ["tests/pipelines/functions/run"],
+        ["tests/pipelines/databases/run --exactly-once", *(f"tests/pipelines/{name}/run" for name in PIPELINES)],
+        install="INSTALL_ONLY=1 tests/pipelines/functions/run",
+    ),
+    Subject("archive", ["tests/archive/run minio"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
+    same("bucket", "tests/bucket/run", install="tests/bucket/install"),
+    Subject("generated", ["tests/generated/run --short"], ["tests/generated/run"], install="INSTALL_ONLY=1 tests/generated/run --short"),
+    same("manual", "tests/manual/run"),
+    # Packages are built from a release, which takes too long for a short form.
+    Subject("install", [], ["broker/package/build && broker/package/try"]),
+    Subject("models", ["tests/binaries simulator machines"], ["tests/binaries --optimized simulator machines"], computes=True),
+    Subject("crashes", ["tests/binaries storage"], ["tests/binaries --optimized storage"], computes=True),
+    same("units", f"tests/binaries --all-but {OF_OTHER_SUBJECTS}", computes=True),
+    same("examples", "tests/cargo test --doc", computes=True),
+    Subject(
+        "simulation",
+        ["target/debug/highwater-sim --seeds 1 --seconds 600"],
+        [f"{SIMULATOR} --seed $(($(date +%s) + {first})) --seeds 20 --seconds 1800" for first in range(0, 80, 20)],
+        computes=True,
+    ),
+    Subject(
+        "bugs",
+        ["target/debug/highwater-sim --planted FlushNotAwaited,ViewBeforeCommit --seeds 40 --seconds 300"],
+        [f"{SIMULATOR} --planted all --seeds 40 --seconds 300"],
+        computes=True,
+    ),
+    Subject("fuzz", ["tests/binaries corpus"], [f"tests/fuzz/run {target} 180" for target in FUZZ_TARGETS], computes=True),
+    Subject("avro", ["PAIRS=300 tests/oracles/avro/run"], ["tests/oracles/avro/run"], computes=True),
+    Subject("protobuf", ["tests/oracles/protobuf/run --count 30"], ["tests/oracles/protobuf/run"], computes=True),
+]
