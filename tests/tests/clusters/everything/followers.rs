@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use highwater_client::group::{ListenerFuture, Rebalance, RebalanceListener};
 use highwater_client::{Client, Commit, GroupProtocol, Isolation, OffsetAndMetadata, StartFrom, TopicPartition};
 use highwater_protocol::random::Random;
 use highwater_tests::endpoint::{Endpoint, Reply};
@@ -106,9 +108,11 @@ async fn read_in_group(
     for topic in Topic::ALL {
         builder = builder.topic(topic.name());
     }
-    let mut consumer = builder.build().await.expect("the member joins");
+    let revocations = Revocations::default();
+    let mut consumer = builder.listener(revocations.clone()).build().await.expect("the member joins");
 
     while !*is_stopping.borrow() {
+        let revocations_before = revocations.count();
         // A consumer reports a trim or a new topic as an error, and continues.
         let records = consumer.poll(POLL_RECORDS, POLL_WAIT).await.unwrap_or_else(|error| {
             assert!(!consumer.is_ended(), "the group's member has ended: {error}");
@@ -123,11 +127,34 @@ async fn read_in_group(
             inbox.lock().add("the group", arrival);
             offsets.insert(TopicPartition::new(&*record.topic, record.partition), OffsetAndMetadata::after(record));
         }
-        if !offsets.is_empty() && consumer.commit_offsets(offsets).await.is_ok() {
+        let is_committed = !offsets.is_empty() && consumer.commit_offsets(offsets).await.is_ok();
+        // A rebalance between the poll and the commit continues at the older offsets.
+        if is_committed && revocations.count() == revocations_before {
             inbox.lock().confirmed.extend(done);
         }
     }
     consumer.leave().await.expect("the member leaves");
+}
+
+/// Counts how often the member had its partitions revoked, or has lost them.
+#[derive(Clone, Default)]
+struct Revocations(Arc<AtomicU64>);
+
+impl Revocations {
+    fn count(&self) -> u64 {
+        self.0.load(Ordering::SeqCst)
+    }
+}
+
+impl RebalanceListener for Revocations {
+    fn revoked<'a>(&'a self, _: &'a Rebalance, partitions: &'a [TopicPartition]) -> ListenerFuture<'a> {
+        self.lost(partitions)
+    }
+
+    fn lost<'a>(&'a self, _: &'a [TopicPartition]) -> ListenerFuture<'a> {
+        self.0.fetch_add(1, Ordering::SeqCst);
+        Box::pin(std::future::ready(()))
+    }
 }
 
 async fn work_on_queue(client: Client, inbox: Arc<Mutex<Inbox>>, is_stopping: watch::Receiver<bool>) {
