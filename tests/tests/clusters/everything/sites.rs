@@ -27,6 +27,8 @@ const SETTINGS: &[(&str, &str)] = &[
     ("group.consumer.min.heartbeat.interval.ms", "1000"),
     ("group.share.heartbeat.interval.ms", "1000"),
     ("group.share.min.heartbeat.interval.ms", "1000"),
+    // Otherwise the writer of a deleted topic may create it again, with one partition.
+    ("auto.create.topics.enable", "false"),
     ("push.allow", "127.0.0.1:*"),
     ("mirror.allow", "127.0.0.0/8:*"),
 ];
