@@ -133,7 +133,7 @@ impl Writer {
 
     async fn write_transaction(&mut self, producer: &mut TransactionalProducer) -> highwater_client::Result<()> {
         let transaction = producer.begin().await?;
-        // No other transaction has begun at this end of the ledger.
+        // Each transaction adds records, so the next id is a unique number for this one.
         let number = self.shared.ledger.lock().end();
         let mut ids = Vec::new();
         let mut sends = Vec::new();
