@@ -357,14 +357,3 @@ fn raise_open_file_limit() {
         tracing::warn!(%error, "failed to raise the limit of open files");
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Two arguments named `user` made every `highwater acl` command panic.
-    #[test]
-    fn the_arguments_of_all_commands_fit_together() {
-        Arguments::command().debug_assert();
-    }
-}

@@ -173,6 +173,7 @@ fn an_interrupted_benchmark_deletes_its_topic() {
     }
 }
 
+/// For a completion, a debug build also checks that the arguments of all commands fit together.
 #[test]
 fn completion_and_version_need_no_broker() {
     for shell in ["bash", "zsh", "fish", "powershell", "elvish"] {
