@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_protocol::records::batch::Batch;
 use tempfile::TempDir;
@@ -15,7 +15,7 @@ use crate::network::Network;
 use crate::process::{self, Process, Starting, binary};
 use crate::size::scaled;
 use crate::wire::Wire;
-use crate::{calls, http};
+use crate::{calls, http, wait};
 
 /// Only `tests/long` has the usual 50 partitions of each internal topic: creating and moving them takes most of a short test.
 const FEW_COORDINATORS: &[(&str, &str)] =
@@ -272,13 +272,7 @@ impl Cluster {
 
     /// Runs an operator command until it succeeds: replicas may have to catch up first.
     pub fn operate(&self, verb: &[&str]) -> String {
-        let deadline = Instant::now() + LEADER_DEADLINE;
-        loop {
-            match self.try_operate(verb) {
-                Ok(text) => return text,
-                Err(text) => assert!(Instant::now() < deadline, "{verb:?} fails with {text}"),
-            }
-        }
+        wait::until_ok(&format!("{verb:?} succeeds"), LEADER_DEADLINE, || self.try_operate(verb))
     }
 
     /// Runs an operator command once. Returns all that it prints, as an error if it fails.
@@ -385,19 +379,11 @@ impl Cluster {
 
     /// Waits until each partition of a topic has a running leader, and returns the leaders. No node may be paused or cut off.
     pub fn leaders(&self, topic: &str) -> Vec<usize> {
-        let deadline = Instant::now() + LEADER_DEADLINE;
         let is_running = |node: &usize| self.processes[*node].is_some();
-        loop {
-            for node in self.running() {
-                if let Some(leaders) = self.known_leaders(node, topic)
-                    && leaders.iter().all(is_running)
-                {
-                    return leaders;
-                }
-            }
-            assert!(Instant::now() < deadline, "every partition of {topic} has a leader within {LEADER_DEADLINE:?}");
-            process::pause();
-        }
+        wait::until_some(&format!("every partition of {topic} has a leader"), LEADER_DEADLINE, || {
+            let mut answers = self.running().into_iter().filter_map(|node| self.known_leaders(node, topic));
+            answers.find(|leaders| leaders.iter().all(is_running))
+        })
     }
 
     /// Returns where producers changed their epoch or id in a partition. Brokers cannot recognize records that were sent again after

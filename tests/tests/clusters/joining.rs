@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::FileExt;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_client::admin::NewTopic;
 use highwater_client::{Client, Record, StartFrom, TopicPartition};
@@ -13,6 +13,7 @@ use highwater_tests::calls;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::{binary, segment_of};
 use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::workload::{Workload, partitions};
 use tokio::runtime::Runtime;
@@ -163,11 +164,10 @@ fn metadata_lists_a_leader_that_is_fenced_because_of_one_cut_link() {
     // Idle Raft groups hibernate, and would still consider the third node their leader.
     assert_eq!(calls::set_config(&mut third, "t", "retention.ms", "1000000").expect("answers"), Ok(()));
     runtime.block_on(send("after")).expect("acknowledged");
-    let deadline = Instant::now() + WHOLE_WITHIN;
     let request = DescribeClusterRequest { include_fenced_brokers: true, ..Default::default() };
-    while !third.call(&request, 2).expect("answers").brokers.iter().any(|broker| broker.is_fenced) {
-        assert!(Instant::now() < deadline, "a silent node is fenced within {WHOLE_WITHIN:?}");
-    }
+    wait::until("a silent node is fenced", WHOLE_WITHIN, || {
+        third.call(&request, 2).expect("answers").brokers.iter().any(|broker| broker.is_fenced)
+    });
     let told = metadata(&mut third);
     let topic = told.topics.iter().find(|topic| topic.name.as_deref() == Some("t")).expect("it is there");
     let leaders: Vec<i32> = topic.partitions.iter().map(|one| one.leader_id).filter(|leader| *leader >= 0).collect();

@@ -3,11 +3,11 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::Instant;
 
 use highwater_tests::cluster::Cluster;
-use highwater_tests::process::{binary, pause};
+use highwater_tests::process::binary;
 use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
 use tempfile::TempDir;
 
 use crate::recovery::{EXPECTED, WHOLE_WITHIN, start};
@@ -63,15 +63,12 @@ fn assert_refused(cluster: &Cluster, node: usize, reason: &str) {
 }
 
 fn wait_until_health_says(cluster: &Cluster, text: &str) {
-    let deadline = Instant::now() + WHOLE_WITHIN;
-    loop {
-        let health = cluster.try_operate(&["cluster", "health"]);
-        if health.as_ref().is_err_and(|problems| problems.contains(text)) {
-            return;
+    wait::until_ok(&format!("health says {text:?}"), WHOLE_WITHIN, || {
+        match cluster.try_operate(&["cluster", "health"]) {
+            Err(problems) if problems.contains(text) => Ok(()),
+            other => Err(format!("{other:?}")),
         }
-        assert!(Instant::now() < deadline, "{health:?} lacks {text:?}");
-        pause();
-    }
+    });
 }
 
 /// Returns the folders in `kept` whose segments have a text.
@@ -87,14 +84,13 @@ fn kept_with(cluster: &Cluster, node: usize, text: &str) -> Vec<PathBuf> {
 /// Waits until a node has saved that it saw another one come further than it is now.
 fn wait_until_seen(cluster: &Cluster, witness: usize, act: impl Fn()) {
     let saved = || std::fs::read(cluster.directory(witness).join("progress")).unwrap_or_default();
-    let deadline = Instant::now() + WHOLE_WITHIN;
     // The first saves may be about the start of the witness or of the other node.
     for _ in 0..3 {
         let before = saved();
-        while saved() == before {
-            assert!(Instant::now() < deadline, "the file `progress` does not change");
+        wait::until("the file `progress` changes", WHOLE_WITHIN, || {
             act();
-        }
+            saved() != before
+        });
     }
 }
 

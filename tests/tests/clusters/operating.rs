@@ -16,6 +16,7 @@ use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
 use highwater_tests::process::binary;
 use highwater_tests::recorder::Recorder;
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::workload::{TOPIC, Workload, partitions};
 use serde_json::{Value, json};
@@ -59,10 +60,8 @@ fn told(cluster: &Cluster, code: i32, arguments: &[&str]) -> Vec<Value> {
 }
 
 async fn wait_for_moves(admin: &Admin) {
-    let deadline = Instant::now() + MOVES_WITHIN;
-    while !admin.reassignments().await.expect("the controller tells").is_empty() {
-        assert!(Instant::now() < deadline, "partitions have moved within {MOVES_WITHIN:?}");
-    }
+    let have_moved = async || admin.reassignments().await.expect("the controller answers").is_empty();
+    wait::until_async("the partitions have moved", MOVES_WITHIN, have_moved).await;
 }
 
 /// After a start, the first snapshot of such a partition names one member, so its replicas did not start their Raft clocks.
@@ -213,10 +212,9 @@ fn commands_show_and_change_a_cluster() {
     cluster.kill(&[1]);
     // The other nodes notice soon.
     let lacks = |one: &Value| one["topic"] == "t" && one["partition"] == 0;
-    let deadline = Instant::now() + NOTICED_WITHIN;
-    while !told(&cluster, OK, &["partition", "list", "--under-replicated"]).iter().any(lacks) {
-        assert!(Instant::now() < deadline, "t-0 lacks a replica within {NOTICED_WITHIN:?}");
-    }
+    wait::until("t-0 lacks a replica", NOTICED_WITHIN, || {
+        told(&cluster, OK, &["partition", "list", "--under-replicated"]).iter().any(lacks)
+    });
     let health = told(&cluster, UNHEALTHY, &["cluster", "health"]).remove(0);
     assert!(health["troubles"].to_string().contains("node 2"), "{health}");
     cluster.start_missing();
@@ -284,31 +282,26 @@ fn metrics_and_probes_describe_a_cluster() {
         }
     });
     let page = |node: usize| get(cluster.process(node).http(), "/metrics").expect("answers").1;
-    let deadline = Instant::now() + NOTICED_WITHIN;
     for node in 0..3 {
         for partition in 0..3 {
             let serving = format!("highwater_partition_serving{{topic=\"t\",partition=\"{partition}\"}} 1\n");
             assert!(page(node).contains(&serving), "{serving} on node {node}");
         }
     }
+    let wait_for_metric =
+        |line: &str| wait::until(line, NOTICED_WITHIN, || (0..3).any(|node| page(node).contains(line)));
     for partition in 0..3 {
         let lag =
             format!("kafka_consumergroup_lag{{consumergroup=\"readers\",topic=\"t\",partition=\"{partition}\"}} 1\n");
-        while !(0..3).any(|node| page(node).contains(&lag)) {
-            assert!(Instant::now() < deadline, "nobody tells {lag}");
-        }
+        wait_for_metric(&lag);
     }
     // The group's coordinator has no replica of most partitions.
     let sum = "kafka_consumergroup_lag_sum{consumergroup=\"readers\",topic=\"single\"} 3\n";
-    while !(0..3).any(|node| page(node).contains(sum)) {
-        assert!(Instant::now() < deadline, "nobody tells {sum}");
-    }
+    wait_for_metric(sum);
     assert_eq!(get(cluster.process(0).http(), "/readyz").expect("answers").0, 200);
     cluster.kill(&[1, 2]);
     let ready = || get(cluster.process(0).http(), "/readyz").expect("answers");
-    while ready().0 != 503 {
-        assert!(Instant::now() < deadline, "{:?}", ready());
-    }
+    wait::until("the last node is not ready", NOTICED_WITHIN, || ready().0 == 503);
     assert!(ready().1.contains("a majority"), "{:?}", ready());
     let said = cluster.finish(&[EXPECTED, &["a majority of the replicas does not answer"]].concat());
     for line in &said {

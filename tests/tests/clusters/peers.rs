@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_client::{Client, Record, StartFrom};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
-use highwater_tests::process;
+use highwater_tests::{process, wait};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 
@@ -16,15 +16,10 @@ const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "node 2 a
 
 /// Waits until the metrics of a node have all these lines.
 fn wait_for_metrics(cluster: &Cluster, node: usize, lines: &[&str]) {
-    let deadline = Instant::now() + WITHIN;
-    loop {
+    wait::until(&format!("node {node} reports {lines:?}"), WITHIN, || {
         let (_, page) = get(cluster.process(node).http(), "/metrics").expect("answers");
-        if lines.iter().all(|wanted| page.lines().any(|line| line == *wanted)) {
-            return;
-        }
-        assert!(Instant::now() < deadline, "node {node} reports {lines:?}");
-        process::pause();
-    }
+        lines.iter().all(|wanted| page.lines().any(|line| line == *wanted))
+    });
 }
 
 /// Two pods got each other's addresses. Their peers connected to the wrong one, which accepted that, and dropped every message.

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use highwater_client::admin::{Admin, ConfigChange, ConfigResource, NewTopic};
 use highwater_client::{Client, Compression, Record, TopicPartition};
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process;
 use highwater_tests::wait;
 use tokio::runtime::Runtime;
 
@@ -80,10 +79,8 @@ async fn move_partitions(admin: &Admin, topic: &str, partitions: i32, to: impl F
     for partition in 0..partitions {
         admin.reassign(&TopicPartition::new(topic, partition), Some(&to(partition))).await.expect("moves");
     }
-    while !admin.reassignments().await.expect("lists").is_empty() {
-        assert!(begun.elapsed() < WITHIN, "the partitions of {topic} move");
-        process::pause();
-    }
+    let have_moved = async || admin.reassignments().await.expect("lists").is_empty();
+    wait::until_async(&format!("the partitions of {topic} move"), WITHIN, have_moved).await;
     begun.elapsed()
 }
 

@@ -11,6 +11,7 @@ use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::http::get;
 use highwater_tests::process::binary;
 use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use tokio::runtime::Runtime;
 
@@ -135,11 +136,8 @@ fn partitions_can_be_recovered_from_one_of_two_replicas() {
     cluster.start_missing();
 
     // Each node led one of them.
-    let deadline = Instant::now() + WHOLE_WITHIN;
     let leaderless = || said(&bootstrap, &["partition", "list", "--leaderless", "--json"]).lines().count();
-    while leaderless() != 2 {
-        assert!(Instant::now() < deadline, "{} partitions have no leader, and 2 have no majority", leaderless());
-    }
+    wait::until("the two partitions without a majority have no leader", WHOLE_WITHIN, || leaderless() == 2);
     said(&bootstrap, &["partition", "recover", "--yes"]);
     cluster.wait_until_healthy(WHOLE_WITHIN);
     assert_eq!(said(&bootstrap, &["consume", "t", "-e", "-f", "%v\\n"]).lines().count(), 30);
@@ -159,13 +157,7 @@ fn a_node_answers_probes_while_it_waits_for_the_others() {
         .stderr(std::process::Stdio::null())
         .spawn()
         .expect("the binary runs");
-    let deadline = Instant::now() + WHOLE_WITHIN;
-    let alive = loop {
-        match get(http, "/healthz") {
-            Ok(answer) => break answer,
-            Err(error) => assert!(Instant::now() < deadline, "{error}"),
-        }
-    };
+    let alive = wait::until_some("the node answers", WHOLE_WITHIN, || get(http, "/healthz").ok());
     let ready = get(http, "/readyz").expect("answers");
     node.kill().expect("kills");
     node.wait().expect("waits");

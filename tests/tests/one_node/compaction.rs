@@ -10,9 +10,9 @@ use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::cluster::{Cluster, Setup};
-use highwater_tests::process::{Process, Start, any_port, binary, pause, segment_of};
+use highwater_tests::process::{Process, Start, any_port, binary, segment_of};
 use highwater_tests::wire::Wire;
-use highwater_tests::{calls, http};
+use highwater_tests::{calls, http, wait};
 
 const KEYS: u64 = 1_000;
 const A_BATCH: u64 = 100;
@@ -55,6 +55,13 @@ fn log_bytes(process: &Process) -> u64 {
     line.rsplit(' ').next().and_then(|number| number.parse().ok()).expect("a number")
 }
 
+fn wait_until_logs_fit(process: &Process, limit: u64) {
+    wait::until_ok(&format!("the logs have at most {limit} bytes"), DEADLINE, || match log_bytes(process) {
+        bytes if bytes > limit => Err(format!("they have {bytes}")),
+        _ => Ok(()),
+    });
+}
+
 /// Writes a batch of updates from a number on, and notes what each key's newest value is then.
 fn update(wire: &mut Wire, from: u64, keys: u64, expected: &mut BTreeMap<String, String>) -> u64 {
     let mut batch = BatchBuilder::new(Compression::None);
@@ -91,11 +98,7 @@ fn a_compacted_topic_stays_small() {
     assert_eq!(reader.newest, expected, "who read all the while has the newest of each key");
 
     let live: u64 = expected.iter().map(|(key, value)| (key.len() + value.len() + 10) as u64).sum();
-    let begun = Instant::now();
-    while log_bytes(&process) > 2 * live {
-        assert!(begun.elapsed() < DEADLINE, "{} bytes of {live} that live", log_bytes(&process));
-        pause();
-    }
+    wait_until_logs_fit(&process, 2 * live);
     println!("{updates} updates, {written} bytes written, {live} live, {} left, {most} at most", log_bytes(&process));
     let mut late = Reader::default();
     while late.read(&mut wire) > 0 {}
@@ -129,14 +132,10 @@ fn followers_compact_their_replicas() {
     for number in 0..100 {
         written += update(&mut wire, number * A_BATCH, 10, &mut expected);
     }
-    let begun = Instant::now();
+    println!("{written} bytes written");
     for node in 0..3 {
         // What lives, and the segment that is written, with the one before.
-        while log_bytes(cluster.process(node)) > 3 << 20 {
-            let left = log_bytes(cluster.process(node));
-            assert!(begun.elapsed() < DEADLINE, "node {node} has {left} bytes of {written}");
-            pause();
-        }
+        wait_until_logs_fit(cluster.process(node), 3 << 20);
     }
     cluster.kill(&[leader]);
     let next = cluster.leaders("t")[0];

@@ -12,6 +12,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
 use highwater_tests::process::{Process, Start, any_port};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 
 const TOPIC: &str = "t";
@@ -170,10 +171,7 @@ fn a_producer_that_expired_goes_on_with_its_next_sequence() {
     for sequence in 0..3 {
         assert_eq!(append(&mut wire, producer, 0, sequence), Ok(i64::from(sequence)));
     }
-    let begun = Instant::now();
-    while active_producers(&mut wire) > 0 {
-        assert!(begun.elapsed() < DEADLINE, "an idle producer is forgotten");
-    }
+    wait::until("an idle producer is forgotten", DEADLINE, || active_producers(&mut wire) == 0);
     assert_eq!(append(&mut wire, producer, 0, 3), Ok(3), "it goes on where it was");
     assert_eq!(append(&mut wire, producer, 0, 3), Ok(3), "and is known again");
     assert_eq!(append(&mut wire, producer, 0, 5), Err(ErrorCode::OutOfOrderSequenceNumber));

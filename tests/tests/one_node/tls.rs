@@ -5,12 +5,13 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use highwater_protocol::message::MetadataRequest;
 use highwater_tests::certificates::{TestCa, crypto_provider, in_a_year};
 use highwater_tests::http;
-use highwater_tests::process::{Process, Start, any_port, binary, pause};
+use highwater_tests::process::{Process, Start, any_port, binary};
+use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -250,11 +251,8 @@ fn a_new_certificate_needs_no_restart() {
     for name in ["tls.crt", "tls.key"] {
         std::fs::copy(node.dir.path().join("new/node.example").join(name), store.join(name)).expect("copies");
     }
-    let deadline = Instant::now() + DEADLINE;
-    while let Err(why) = node.topics(node.tls, &["--tls", &node.path("new/node.example")]) {
-        assert!(Instant::now() < deadline, "{why}");
-        pause();
-    }
+    let new = node.path("new/node.example");
+    wait::until_ok("the new certificate serves", DEADLINE, || node.topics(node.tls, &["--tls", &new]));
     node.fails(node.tls, &["--tls", &old], "not from a CA that this client trusts");
 }
 
@@ -284,9 +282,5 @@ fn unfinished_handshakes_are_limited() {
     assert!(next.read(&mut [0]).map_or(true, |read| read == 0), "the 65th is closed at once");
     assert!(node.process.wait_for_log("too many unfinished TLS handshakes", DEADLINE).is_some());
     drop(silent);
-    let deadline = Instant::now() + DEADLINE;
-    while let Err(why) = node.topics(node.tls, &["--tls", &node.path("tls/orders")]) {
-        assert!(Instant::now() < deadline, "{why}");
-        pause();
-    }
+    wait::until_ok("a client connects", DEADLINE, || node.topics(node.tls, &["--tls", &node.path("tls/orders")]));
 }
