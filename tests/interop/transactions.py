@@ -36,6 +36,7 @@ from broker import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 INSTALLED = HERE.parent.parent / "target" / "interop"
+TARGET = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", INSTALLED.parent)).absolute()
 NODES = PARTITIONS = 3
 TOPICS = WRITTEN, COPIED = "written", "copied"
 # With few internal partitions, each fault hits the coordinator of several clients.
@@ -51,14 +52,14 @@ def java(version: str) -> list[str]:
     return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", f"{libs}/*:{libs}", "Transactions"]
 
 
-def all_clients(binary: str) -> dict[str, list[str]]:
+def all_clients() -> dict[str, list[str]]:
     return {
         "java-4.4": java("4.4"),
         "java-3.9": java("3.9"),
         "confluent-kafka": [sys.executable, "-B", str(HERE / "python" / "confluent_transactions.py")],
         "franz-go": [str(INSTALLED / "go-clients"), "transactions"],
         "sarama": [str(INSTALLED / "go-clients"), "sarama-transactions"],
-        "highwater": [str(pathlib.Path(binary).absolute().with_name("transactions"))],
+        "highwater": [str(TARGET / "debug" / "transactions")],
     }
 
 
@@ -225,13 +226,13 @@ class Test:
 def main() -> None:
     is_long = os.environ.get("TEST_SIZE") == "long"
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("binary", help="the broker; the program `transactions` of our own client is beside it")
+    parser.add_argument("binary", help="the broker")
     parser.add_argument("count", nargs="?", type=int, default=180 if is_long else 36, help="transactions of a writer in a round")
-    parser.add_argument("--only", nargs="+", choices=list(all_clients("highwater")), help="run only these clients")
+    parser.add_argument("--only", nargs="+", choices=list(all_clients()), help="run only these clients")
     parser.add_argument("--faults", nargs="+", choices=KINDS, default=KINDS, help="inject only these faults")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="choose faults and nodes by this seed")
     given = parser.parse_args()
-    clients = {name: command for name, command in all_clients(given.binary).items() if not given.only or name in given.only}
+    clients = {name: command for name, command in all_clients().items() if not given.only or name in given.only}
     for program in (given.binary, *(command[0] for command in clients.values())):
         if not shutil.which(program):
             parser.error(f"{program} is missing: run `cargo build --workspace` and tests/interop/install")

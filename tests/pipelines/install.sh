@@ -76,7 +76,8 @@ unpack_debian() {
 # Builds the broker if it is missing, and runs a driver, which can import support.py. With INSTALL_ONLY=1, the script ends here.
 drive() { # name of the Python environment, driver, arguments...
   [ -z "${INSTALL_ONLY:-}" ] || exit 0
-  export HIGHWATER=${HIGHWATER:-${CARGO_TARGET_DIR:-$root/target}/debug/highwater}
+  local debug_build=${CARGO_TARGET_DIR:-$root/target}/debug/highwater
+  export HIGHWATER=${HIGHWATER:-${BINARY:-$debug_build}}
   if [ ! -x "$HIGHWATER" ]; then
     command -v cargo > /dev/null || { echo "$HIGHWATER is missing, and so is cargo: install Rust with rustup" >&2; exit 1; }
     (cd "$root" && cargo build --locked --workspace --bin highwater)

@@ -325,8 +325,12 @@ pub fn any_port() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 0))
 }
 
-/// Returns the path of the broker's binary, which is next to the test's own.
+/// Returns the path of the broker's binary: the variable `BINARY`, or else the one next to the test's own.
 pub fn binary() -> PathBuf {
+    if let Some(binary) = std::env::var_os("BINARY").map(PathBuf::from) {
+        assert!(binary.is_absolute() && binary.exists(), "BINARY must be the full path of a program, not {binary:?}");
+        return binary;
+    }
     let test = std::env::current_exe().expect("a path of this test");
     let target = test.ancestors().nth(2).expect("target/<profile>/deps/<test>");
     let binary = target.join("highwater");

@@ -12,7 +12,7 @@ import { promisify } from "node:util";
 export const TARGET = resolve(process.env.CARGO_TARGET_DIR ?? "target");
 export const IS_LONG = process.env.TEST_SIZE === "long";
 
-const BINARY = join(TARGET, "debug/highwater");
+const BINARY = process.env.BINARY ?? join(TARGET, "debug/highwater");
 const FEW_COORDINATORS = "transaction.state.log.num.partitions=2";
 const folder = mkdtempSync(join(tmpdir(), "highwater-console-"));
 const running = new Set();
