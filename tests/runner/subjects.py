@@ -21,9 +21,11 @@ def same(name: str, command: str, computes: bool = False, install: str = "") -> 
     return Subject(name, [command], [command], computes, install)
 
 
-BROKER = "target/debug/highwater"
+BROKER = '"${BINARY:-target/debug/highwater}"'
 PYTHON = "target/interop/venv/bin/python -B"
-SIMULATOR = "cargo test --profile long --workspace --locked --quiet --no-run --test simulator && target/long/highwater-sim"
+SIMULATOR = "tests/cargo optimized && target/long/highwater-sim"
+# Builds leave the processors to the tests that run beside them.
+OTHER_CHECKOUT = "nice tests/other-checkout"
 OLD_RELEASES = ["7cc6982", "a6ab0a3", "04ab41e", "44660c6", "d35f0b7", "d7336341"]
 PIPELINES = ["shop", "logs", "databases", "legacy", "batch-and-live", "functions", "windows"]
 ARCHIVE_CHECKS = "catalog kafka kills minio other-engines partitions schemas small-commits spark sql sql-shell".split()
@@ -43,12 +45,12 @@ OF_OTHER_SUBJECTS = "clusters faults limits one_node cli agreement broker order_
 
 # Those that take longest come first, so that no lane is left alone at the end.
 SUBJECTS = [
-    Subject("everything", [f"tests/binaries {EVERYTHING}"], [f"tests/binaries {EVERYTHING}"], install="tests/archive/install"),
+    same("everything", f"tests/binaries {EVERYTHING}", install="tests/archive/install"),
     same("operations", f"tests/binaries {OTHER_CLUSTERS}"),
     Subject(
         "cluster",
         [f"tests/binaries {CLUSTER}"],
-        [f"tests/binaries --optimized clusters --only cluster::{test}" for test in ("killed_nodes", "network_and_disk", "power_cuts")],
+        [f"tests/binaries clusters --only cluster::{test}" for test in ("killed_nodes", "network_and_disk", "power_cuts")],
     ),
     same("node", "tests/binaries one_node"),
     Subject(
@@ -67,14 +69,14 @@ SUBJECTS = [
     same("limits", "tests/binaries limits"),
     same("agreement", "tests/binaries agreement"),
     same("disks", "tests/binaries faults --skip no_acknowledged_record_is_lost"),
-    Subject("kills", [f"tests/binaries {KILLS}"], [f"tests/binaries --optimized --threads 1 {KILLS}"]),
-    Subject("restart", [f"tests/binaries {RESTART}"], [f"tests/binaries --optimized {RESTART}"]),
+    Subject("kills", [f"tests/binaries {KILLS}"], [f"tests/binaries --threads 1 {KILLS}"]),
+    same("restart", f"tests/binaries {RESTART}"),
     Subject(
         "upgrade",
         [f"tests/binaries {UPGRADE}"],
-        [*(f"tests/old-release {commit}" for commit in OLD_RELEASES), f"tests/binaries --threads 1 {UPGRADE}"],
+        [*(f"{OTHER_CHECKOUT} tests/old-release {commit}" for commit in OLD_RELEASES), f"tests/binaries --threads 1 {UPGRADE}"],
     ),
-    Subject("restore", [f"tests/binaries {RESTORE}"], [f"tests/binaries --optimized --threads 1 {RESTORE}"]),
+    Subject("restore", [f"tests/binaries {RESTORE}"], [f"tests/binaries --threads 1 {RESTORE}"]),
     Subject(
         "groups",
         ["tests/interop/groups/run --nodes 3 --only '^(java-4.4 consumer|confluent-kafka cooperative|franz-go)$'"],
@@ -111,9 +113,18 @@ SUBJECTS = [
     Subject("archive", ["tests/archive/run minio"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
     same("bucket", "tests/bucket/run", install="tests/bucket/install"),
     Subject("generated", ["tests/generated/run --short"], ["tests/generated/run"], install="INSTALL_ONLY=1 tests/generated/run --short"),
-    same("manual", "tests/manual/run"),
+    Subject("manual", ["tests/manual/run"], [f"{OTHER_CHECKOUT} tests/manual/run"]),
     # Packages are built from a release, which takes too long for a short form.
-    Subject("install", [], ["broker/package/build && broker/package/try"]),
+    Subject(
+        "install",
+        [],
+        [
+            "broker/package/build && broker/package/try tarball deb",
+            *(f"{OTHER_CHECKOUT} broker/package/try {way}" for way in ("install", "client", "crates")),
+        ],
+    ),
+    # A fuzzer counts its time and finds hangs by the clock, so it cannot have the lowest priority.
+    Subject("fuzz", ["tests/binaries corpus"], [f"tests/fuzz/run {target} 180" for target in FUZZ_TARGETS]),
     Subject("models", ["tests/binaries simulator machines"], ["tests/binaries --optimized simulator machines"], computes=True),
     Subject("crashes", ["tests/binaries storage"], ["tests/binaries --optimized storage"], computes=True),
     same("units", f"tests/binaries --all-but {OF_OTHER_SUBJECTS}", computes=True),
@@ -130,7 +141,6 @@ SUBJECTS = [
         [f"{SIMULATOR} --planted all --seeds 40 --seconds 300"],
         computes=True,
     ),
-    Subject("fuzz", ["tests/binaries corpus"], [f"tests/fuzz/run {target} 180" for target in FUZZ_TARGETS], computes=True),
     Subject("avro", ["PAIRS=300 tests/oracles/avro/run"], ["tests/oracles/avro/run"], computes=True),
     Subject("protobuf", ["tests/oracles/protobuf/run --count 30"], ["tests/oracles/protobuf/run"], computes=True),
 ]

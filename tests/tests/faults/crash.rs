@@ -13,7 +13,7 @@ use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::record::Record;
 use highwater_tests::calls;
 use highwater_tests::process::{Process, Start, any_port};
-use highwater_tests::size::{Size, size};
+use highwater_tests::size::scaled;
 use highwater_tests::wait;
 use highwater_tests::wire::Wire;
 use highwater_tests::writer::Writer;
@@ -23,8 +23,9 @@ const PARTITIONS: usize = 4;
 /// Limit for the requests that are acknowledged before a kill: a few segments.
 const MOST_REQUESTS: u64 = 1500;
 const LOAD_DEADLINE: Duration = Duration::from_secs(60);
-/// The processor time that a start may take. A debug build needs more.
-const START_COST: Duration = Duration::from_secs(if cfg!(debug_assertions) { 5 } else { 1 });
+/// The processor time that a start may take: of a debug build, and of the release that `tests/long` runs.
+const DEBUG_START_COST: Duration = Duration::from_secs(5);
+const START_COST: Duration = Duration::from_secs(1);
 
 const SETTINGS: &[(&str, &str)] = &[("log.segment.bytes", "1048576"), ("log.journal.file.bytes", "4194304")];
 
@@ -38,7 +39,8 @@ const TOPICS: &[(&str, &str, i16, bool)] = &[
 
 #[test]
 fn no_acknowledged_record_is_lost_by_kills() {
-    let wanted = if size() == Size::Long { 200 } else { 10 };
+    let wanted = scaled(10, 200);
+    let allowed_cost = scaled(DEBUG_START_COST, START_COST);
     let dir = tempfile::tempdir().expect("a directory");
     let mut random = Random(SEED);
     let start = Start { dir: dir.path(), settings: SETTINGS, kafka: any_port() };
@@ -57,7 +59,7 @@ fn no_acknowledged_record_is_lost_by_kills() {
         drop(process);
         process = Process::start(&start);
         let cost = process.processor_time();
-        assert!(cost <= START_COST, "the start after kill {kills} took {cost:?} of processor time");
+        assert!(cost <= allowed_cost, "the start after kill {kills} took {cost:?} of processor time");
         slowest = slowest.max(process.ready_after());
         let mut wire = Wire::connect(process.kafka()).expect("it serves");
         records += writers.iter_mut().map(|writer| writer.check(&mut wire).expect("reads")).sum::<u64>();
