@@ -58,6 +58,10 @@ impl World {
                         // beginning. Or compaction has removed everything up to the end.
                         break;
                     }
+                    if next <= at && node.image().mirrors.topic(&partition.key().topic).is_some() {
+                        // A filler is committed, and the batch after it is not yet.
+                        break;
+                    }
                     if next <= at {
                         return Err(Violation(format!(
                             "{place:?} on host {host} shows no records from {at:?} on, but its view is {view:?}"
