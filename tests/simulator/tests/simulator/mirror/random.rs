@@ -35,7 +35,9 @@ fn disturb(world: &mut World, random: &mut Random) {
 }
 
 fn run(seed: u64) -> Verdict {
-    let (world, random) = (&mut begin(World::new(seed, 3), &[])?, &mut Random(seed));
+    // The records are from 1970, so retention may delete them between the promotion and the last check.
+    let world = &mut begin(World::new(seed, 3), &[("retention.ms", "-1")])?;
+    let random = &mut Random(seed);
     let mut source = Source::starting_at(random.below(1 << 33).cast_signed());
     let (mut copier, mut pending) = (Copier::start(world)?, Vec::new());
     for _ in 0..STEPS {
