@@ -33,8 +33,8 @@ const FLUSH_THREADS: usize = 32;
 /// Syncing the whole file system also writes the data of other programs, so it has to save many single syncs.
 const MIN_FILES_FOR_BULK_SYNC: usize = 256;
 
-/// The first Linux version in which syncfs reports failed write-backs.
-const SYNCFS_REPORTS_ERRORS: (u32, u32) = (5, 8);
+/// The first Linux version in which syncfs reports both failed write-backs and failures of the file system's own sync.
+const SYNCFS_REPORTS_ERRORS: (u32, u32) = (5, 17);
 /// ext4 and XFS, by their numbers in linux/magic.h. On overlayfs, syncfs hides failed writes, and on FUSE it may do nothing.
 const SYNCFS_IS_RELIABLE: [i64; 2] = [0xef53, 0x5846_5342];
 
