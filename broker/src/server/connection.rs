@@ -37,6 +37,8 @@ use crate::shell::{RemoteClient, Shell};
 
 /// The requests that return records.
 const FETCHES: [ApiKey; 3] = [ApiKey::Fetch, ApiKey::ShareFetch, ApiKey::ReceiveRecords];
+/// The requests that act on the records before them. They take another way to a partition, and could overtake those.
+const AFTER_RECORDS: [ApiKey; 2] = [ApiKey::EndTxn, ApiKey::DeleteRecords];
 
 thread_local! {
     /// Connections without a buffer read into this one, so that ten thousand idle connections need no ten thousand
@@ -78,6 +80,7 @@ enum CloseReason {
 struct PendingRequest {
     answer: Answer,
     is_fetch: bool,
+    is_produce: bool,
     _memory: Option<Permit>,
 }
 
@@ -245,14 +248,15 @@ impl Connection {
             if is_login {
                 let response = self.log_in_again(frame).await?;
                 let answer = Answer::Ready(response);
-                self.pending.push_back(PendingRequest { answer, is_fetch: false, _memory: memory });
+                self.pending.push_back(PendingRequest { answer, is_fetch: false, is_produce: false, _memory: memory });
                 continue;
             }
             let is_fetch = FETCHES.iter().any(|key| frame.starts_with(&key.number().to_be_bytes()));
+            let is_produce = frame.starts_with(&ApiKey::Produce.number().to_be_bytes());
             self.client.has_fetched |= is_fetch;
             self.actions.more_records_follow = self.next_is_produce();
             match api::handle(&self.shell, self.client, &self.session, &self.mute, frame, &mut self.actions) {
-                Ok(answer) => self.pending.push_back(PendingRequest { answer, is_fetch, _memory: memory }),
+                Ok(answer) => self.pending.push_back(PendingRequest { answer, is_fetch, is_produce, _memory: memory }),
                 Err(error) => {
                     taken = Err(error.into());
                     break;
@@ -270,7 +274,15 @@ impl Connection {
             && !self.lacks_memory
             && !self.is_preparing()
             && (self.pending.is_empty() || !self.is_login())
+            && !self.waits_for_records()
             && self.mute.end().is_none()
+    }
+
+    /// Whether the next request has to wait until the produce requests before it are answered.
+    fn waits_for_records(&self) -> bool {
+        let Some(frame) = self.read.get(LENGTH_BYTES..) else { return false };
+        AFTER_RECORDS.iter().any(|key| frame.starts_with(&key.number().to_be_bytes()))
+            && self.pending.iter().any(|request| request.is_produce)
     }
 
     /// Whether the next request is a produce request, and has arrived completely.

@@ -14,7 +14,7 @@ use highwater_protocol::message::txn_offset_commit_request::{
 use highwater_protocol::message::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use highwater_protocol::message::{
     AddOffsetsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest, FetchRequest, FindCoordinatorRequest,
-    InitProducerIdRequest, OffsetFetchRequest, TxnOffsetCommitRequest, WriteTxnMarkersRequest,
+    InitProducerIdRequest, OffsetFetchRequest, ProduceRequest, TxnOffsetCommitRequest, WriteTxnMarkersRequest,
 };
 use highwater_protocol::records::builder::BatchBuilder;
 use highwater_protocol::records::compression::Compression;
@@ -61,7 +61,8 @@ fn find_coordinators(wire: &mut Wire, id: &str) {
     }
 }
 
-fn write_at(wire: &mut Wire, id: &str, value: &str, offset: i64, timestamp: i64) -> (i64, i16) {
+/// Returns the producer id and epoch of a new transaction, and the request with its first value.
+fn begin(wire: &mut Wire, id: &str, value: &str, timestamp: i64) -> ((i64, i16), ProduceRequest) {
     find_coordinators(wire, id);
     let init = InitProducerIdRequest {
         transactional_id: Some(id.to_owned()),
@@ -77,6 +78,11 @@ fn write_at(wire: &mut Wire, id: &str, value: &str, offset: i64, timestamp: i64)
     batch.push(&Record::new(Some("k"), Some(value), timestamp));
     let mut request = calls::produce_request(TOPIC, 0, -1, batch.build().expect("a batch"));
     request.transactional_id = Some(id.to_owned());
+    ((producer, epoch), request)
+}
+
+fn write_at(wire: &mut Wire, id: &str, value: &str, offset: i64, timestamp: i64) -> (i64, i16) {
+    let ((producer, epoch), request) = begin(wire, id, value, timestamp);
     let answer = wire.call(&request, 12).expect("answers");
     assert_eq!(answer.responses[0].partition_responses[0].error_code, 0, "{answer:?}");
     let partition = TxnOffsetCommitRequestPartition { committed_offset: offset, ..Default::default() };
@@ -331,4 +337,22 @@ fn a_node_without_its_peers_names_one_of_them_as_the_coordinator() {
     });
     let found = wire.call(&FindCoordinatorRequest { key: GROUP.to_owned(), ..Default::default() }, 2).expect("answers");
     assert!(found.error_code == 0 && found.node_id > 1, "{found:?}");
+}
+
+#[test]
+fn a_commit_does_not_overtake_the_records_before_it() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (process, mut wire) = start(dir.path());
+    calls::create_topic(&mut wire, TOPIC, 1, &[]).expect("answers").expect("creates");
+    let ((producer_id, producer_epoch), produce) = begin(&mut wire, "shop", "a", now_ms());
+    let commit = EndTxnRequest { transactional_id: "shop".to_owned(), producer_id, producer_epoch, committed: true };
+
+    // The node finds both requests at once.
+    process.pause();
+    wire.send(&produce, 12).expect("sends");
+    wire.send(&commit, 5).expect("sends");
+    process.resume();
+    let (_, produced) = wire.receive::<ProduceRequest>(12).expect("answers");
+    let (_, committed) = wire.receive::<EndTxnRequest>(5).expect("answers");
+    assert_eq!((produced.responses[0].partition_responses[0].error_code, committed.error_code), (0, 0));
 }
