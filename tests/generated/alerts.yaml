@@ -75,6 +75,15 @@ tests:
           - { labels: '{alertname="HighwaterBackupOld",instance="a"}', value: 1 }
           - { labels: '{alertname="HighwaterRemoteReadsFailing",instance="a"}', value: 1 }
           - { labels: '{alertname="HighwaterDiskFillingWithoutUploads",instance="b"}', value: 1 }
+  # A lifecycle rule has deleted objects that nobody reads.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="highwater",instance="a"}', values: 1x10 }
+      - { series: 'highwater_remote_objects_missing{job="highwater",instance="a"}', values: 0x4 1x5 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{ labels: '{alertname="HighwaterObjectsMissing"}', value: 1 }]
   # Another cluster has taken the bucket over. One failed read is no alert.
   - interval: 1m
     input_series:

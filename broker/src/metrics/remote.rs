@@ -14,6 +14,13 @@ pub(super) fn write(page: &mut Page, shell: &Shell) {
     write_bucket(page, &bucket, &topics);
     write_partitions(page, &topics);
 
+    let lacks_objects = usize::from(shell.node.missing_objects().is_some());
+    page.gauge(
+        "highwater_remote_objects_missing",
+        "1 if the bucket lacks objects of a partition led here.",
+        lacks_objects,
+    );
+
     let counts = shell.reads.remote.counts();
     page.gauge("highwater_remote_cache_bytes", "Blocks of old records in memory.", counts.cache_bytes);
     page.counter("highwater_remote_cache_loads_total", "Downloads for reads of old records.", counts.downloads);

@@ -109,6 +109,12 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot read old records from the bucket"
           description: "Their consumers wait. Run `highwater cluster health` to see which object fails, and why."
+      - alert: HighwaterObjectsMissing
+        expr: highwater_remote_objects_missing{job="<job>"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The bucket lacks tiered records of a partition on node {{ $labels.instance }}"
+          description: "Check the bucket's lifecycle rules. Run `highwater cluster health` to see which objects are gone."
       - alert: HighwaterFlushStuck
         expr: highwater_flush_stuck{job="<job>"} == 1
         for: 1m
