@@ -34,6 +34,9 @@ impl Symptoms {
         for id in unlisted.into_iter().filter(|id| self.cluster.brokers.iter().all(|broker| broker.id != *id)) {
             self.silent.insert(id, "it has replicas, but is not registered".to_owned());
         }
+        for id in &self.faults.unregistered {
+            self.silent.entry(*id).or_insert_with(|| "it has not joined yet".to_owned());
+        }
         let urgent = [self.silent(), self.no_controller(), self.no_leader()];
         let others = [self.behind(), self.denied()];
         let lasting = self.lasting_problems().into_iter();
@@ -255,6 +258,15 @@ mod tests {
         check(&[], &[], &[(1, true), (2, false), (3, false)], &[]);
         let replacing = [(1, true), (2, true), (2, false), (3, true)];
         check(&[], &[], &replacing, &["node 2 is behind: a replica of the controller is not in place yet"]);
+    }
+
+    /// `cluster health --wait` returned early, and the first topics got too few replicas.
+    #[test]
+    fn a_first_node_that_has_not_joined_is_a_problem() {
+        let mut symptoms = symptoms(&[], &[], VOTERS);
+        symptoms.cluster.brokers.pop();
+        symptoms.faults.unregistered.push(3);
+        assert_eq!(symptoms.problems()[0].cause, "node 3 is silent (it has not joined yet)");
     }
 
     /// Health never named `recover-cluster`, and expected an election where a partition had lost all its replicas.

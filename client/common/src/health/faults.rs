@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_client::admin::{NodeRefusal, Nodes, ReplicaFault};
+use highwater_client::admin::{NodeMode, NodeRefusal, Nodes, ReplicaFault};
 use highwater_client::{Partition, Topic};
 
 use super::causes::Symptoms;
@@ -14,6 +14,8 @@ use crate::wording;
 pub(super) struct Faults {
     /// The brokers that have exited, each with the reason.
     pub(super) refusals: BTreeMap<i32, NodeRefusal>,
+    /// The voters of the controller that have never registered: the first nodes of a new cluster, while they start.
+    pub(super) unregistered: Vec<i32>,
     /// The brokers with unusable replicas, by topic and partition.
     pub(super) replicas: BTreeMap<String, BTreeMap<i32, Vec<(i32, ReplicaFault)>>>,
 }
@@ -22,6 +24,11 @@ impl Faults {
     pub(super) fn of(nodes: &Nodes) -> Self {
         let refusals = nodes.nodes.iter().filter_map(|node| Some((node.id, node.refusal?))).collect();
         let mut faults = Self { refusals, ..Self::default() };
+        for node in &nodes.nodes {
+            if node.is_voter && node.mode == NodeMode::Joining {
+                faults.unregistered.push(node.id);
+            }
+        }
         for replica in &nodes.unusable_replicas {
             let topic = faults.replicas.entry(replica.partition.topic.clone()).or_default();
             topic.entry(replica.partition.partition).or_default().push((replica.node, replica.fault));
