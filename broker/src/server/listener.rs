@@ -35,6 +35,8 @@ pub(crate) async fn accept(
             _ = stopping.changed() => return,
         };
         match accepted {
+            // The client tries another node.
+            Ok(_) if shell.node.is_deposed() => {}
             Ok((stream, address)) => {
                 let taken = ConnectionSlot::take(&shell, address.ip()).await;
                 let (slot, wait) = match taken.and_then(|slot| Ok((slot, time_to_wait(&shell, address.ip())?))) {

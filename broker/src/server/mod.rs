@@ -2,6 +2,7 @@
 
 pub(crate) mod connection;
 pub(crate) mod delegated;
+pub(crate) mod disconnect;
 pub(crate) mod exchange;
 pub(crate) mod handshake;
 pub(crate) mod listener;

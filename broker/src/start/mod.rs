@@ -101,8 +101,8 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         open_node(&config, &kafka, peers.as_ref(), &budget, &mut tasks).await?;
     let metrics = Arc::new(Metrics::new(served_keys()));
     let first_session = i32::try_from(random() & 0x3fff_ffff).expect("30 bits fit");
-    let kafka_addresses = kafka.sockets.iter().filter_map(|socket| socket.local_addr().ok());
-    let bound: Vec<_> = kafka_addresses.chain([http_address, registry_address]).collect();
+    let kafka_addresses: Vec<_> = kafka.sockets.iter().filter_map(|socket| socket.local_addr().ok()).collect();
+    let bound = [&kafka_addresses[..], &[http_address, registry_address]].concat();
     let buckets = Buckets::new(Arc::clone(&node));
     let shell = Arc::new(Shell {
         endpoints: endpoints::client(&config, authorities, &node, &bound),
@@ -133,7 +133,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         tokens,
         config,
     });
-    let node_threads = NodeThreads::new(&shell);
+    let node_threads = NodeThreads::new(&shell, kafka_addresses);
     let threads = start_threads(&node_threads, &shell).map_err(StartError::Thread)?;
 
     wait_until_ready(&shell.node).await?;

@@ -1,5 +1,6 @@
 //! The threads that do a node's periodic and background work.
 
+use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -18,14 +19,19 @@ use crate::base::notifiers::Notifiers;
 use crate::bucket::Buckets;
 use crate::events;
 use crate::read::remote::RemoteReads;
+use crate::server::disconnect::ClosedPorts;
 use crate::shell::Shell;
 
 /// Exit status after a fatal error.
 const EXIT_FATAL: i32 = 70;
 /// How often a node's timers are checked.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
-/// A node that has missed this many of these checks, those of 10 s, stops its heartbeats.
+/// A node that has missed this many of these checks, those of 10 s, is stuck.
 const MAX_MISSED_TICKS: u32 = 200;
+/// It says so for this many more, and then stops its heartbeats.
+const LAST_HEARTBEAT_TICKS: u32 = 20;
+/// A flush must seem stuck at this many checks in a row. After a pause of the whole process, any flush does for a moment.
+const STUCK_FLUSH_TICKS: u32 = 5;
 /// How often to check for background work.
 const MAINTENANCE_INTERVAL: Duration = Duration::from_millis(50);
 /// How often the reader looks for work without being notified.
@@ -70,10 +76,11 @@ pub(crate) struct NodeThreads {
     missed_ticks: Arc<AtomicU32>,
     retention_check: Duration,
     linger: Option<Duration>,
+    kafka_addresses: Vec<SocketAddr>,
 }
 
 impl NodeThreads {
-    pub(crate) fn new(shell: &Shell) -> Self {
+    pub(crate) fn new(shell: &Shell, kafka_addresses: Vec<SocketAddr>) -> Self {
         Self {
             node: Arc::clone(&shell.node),
             notifiers: Arc::clone(&shell.notifiers),
@@ -85,6 +92,7 @@ impl NodeThreads {
             missed_ticks: Arc::default(),
             retention_check: shell.config.retention_check,
             linger: shell.config.linger,
+            kafka_addresses,
         }
     }
 
@@ -232,26 +240,44 @@ impl NodeThreads {
         }
     }
 
-    /// Sends node heartbeats, which no other work may delay. They stop while the ticker is stuck, as behind a write that never
-    /// returns, so that the other nodes elect leaders. A stuck flush is logged, but need not hold up the ticker.
+    /// Sends node heartbeats, which no other work may delay. They say whether the disk is stuck: a flush does not return, or the
+    /// ticker waits behind a write.
     fn heartbeats(&self) {
-        let (mut actions, mut had_stuck_flush) = (Actions::default(), false);
+        let mut actions = Actions::default();
+        let mut stuck_flush_ticks = 0;
+        let mut closed_ports = None;
         while !self.is_stopping() {
             self.notifiers.heartbeats.wait(TICK_INTERVAL);
-            let missed = self.missed_ticks.fetch_add(1, Ordering::Relaxed);
-            if missed < MAX_MISSED_TICKS {
+            let missed_ticks = self.missed_ticks.fetch_add(1, Ordering::Relaxed);
+            stuck_flush_ticks = if self.metrics.stuck_flush().is_some() { stuck_flush_ticks + 1 } else { 0 };
+            let is_stuck = stuck_flush_ticks >= STUCK_FLUSH_TICKS || missed_ticks >= MAX_MISSED_TICKS;
+            self.node.set_disk_stuck(self.node.identity().node_id, is_stuck);
+
+            if missed_ticks < MAX_MISSED_TICKS + LAST_HEARTBEAT_TICKS {
                 self.node.send_heartbeat(self.clocks.read(), &mut actions);
                 actions.run(&self.notifiers);
-            } else if missed == MAX_MISSED_TICKS {
-                tracing::warn!("this node is stuck, and leaves its partitions to the others; check its data disk");
+            }
+            if self.node.is_deposed() {
+                closed_ports.get_or_insert_with(|| self.close_ports()).turn_away();
+            } else {
+                closed_ports = None;
             }
 
-            let has_stuck_flush = self.metrics.stuck_flush().is_some();
-            if has_stuck_flush && !had_stuck_flush {
+            if missed_ticks == MAX_MISSED_TICKS {
+                tracing::warn!("this node is stuck, and leaves its partitions to the others; check its data disk");
+            }
+            if stuck_flush_ticks == STUCK_FLUSH_TICKS {
                 tracing::warn!("a flush is stuck; check the disks of the data directory and of the journal");
             }
-            had_stuck_flush = has_stuck_flush;
         }
+    }
+
+    /// Clients would otherwise wait for their time limits before they look for the new leaders.
+    fn close_ports(&self) -> ClosedPorts {
+        ClosedPorts::close(&self.kafka_addresses).unwrap_or_else(|error| {
+            tracing::warn!(%error, "failed to disconnect the clients of this node");
+            ClosedPorts::default()
+        })
     }
 
     fn maintenance(&self) {

@@ -75,6 +75,8 @@ pub struct NodeStatus {
     pub free_bytes: Option<i64>,
     /// Why it does not run with its data directory, if it said so before it exited.
     pub refusal: Option<NodeRefusal>,
+    /// Whether its last heartbeat said that one of its disks does not respond.
+    pub has_stuck_disk: bool,
 }
 
 /// What a node is used for.
@@ -279,6 +281,7 @@ fn node_status(node: DescribedNode) -> NodeStatus {
         disk_bytes: bytes(node.disk_bytes),
         free_bytes: bytes(node.free_bytes),
         refusal: NodeRefusal::from_name(&node.refusal),
+        has_stuck_disk: node.has_stuck_disk,
     }
 }
 

@@ -22,6 +22,7 @@ message DescribeNodesResponse key=32000 response versions=0-0 flexible=0+
     disk_bytes i64 0+ default=-1
     free_bytes i64 0+ default=-1
     refusal string 0+ tag=5
+    has_stuck_disk bool 0+ tag=6
   moves []DescribedMove 0+
     topic string 0+
     partition i32 0+

@@ -132,6 +132,8 @@ pub struct Host {
     pub paused_until_us: u64,
     /// Longest duration of a flush.
     pub flush_us: u64,
+    /// The time in which no flush returns.
+    pub disk_hangs_us: std::ops::Range<u64>,
     /// How much longer than usual a read for a follower takes.
     pub read_delay_us: u64,
     /// Reads of older entries find no file descriptor and no memory.
@@ -173,6 +175,7 @@ impl Host {
             answers: Vec::new(),
             paused_until_us: 0,
             flush_us: 1000,
+            disk_hangs_us: 0..0,
             read_delay_us: 0,
             reads_lack_resources: false,
             is_flushing: false,

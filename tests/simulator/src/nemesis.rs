@@ -34,7 +34,7 @@ pub enum Fault {
     Double,
     /// Messages arrive late and out of order.
     Late,
-    /// A disk syncs slowly.
+    /// A disk syncs slowly, or not at all for up to half a minute.
     SlowDisk,
     /// A sync fails, and its data is lost.
     FailedSync,

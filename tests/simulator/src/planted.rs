@@ -158,13 +158,17 @@ const OF_MIRRORS: &[(Bug, &str)] = &[
     (Bug::Core(core::Bug::CopyReplacesCommit), "mirror::groups::a_copy_does"),
 ];
 
+/// The same for disks that hang.
+const OF_DISKS: &[(Bug, &str)] = &[(Bug::Node(node::Bug::StuckDiskIgnored), "stuck_disks::a_leader")];
+
 /// The mistakes that have a schedule, by subject.
-const SUBJECTS: [(&str, &[(Bug, &str)]); 5] = [
+const SUBJECTS: [(&str, &[(Bug, &str)]); 6] = [
     ("transactions", OF_TRANSACTIONS),
     ("queues", OF_QUEUES),
     ("schemas", OF_SCHEMAS),
     ("tiering", OF_TIERING),
     ("mirrors", OF_MIRRORS),
+    ("disks", OF_DISKS),
 ];
 
 impl Bug {
@@ -180,7 +184,7 @@ impl Bug {
         SUBJECTS.iter().flat_map(|(_, list)| *list).find(|(bug, _)| *bug == self).map(|(_, schedule)| *schedule)
     }
 
-    /// Whether it is a mistake about `transactions`, `queues`, `schemas`, `tiering` or `mirrors`.
+    /// Whether it is a mistake about `transactions`, `queues`, `schemas`, `tiering`, `mirrors` or `disks`.
     pub fn is_about(self, subject: &str) -> bool {
         SUBJECTS.iter().any(|(name, list)| *name == subject && list.iter().any(|(bug, _)| *bug == self))
     }

@@ -143,9 +143,9 @@ impl Heartbeats {
         peer.map(|peer| peer.silent_at = deadline).is_some()
     }
 
-    /// Marks a node as lost, because its connection broke and nobody listens on its address. Returns `None` if that was
-    /// known, otherwise whether the node had announced that it would stop.
-    pub(crate) fn connection_lost(&self, node_id: i32) -> Option<bool> {
+    /// Marks a node as lost without waiting for its silence. Returns `None` if that was known, otherwise whether the node had
+    /// announced that it would stop.
+    pub(crate) fn mark_lost(&self, node_id: i32) -> Option<bool> {
         let mut state = self.state.lock();
         let heard = state.peers.get_mut(&node_id)?;
         std::mem::replace(&mut heard.is_alive, false).then_some(heard.is_stopping)

@@ -189,6 +189,10 @@ impl Node {
 
     /// Registers this broker, until the image contains it.
     pub(crate) fn register(&self, clock: Clock, outbox: &mut dyn Outbox) {
+        if self.is_deposed() {
+            // The controller would fence it again at once.
+            return;
+        }
         let RegistrationState { reply, rejection, is_excluded } = &mut *self.registration.lock();
         if let Some(Ok(Controlled::Rejected { code, message })) = reply.as_mut().and_then(Reply::try_take)
             && *rejection != message

@@ -27,6 +27,7 @@ pub(crate) mod quorum;
 pub(crate) mod recover_cluster;
 pub(crate) mod remote_status;
 pub(crate) mod retention;
+mod stuck_disks;
 pub(crate) mod transfer;
 pub(crate) mod trim;
 pub(crate) mod usage;
@@ -74,6 +75,7 @@ use crate::node::promotions::Promotions;
 use crate::node::queues::NodeQueues;
 use crate::node::recover_cluster::finish_rejoin;
 use crate::node::remote_status::RemoteStatuses;
+use crate::node::stuck_disks::StuckDisks;
 use crate::peer::queue::PeerQueue;
 use crate::replica::Replica;
 use crate::replica::partition::Partition;
@@ -109,6 +111,7 @@ pub struct Node {
     pub(crate) progress_saves: ProgressSaves,
     pub(crate) queues: NodeQueues,
     pub(crate) remote: RemoteStatuses,
+    stuck_disks: StuckDisks,
 }
 
 /// Work that waits in the context holds replicas or the context itself. Nobody does it any more, and it would keep them alive.
@@ -176,6 +179,7 @@ impl Node {
             progress_saves: ProgressSaves::default(),
             queues: NodeQueues::default(),
             remote: RemoteStatuses::default(),
+            stuck_disks: StuckDisks::default(),
         });
         node.start_controller(clock, outbox)?;
         node.update_peers(clock.now, outbox);

@@ -30,6 +30,7 @@ impl Node {
             // Raft gets no input until the peers have compared this node's directory (safety rule 21).
             PeerMessage::Raft { .. } | PeerMessage::Hibernate(_) | PeerMessage::TransferNeeded(_)
                 if !self.context.progress.may_vote() => {}
+            PeerMessage::Raft { .. } | PeerMessage::Hibernate(_) if self.stuck_disks.ignores(from) => {}
             PeerMessage::Raft { topic_id, partition, held_by_all, message } => {
                 self.keep_room((topic_id, partition), &message, outbox);
                 self.hosting.deliver((topic_id, partition), *message, held_by_all, outbox);
@@ -77,7 +78,8 @@ impl Node {
     /// Handles the end of another node's process: the connection broke, and nobody listens on its address.
     pub fn connection_lost(&self, node_id: i32, clock: Clock, outbox: &mut dyn Outbox) {
         self.context.progress.peer_is_down(node_id, clock.now);
-        if let Some(is_expected) = self.context.heartbeats.connection_lost(node_id) {
+        self.stuck_disks.remove(node_id);
+        if let Some(is_expected) = self.context.heartbeats.mark_lost(node_id) {
             log_loss(node_id, is_expected);
             self.node_lost(node_id, clock, outbox);
         }
@@ -131,11 +133,24 @@ impl Node {
             incarnation: self.context.heartbeats.incarnation,
             announcements: self.context.leaders.announcements(),
             is_stopping: self.is_stopping(),
+            has_stuck_disk: self.has_stuck_disk(self.identity.node_id),
             ..Heartbeat::default()
         }
     }
 
     fn receive_heartbeat(&self, from: i32, heartbeat: Heartbeat, clock: Clock, outbox: &mut dyn Outbox) {
+        self.set_disk_stuck(from, heartbeat.has_stuck_disk);
+        if self.stuck_disks.ignores(from) {
+            if self.context.heartbeats.mark_lost(from).is_some() {
+                tracing::warn!(
+                    node_id = from,
+                    "a disk of another node does not respond; its partitions elect new leaders"
+                );
+                self.node_lost(from, clock, outbox);
+            }
+            return;
+        }
+
         let leaders = &self.context.leaders;
         let Some(news) = self.context.heartbeats.receive(from, heartbeat, clock.now) else { return };
         self.compare_directories(from, heartbeat.directories.unwrap_or_default(), clock, outbox);

@@ -163,6 +163,9 @@ pub struct Heartbeat {
     /// What the sender knows about its own data directory and the receiver's. Older releases send nothing.
     #[prost(message, optional, tag = "10")]
     pub directories: Option<DirectoryReport>,
+    /// A disk of the sender does not respond. Older releases ignore this.
+    #[prost(bool, tag = "11")]
+    pub has_stuck_disk: bool,
 }
 
 /// How much room a node's disk has.

@@ -57,13 +57,14 @@ impl Symptoms {
             self.count("no leader", |_, partition| self.is_affected(partition) && self.is_unled(partition));
         let weakened =
             self.count("replicas missing", |_, partition| self.is_affected(partition) && !self.is_unled(partition));
-        let mut advice = if brokers.iter().all(|id| self.faults.refusals.contains_key(id)) {
-            "See above".to_owned()
-        } else if brokers.iter().all(|id| self.is_heard(*id)) {
-            format!("Start {it}; if other clients reach {it}, see `highwater doctor`")
-        } else {
-            format!("Start {it}, with an empty directory only if the disk is lost")
-        };
+        let mut advice =
+            if brokers.iter().all(|id| self.faults.refusals.contains_key(id) || self.faults.stuck.contains(id)) {
+                "See above".to_owned()
+            } else if brokers.iter().all(|id| self.is_heard(*id)) {
+                format!("Start {it}; if other clients reach {it}, see `highwater doctor`")
+            } else {
+                format!("Start {it}, with an empty directory only if the disk is lost")
+            };
         if no_controller.is_some() {
             advice.push_str("; if the data of most nodes is permanently lost, see `highwater recover-cluster --help`");
         } else if leaderless.is_some() {

@@ -16,6 +16,8 @@ pub(super) struct Faults {
     pub(super) refusals: BTreeMap<i32, NodeRefusal>,
     /// The voters of the controller that have never registered: the first nodes of a new cluster, while they start.
     pub(super) unregistered: Vec<i32>,
+    /// The brokers with a disk that does not respond.
+    pub(super) stuck: BTreeSet<i32>,
     /// The brokers with unusable replicas, by topic and partition.
     pub(super) replicas: BTreeMap<String, BTreeMap<i32, Vec<(i32, ReplicaFault)>>>,
 }
@@ -25,6 +27,9 @@ impl Faults {
         let refusals = nodes.nodes.iter().filter_map(|node| Some((node.id, node.refusal?))).collect();
         let mut faults = Self { refusals, ..Self::default() };
         for node in &nodes.nodes {
+            if node.has_stuck_disk {
+                faults.stuck.insert(node.id);
+            }
             if node.is_voter && node.mode == NodeMode::Joining {
                 faults.unregistered.push(node.id);
             }
@@ -48,7 +53,8 @@ impl Symptoms {
         let of_replicas = [ReplicaFault::Conflict, ReplicaFault::Replaced, ReplicaFault::Offline];
         let refused = self.faults.refusals.iter().filter(|(id, _)| self.silent.contains_key(id));
         let refused = refused.map(|(id, refusal)| refused_directory(*id, *refusal));
-        refused.chain(of_replicas.into_iter().filter_map(|fault| self.unusable_replicas(fault))).collect()
+        let stuck = self.faults.stuck.iter().filter(|id| self.silent.contains_key(id)).map(|id| stuck_disk(*id));
+        refused.chain(stuck).chain(of_replicas.into_iter().filter_map(|fault| self.unusable_replicas(fault))).collect()
     }
 
     fn unusable_replicas(&self, fault: ReplicaFault) -> Option<Problem> {
@@ -84,6 +90,16 @@ impl Symptoms {
         };
         let effect = self.count(symptom, |topic, partition| !brokers_of(topic, partition).is_empty())?;
         Some(Problem { kind, brokers, cause, effects: vec![effect], advice: advice.to_owned() })
+    }
+}
+
+pub(super) fn stuck_disk(broker: i32) -> Problem {
+    Problem {
+        kind: Cause::DiskStuck,
+        brokers: vec![broker],
+        cause: format!("a disk of node {broker} does not respond"),
+        effects: Vec::new(),
+        advice: "Check the disks of its data directory and its journal: it continues by itself once they respond. Until then, other nodes lead its partitions if they have a majority. Only if the disk is lost, kill the node and start it on a new one".to_owned(),
     }
 }
 

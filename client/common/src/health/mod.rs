@@ -178,18 +178,13 @@ async fn details(client: &Client, broker: i32) -> (Vec<Problem>, Vec<String>) {
         timeout(PATIENCE / 2, admin.node_warnings(broker)),
         timeout(PATIENCE / 2, admin.stuck_flush(broker))
     );
-    disks.extend(waited.into_iter().flatten().flatten().map(|waited| stuck_disk(broker, waited)));
+    disks.extend(waited.into_iter().flatten().flatten().map(|waited| stuck_flush(broker, waited)));
     (disks, open.into_iter().chain(expiring).chain(reported.into_iter().flatten().flatten()).collect())
 }
 
-fn stuck_disk(broker: i32, waited: Duration) -> Problem {
-    Problem {
-        kind: Cause::DiskStuck,
-        brokers: vec![broker],
-        cause: format!("a disk of node {broker} does not respond"),
-        effects: vec![format!("a flush has waited for {} s, and so do producers", waited.as_secs())],
-        advice: "Check the disks of its data directory and its journal. If its partitions have replicas elsewhere, kill the node, and they elect other leaders".to_owned(),
-    }
+fn stuck_flush(broker: i32, waited: Duration) -> Problem {
+    let effects = vec![format!("a flush has waited for {} s, and so do producers", waited.as_secs())];
+    Problem { effects, ..faults::stuck_disk(broker) }
 }
 
 fn full_disks(broker: i32, floor: i64, dirs: &[LogDir]) -> Vec<Problem> {

@@ -187,6 +187,7 @@ pub struct DescribedNode {
     pub disk_bytes: i64,
     pub free_bytes: i64,
     pub refusal: String,
+    pub has_stuck_disk: bool,
 }
 
 impl Default for DescribedNode {
@@ -206,6 +207,7 @@ impl Default for DescribedNode {
             disk_bytes: -1,
             free_bytes: -1,
             refusal: Default::default(),
+            has_stuck_disk: Default::default(),
         }
     }
 }
@@ -232,6 +234,7 @@ impl DescribedNode {
             while let Some((tag, mut inner)) = tags.next(reader)? {
                 match tag {
                     5 => value.refusal = inner.string(flexible)?,
+                    6 => value.has_stuck_disk = inner.bool()?,
                     _ => inner.skip_rest(),
                 }
                 tags.done(reader, inner)?;
@@ -271,10 +274,19 @@ impl DescribedNode {
                     Ok(())
                 })?;
             }
+            if !(!self.has_stuck_disk) {
+                tags.add(6, |inner| {
+                    inner.bool(self.has_stuck_disk);
+                    Ok(())
+                })?;
+            }
             tags.write(writer);
         }
         if !flexible && !(self.refusal.is_empty()) {
             return Err(EncodeError::missing("refusal", version));
+        }
+        if !flexible && !(!self.has_stuck_disk) {
+            return Err(EncodeError::missing("has_stuck_disk", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -299,6 +311,7 @@ impl DescribedNode {
         value.disk_bytes = chance.i64();
         value.free_bytes = chance.i64();
         value.refusal = chance.string();
+        value.has_stuck_disk = chance.bool();
         let _ = (&chance, version);
         value
     }

@@ -18,6 +18,8 @@ use crate::tiering_thread::TieringThread;
 const HAND_OVERS: u32 = 20;
 /// Largest free space of a full disk.
 const ROOM: u64 = 200_000;
+/// After this time, a process says that its disk is stuck.
+const STUCK_US: u64 = 10 * SECOND;
 
 /// Whether an error comes from a simulated disk fault, and not from the node.
 pub(super) fn is_of_the_disk(reason: &str) -> bool {
@@ -129,6 +131,7 @@ impl World {
             Fault::Loss | Fault::Double | Fault::Late => {
                 self.network.weather = Nemesis::weather(fault, &mut self.chance)
             }
+            Fault::SlowDisk if lasts > STUCK_US => self.hang_disk(host, 2 * lasts / 1000),
             Fault::SlowDisk => self.hosts[host].flush_us = lasts / 10,
             Fault::FailedSync => disk.fail_sync_of(""),
             Fault::LostWriteBack => disk.lose_writeback_of(".log"),
@@ -226,6 +229,20 @@ impl World {
             drop(replica.submit(request, clock, effects));
         };
         self.inside(0, host, ProcessEvent::Client(Box::new(visit)));
+    }
+
+    /// Lets no flush of a host return for this many ms.
+    pub fn hang_disk(&mut self, host: usize, ms: u64) {
+        self.hosts[host].disk_hangs_us = self.now_us..self.now_us + ms * 1000;
+    }
+
+    /// Tells a node whether its disk is stuck, as its process does.
+    pub(super) fn watch_disk(&self, host: usize) {
+        let host = &self.hosts[host];
+        let stuck_us = host.disk_hangs_us.start + STUCK_US..host.disk_hangs_us.end;
+        if let Some(node) = host.node() {
+            node.set_disk_stuck(node.identity().node_id, host.is_flushing && stuck_us.contains(&self.now_us));
+        }
     }
 
     pub(super) fn heal(&mut self) {

@@ -449,6 +449,7 @@ impl World {
             ProcessEvent::Tick => {
                 self.inside(TICK_US, host, ProcessEvent::Tick);
                 self.introduce(host);
+                self.watch_disk(host);
                 self.with(host, |node, clock, effects| node.tick(clock, effects));
                 self.find_healed(host)?;
                 self.stop_if_removed(host);
@@ -473,6 +474,9 @@ impl World {
                     self.consume_again(host)?;
                     self.compact(host);
                 }
+            }
+            ProcessEvent::Flush if self.hosts[host].disk_hangs_us.contains(&self.now_us) => {
+                self.inside(self.hosts[host].disk_hangs_us.end - self.now_us, host, ProcessEvent::Flush);
             }
             ProcessEvent::Flush => {
                 self.hosts[host].is_flushing = false;

@@ -15,5 +15,6 @@ mod recovery;
 mod registry;
 mod schedule;
 mod story;
+mod stuck_disks;
 mod tiering;
 mod transactions;

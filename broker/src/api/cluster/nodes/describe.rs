@@ -91,6 +91,7 @@ fn nodes(node: &Node, image: &Image, usage: &BTreeMap<i32, NodeUsage>) -> Vec<De
             disk_bytes: bytes(|usage| usage.disk_bytes),
             free_bytes: bytes(|usage| usage.free_bytes),
             refusal: node.refusal_of(node_id).map(|refusal| refusal.name().to_owned()).unwrap_or_default(),
+            has_stuck_disk: node.has_stuck_disk(node_id),
             ..DescribedNode::default()
         };
         Some((node_id, described))

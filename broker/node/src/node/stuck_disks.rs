@@ -1,0 +1,85 @@
+//! What follows from a disk that does not respond. Its node cannot hand its leaderships over: a blocked write may hold a replica's
+//! lock, and its own vote waits for the disk. So it says that in its heartbeats, and its peers treat it as lost until the disk is back.
+//!
+//! They do so only if they can do without it. A node alone just waits, and so do nodes that share the stuck storage.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use parking_lot::Mutex;
+
+use crate::node::Node;
+
+/// The nodes whose disks are stuck.
+#[derive(Default)]
+pub(crate) struct StuckDisks {
+    nodes: Mutex<BTreeMap<i32, Treatment>>,
+    /// Whether there are any, so that a Raft message need not take the lock.
+    has_any: AtomicBool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Treatment {
+    Awaited,
+    Ignored,
+}
+
+impl StuckDisks {
+    /// Whether a node counts as lost, so that its Raft messages are dropped.
+    pub(crate) fn ignores(&self, node_id: i32) -> bool {
+        self.treatment(node_id) == Some(Treatment::Ignored)
+    }
+
+    pub(crate) fn remove(&self, node_id: i32) {
+        let mut nodes = self.nodes.lock();
+        nodes.remove(&node_id);
+        self.has_any.store(!nodes.is_empty(), Ordering::Relaxed);
+    }
+
+    fn insert(&self, node_id: i32, treatment: Treatment) {
+        let mut nodes = self.nodes.lock();
+        nodes.insert(node_id, treatment);
+        self.has_any.store(true, Ordering::Relaxed);
+    }
+
+    fn treatment(&self, node_id: i32) -> Option<Treatment> {
+        if !self.has_any.load(Ordering::Relaxed) {
+            return None;
+        }
+        self.nodes.lock().get(&node_id).copied()
+    }
+}
+
+impl Node {
+    /// Notes whether a disk of a node is stuck. The process calls this for its own node. It takes no replica's lock.
+    pub fn set_disk_stuck(&self, node_id: i32, is_stuck: bool) {
+        if planted!(StuckDiskIgnored) {
+            return;
+        }
+        if !is_stuck {
+            return self.stuck_disks.remove(node_id);
+        }
+        let treatment = if self.has_majority_without(node_id) { Treatment::Ignored } else { Treatment::Awaited };
+        self.stuck_disks.insert(node_id, treatment);
+    }
+
+    /// Whether a node has last said that its disk does not respond.
+    pub fn has_stuck_disk(&self, node_id: i32) -> bool {
+        self.stuck_disks.treatment(node_id).is_some()
+    }
+
+    /// Whether the disk of this node is stuck, and others lead in its place.
+    pub fn is_deposed(&self) -> bool {
+        self.stuck_disks.ignores(self.identity.node_id)
+    }
+
+    /// Whether the other nodes that work are most voters of the controller.
+    fn has_majority_without(&self, node_id: i32) -> bool {
+        let voters = self.image().controller_voters();
+        let others = voters.iter().copied().filter(|voter| *voter != node_id);
+        // A stuck node may hear nobody, because the threads of its sockets wait, too.
+        let may_be_deaf = node_id == self.identity.node_id;
+        let working = others.filter(|voter| (may_be_deaf || self.is_alive(*voter)) && !self.has_stuck_disk(*voter));
+        working.count() * 2 > voters.len()
+    }
+}

@@ -1,0 +1,62 @@
+//! Turns clients away without the help of their tasks, whose threads may all wait for a disk.
+
+use std::io;
+use std::net::{Shutdown, SocketAddr};
+use std::os::fd::{OwnedFd, RawFd};
+
+use filedescriptor::FileDescriptor;
+use socket2::Socket;
+
+use crate::base::limits::LISTEN_BACKLOG;
+
+/// Listeners whose clients are turned away.
+#[derive(Default)]
+pub(crate) struct ClosedPorts {
+    listeners: Vec<Socket>,
+}
+
+impl ClosedPorts {
+    /// Shuts down the connections that were accepted at these addresses. Their tasks notice that when they run again.
+    pub(crate) fn close(addresses: &[SocketAddr]) -> io::Result<Self> {
+        let mut listeners = Vec::new();
+        for entry in std::fs::read_dir("/proc/self/fd")?.flatten() {
+            // Closing a duplicate of a file could wait for its disk.
+            if !entry.path().read_link().is_ok_and(|target| target.to_string_lossy().starts_with("socket:")) {
+                continue;
+            }
+            let Ok(number) = entry.file_name().to_string_lossy().parse() else { continue };
+            let Some(socket) = socket_at(number, addresses) else { continue };
+            if rustix::net::sockopt::socket_acceptconn(&socket)? {
+                listeners.push(socket);
+            } else if socket.peer_addr().is_ok() {
+                // It fails only if the client has left.
+                let _ = socket.shutdown(Shutdown::Both);
+            }
+        }
+        Ok(Self { listeners })
+    }
+
+    /// Closes the connections that have arrived since. The kernel completes them, and their clients would wait for an answer.
+    pub(crate) fn turn_away(&self) {
+        for listener in &self.listeners {
+            for _ in 0..LISTEN_BACKLOG {
+                if listener.accept().is_err() {
+                    break;
+                }
+            }
+        }
+    }
+}
+
+/// Returns a socket if its own end has one of these addresses.
+fn socket_at(number: RawFd, addresses: &[SocketAddr]) -> Option<Socket> {
+    // The number may go to another socket at any time. A duplicate stays the one that is checked.
+    let duplicate = FileDescriptor::dup(&number).ok()?.as_file().ok()?;
+    let socket = Socket::from(OwnedFd::from(duplicate));
+    let local = socket.local_addr().ok()?.as_socket()?;
+    addresses.iter().any(|address| accepts(*address, local)).then_some(socket)
+}
+
+fn accepts(listener: SocketAddr, local: SocketAddr) -> bool {
+    listener.port() == local.port() && (listener.ip().is_unspecified() || listener.ip() == local.ip())
+}
