@@ -10,3 +10,4 @@ message DescribeLagsResponse key=32003 response versions=0-0 flexible=0+
     partition i32 0+
     records i64 0+
     first_offset i64 0+ tag=0
+  is_http_queue bool 0+ tag=1

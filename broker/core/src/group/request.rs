@@ -185,6 +185,8 @@ pub struct ReportedQueue {
     pub delayed: i64,
     /// Like `start`, but those count, too.
     pub first_unfinished: i64,
+    /// Who has created its group, which decides about the defaults of its settings.
+    pub origin: crate::queue::Origin,
     /// Term of the leader whose log these offsets belong to, or 0 if that is unknown.
     pub leader_epoch: i32,
 }

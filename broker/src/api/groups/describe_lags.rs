@@ -1,11 +1,12 @@
 //! DescribeLags (key 32003, only Highwater has it), version 0: the lag of offsets in partitions that the node leads, as metrics and
 //! the console show it. The response has one lag for each offset, in the same order.
 //!
-//! A request that names a share group goes to its coordinator instead, and asks for its delayed records.
+//! A request that names a share group goes to its coordinator instead, and asks for its delayed records and who has created it.
 
 use std::sync::Arc;
 
 use highwater_core::group::{Reply, ReportedQueue, Request};
+use highwater_core::queue::Origin;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_lags_request::LagOffset;
@@ -73,6 +74,7 @@ fn describe_delayed(context: &RequestContext, group: &str, actions: &mut Actions
             Ok(Reply::DescribeQueues(queues)) => {
                 let image = owned_context.shell.image();
                 let rights = owned_context.rights(&image);
+                response.is_http_queue = queues.iter().any(|queue| queue.origin == Origin::Http);
                 for ReportedQueue { topic, partition, delayed, first_unfinished, .. } in queues {
                     if delayed > 0 && rights.may(Operation::Describe, Resource::Topic(&topic)) {
                         response.delayed.push(DelayedRecords {

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use highwater_client::embedded::{self, Target, call};
 use highwater_client::{Client, Error, StartFrom};
+use highwater_core::queue::Origin;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use highwater_protocol::message::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponseGroup as QueueGroup;
@@ -29,7 +30,8 @@ const WITHOUT_LAG: i16 = 0;
 /// A group of the source.
 pub(super) struct SourceGroup {
     pub(super) id: String,
-    pub(super) is_share: bool,
+    /// Only a share group has one.
+    pub(super) origin: Option<Origin>,
     pub(super) offsets: Vec<SourceOffset>,
 }
 
@@ -39,6 +41,14 @@ pub(super) struct SourceOffset {
     pub(super) partition: i32,
     pub(super) offset: i64,
     pub(super) metadata: String,
+}
+
+/// What only Highwater says about a share group.
+#[derive(Default)]
+struct QueueDetails {
+    origin: Origin,
+    /// The first delayed record, by topic and partition. The start of a queue leaves those out.
+    first_delayed: HashMap<(String, i32), i64>,
 }
 
 impl Pass<'_> {
@@ -128,7 +138,7 @@ impl Pass<'_> {
                 }));
             }
             if self.is_answered(&id, answer.error_code) {
-                groups.push(SourceGroup { id, is_share: false, offsets });
+                groups.push(SourceGroup { id, origin: None, offsets });
             }
         }
         Ok((groups, takes_several))
@@ -141,12 +151,12 @@ impl Pass<'_> {
         let mut groups = Vec::new();
         for ids in ids.chunks(MIRROR_FETCHED_GROUPS) {
             // Delayed records are read on both sides of the starts, because one may be put off or become due in between.
-            let before = self.first_delayed(client, broker, ids, subscriptions.is_some()).await?;
+            let before = self.queue_details(client, broker, ids, subscriptions.is_some()).await?;
             let answers = match subscriptions {
                 Some(_) => queue_starts(client, broker, ids, WITHOUT_LAG).await?,
                 None => starts_in_kafka(client, broker, ids).await?,
             };
-            let after = self.first_delayed(client, broker, ids, subscriptions.is_some()).await?;
+            let after = self.queue_details(client, broker, ids, subscriptions.is_some()).await?;
 
             for answer in answers.into_iter().filter(|answer| self.is_answered(&answer.group_id, answer.error_code)) {
                 let (id, mut offsets) = (answer.group_id, Vec::new());
@@ -154,32 +164,28 @@ impl Pass<'_> {
                 for topic in answer.topics {
                     for one in topic.partitions.iter().filter(|one| self.is_answered(&id, one.error_code)) {
                         let key = (topic.topic_name.clone(), one.partition_index);
-                        let offset = before
-                            .get(&key)
-                            .into_iter()
-                            .chain(after.get(&key))
-                            .copied()
-                            .fold(one.start_offset, i64::min);
+                        let delayed = [before, after].map(|details| details.first_delayed.get(&key).copied());
+                        let offset = delayed.into_iter().flatten().fold(one.start_offset, i64::min);
                         offsets.push(SourceOffset { topic: key.0, partition: key.1, offset, metadata: String::new() });
                     }
                 }
-                groups.push(SourceGroup { id, is_share: true, offsets });
+                groups.push(SourceGroup { id, origin: Some(after.origin), offsets });
             }
         }
         Ok(groups)
     }
 
-    /// Returns the first delayed record of each queue, for the groups that the source answers for. The start of a queue leaves those
-    /// out. Only Highwater delays records, and an older release does not say which, so its queue starts again.
-    async fn first_delayed(
+    /// Returns the details of the groups that the source answers for. An older release does not say which records are delayed, so its
+    /// queue starts again.
+    async fn queue_details(
         &self,
         client: &Client,
         broker: i32,
         ids: &[String],
         is_highwater: bool,
-    ) -> Result<HashMap<String, HashMap<(String, i32), i64>>, Error> {
+    ) -> Result<HashMap<String, QueueDetails>, Error> {
         if !is_highwater {
-            return Ok(ids.iter().map(|id| (id.clone(), HashMap::new())).collect());
+            return Ok(ids.iter().map(|id| (id.clone(), QueueDetails::default())).collect());
         }
         let mut requests = Vec::new();
         for id in ids {
@@ -192,7 +198,8 @@ impl Pass<'_> {
             let response = response?;
             if self.is_answered(id, response.error_code) {
                 let delayed = response.delayed.into_iter().map(|one| ((one.topic, one.partition), one.first_offset));
-                groups.insert(id.clone(), delayed.collect());
+                let origin = if response.is_http_queue { Origin::Http } else { Origin::Members };
+                groups.insert(id.clone(), QueueDetails { origin, first_delayed: delayed.collect() });
             }
         }
         Ok(groups)

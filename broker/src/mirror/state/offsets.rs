@@ -5,7 +5,6 @@ use std::ops::RangeInclusive;
 
 use highwater_client::{Client, StartFrom, embedded};
 use highwater_core::group::{SavedGroup, SavedOffset};
-use highwater_core::queue::Origin;
 use highwater_node::GroupsRequest;
 use highwater_protocol::mirror::Severity;
 use tokio::time::Instant;
@@ -76,9 +75,9 @@ impl Pass<'_> {
             image.partition(own.uuid(), partition).filter(|_| offset >= 0)?;
             Some(SavedOffset { topic_id: own.id.clone(), topic, partition, offset, leader_epoch: -1, metadata: text })
         };
-        let groups = groups.into_iter().map(|SourceGroup { id, is_share, offsets }| SavedGroup {
+        let groups = groups.into_iter().map(|SourceGroup { id, origin, offsets }| SavedGroup {
             id,
-            share_origin: is_share.then(|| Origin::Members.into()),
+            share_origin: origin.map(i32::from),
             offsets: offsets.into_iter().filter_map(saved).collect(),
         });
         Ok(groups.filter(|group| !group.offsets.is_empty()).collect())

@@ -11,6 +11,7 @@ pub struct DescribeLagsResponse {
     pub error_message: Option<String>,
     pub lags: Vec<DescribedLag>,
     pub delayed: Vec<DelayedRecords>,
+    pub is_http_queue: bool,
 }
 
 impl Default for DescribeLagsResponse {
@@ -21,6 +22,7 @@ impl Default for DescribeLagsResponse {
             error_message: Some(Default::default()),
             lags: Default::default(),
             delayed: Default::default(),
+            is_http_queue: Default::default(),
         }
     }
 }
@@ -38,6 +40,7 @@ impl DescribeLagsResponse {
             while let Some((tag, mut inner)) = tags.next(reader)? {
                 match tag {
                     0 => value.delayed = inner.array(flexible, 13, |reader| DelayedRecords::read(reader, version))?,
+                    1 => value.is_http_queue = inner.bool()?,
                     _ => inner.skip_rest(),
                 }
                 tags.done(reader, inner)?;
@@ -74,10 +77,19 @@ impl DescribeLagsResponse {
                     Ok(())
                 })?;
             }
+            if !(!self.is_http_queue) {
+                tags.add(1, |inner| {
+                    inner.bool(self.is_http_queue);
+                    Ok(())
+                })?;
+            }
             tags.write(writer);
         }
         if !flexible && !(self.delayed.is_empty()) {
             return Err(EncodeError::missing("delayed", version));
+        }
+        if !flexible && !(!self.is_http_queue) {
+            return Err(EncodeError::missing("is_http_queue", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -93,6 +105,7 @@ impl DescribeLagsResponse {
         value.error_message = chance.option(true, |chance| chance.string());
         value.lags = chance.array(|chance| DescribedLag::draw(chance, version));
         value.delayed = chance.array(|chance| DelayedRecords::draw(chance, version));
+        value.is_http_queue = chance.bool();
         let _ = (&chance, version);
         value
     }

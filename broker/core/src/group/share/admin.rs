@@ -57,8 +57,10 @@ impl GroupMachine {
         let queues = self.queues_of(id);
         let mut topics: Vec<&Topic> = queues.topics().filter_map(|id| Some(&**image.topic_by_id(id)?)).collect();
         topics.sort_unstable_by_key(|topic| &topic.name);
+        let Ok(Some(group)) = self.share_group(id) else { return Vec::new() };
+        let origin = Origin::try_from(group.value.origin).unwrap_or_default();
         let reports = topics.into_iter().flat_map(|topic| {
-            topic.partitions.iter().map(move |partition| report_queue(queues, topic, partition.index, wall))
+            topic.partitions.iter().map(move |partition| report_queue(queues, origin, topic, partition.index, wall))
         });
         reports.collect()
     }
@@ -222,7 +224,13 @@ fn check_reset(image: &Image, topic: &str, partition: i32, start: i64) -> Result
     Ok(())
 }
 
-fn report_queue(queues: GroupQueues<'_>, topic: &Topic, partition: i32, wall: Timestamp) -> ReportedQueue {
+fn report_queue(
+    queues: GroupQueues<'_>,
+    origin: Origin,
+    topic: &Topic,
+    partition: i32,
+    wall: Timestamp,
+) -> ReportedQueue {
     let id = (topic.id, partition);
     let (queue, first_state) = (queues.queue(id), queues.first_state(id));
     let state = queue.map_or(&first_state, |queue| &queue.state);
@@ -237,6 +245,7 @@ fn report_queue(queues: GroupQueues<'_>, topic: &Topic, partition: i32, wall: Ti
         waiting: state.unfinished_records().saturating_add(due_records),
         delayed: count(queues.delayed(id).map_or(0, BTreeMap::len)) - due_records,
         first_unfinished: first_unfinished(queues, id),
+        origin,
         leader_epoch: state.epoch.max(0),
     }
 }
