@@ -37,12 +37,15 @@ const TIERING_LEVEL: i16 = 8;
 const MIRRORS_LEVEL: i16 = 9;
 /// The level from which on a journal may be on another disk. Older releases refuse such a data directory.
 const JOURNAL_LEVEL: i16 = 10;
+/// The level from which on backups are never overwritten. Older releases would take them for garbage, and lack the steps of a
+/// recovery that came with them.
+const HISTORIES_LEVEL: i16 = 11;
 /// Share groups at level 1, with dead letters at level 2.
 const SHARE: &str = "share.version";
 
 /// The features of this release, with the levels that it supports.
 pub const FEATURES: &[(&str, RangeInclusive<i16>)] =
-    &[("group.version", 0..=1), (FORMATS, 1..=JOURNAL_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
+    &[("group.version", 0..=1), (FORMATS, 1..=HISTORIES_LEVEL), (SHARE, 0..=2), ("transaction.version", 0..=2)];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -124,6 +127,20 @@ impl Image {
     /// Whether all brokers know mirrors.
     pub fn has_mirrors(&self) -> bool {
         self.features.get(FORMATS).is_some_and(|level| *level >= MIRRORS_LEVEL)
+    }
+
+    /// Whether all brokers keep earlier backups.
+    pub fn has_histories(&self) -> bool {
+        self.features.get(FORMATS).is_some_and(|level| *level >= HISTORIES_LEVEL)
+    }
+
+    /// Rejects what needs that.
+    pub fn check_histories(&self) -> Result<(), (ErrorCode, String)> {
+        if self.has_histories() {
+            return Ok(());
+        }
+        let advice = "upgrade all nodes, then run `highwater cluster upgrade finish`";
+        Err((ErrorCode::UnsupportedVersion, format!("this needs {FORMATS} {HISTORIES_LEVEL}: {advice}")))
     }
 
     /// Whether the cluster is known to be at a level without journals on other disks.
