@@ -41,7 +41,7 @@ pub fn run(arguments: &RecoverArguments) -> Result<(), StartError> {
     if *rejoin {
         node.rejoin(&mut random)?
     } else {
-        node.decide_alone()?
+        node.decide_alone(random())?
     }
     println!("Done. Start the node.");
     Ok(())

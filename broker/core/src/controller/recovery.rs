@@ -15,9 +15,9 @@ use super::placement::initial_partition;
 use super::tiering::check_may_start_empty;
 use super::{Rejection, Reply};
 
-/// Number of replica numbers, producer id blocks and schema ids to skip, because the lost nodes may have used them without the chosen
+/// Number of replica numbers and producer id blocks to skip, because the lost nodes may have used them without the chosen
 /// one knowing.
-pub(super) const SKIPPED_IDS: u32 = 1_000_000;
+const SKIPPED_IDS: u32 = 1_000_000;
 /// Number of terms that a partition skips when it starts empty. The lost replicas took their terms with them, and clients ignore a
 /// leader whose epoch is below one that they have seen.
 const SKIPPED_TERMS: u64 = 1_000_000;
@@ -77,7 +77,7 @@ impl Image {
 
     /// Returns the command that makes a replica the only voter of the controller's Raft group, and skips ids that may be in
     /// use.
-    pub fn recovery_command(&self, alone: ReplicaId) -> Vec<u8> {
+    pub fn recovery_command(&self, alone: ReplicaId, random: u64) -> Vec<u8> {
         let founders = self.controllers.as_ref().map(|group| group.founders.clone()).unwrap_or_default();
         let group = super::change::PartitionChange { founders, ..initial_partition(vec![alone.raft_id]) };
         let producer_ids = i64::from(SKIPPED_IDS).saturating_mul(super::PRODUCER_ID_BLOCK);
@@ -85,7 +85,7 @@ impl Image {
             Kind::Controllers(group).into(),
             Kind::NextReplica(alone.number()).into(),
             Kind::NextProducerId(self.next_producer_id.saturating_add(producer_ids)).into(),
-            self.registry.skip_ids(SKIPPED_IDS.cast_signed()),
+            self.registry.skip_ids(random),
         ];
         changes.extend((!self.operations.voters.is_empty()).then(|| Kind::voters([]).into()));
         Command { changes }.encode_to_vec()

@@ -69,7 +69,7 @@ impl StoppedNode {
     }
 
     /// Makes this node decide alone for the cluster from its next start on, with its copy of the controller's log.
-    pub fn decide_alone(mut self) -> Result<(), NodeError> {
+    pub fn decide_alone(mut self, random: u64) -> Result<(), NodeError> {
         let (image, last) = self.image()?;
         let Some(broker) = image.brokers.get(&self.identity.node_id) else {
             let reason =
@@ -85,7 +85,8 @@ impl StoppedNode {
         let found = self.controller.as_mut().expect("the log was read above");
         let term = found.hard_state.term.max(term_number(last)) + TERM_GAP;
         let id = EntryId { index: last.index.next(), term: LeaderEpoch(i32::try_from(term).unwrap_or(i32::MAX)) };
-        let frame = internal_frame(FrameKind::Command, id, found.log.next_offset(), &image.recovery_command(replica));
+        let frame =
+            internal_frame(FrameKind::Command, id, found.log.next_offset(), &image.recovery_command(replica, random));
         found.log.append(&[LogEntry { id, frame }])?;
         let key = ReplicaKey { topic: CONTROLLER.to_owned(), topic_id: Uuid::nil(), partition: 0 };
         continue_alone(&self.store, &key, found, SoleVoter { raft_id: replica.raft_id, term, last: id })?;

@@ -32,8 +32,9 @@ impl World {
             let disk = Arc::new(self.hosts[host].disk.clone());
             let mut source = self.chance.fork();
             let node = StoppedNode::open(disk, Path::new(DATA), &mut || source.draw());
-            let done = node
-                .and_then(|node| if host == chosen { node.decide_alone() } else { node.rejoin(&mut || source.draw()) });
+            let done = node.and_then(|node| {
+                if host == chosen { node.decide_alone(source.draw()) } else { node.rejoin(&mut || source.draw()) }
+            });
             done.map_err(|error| Violation(format!("host {host} could not be recovered: {error}")))?;
             self.at(SECOND, Event::Start(host));
         }

@@ -167,6 +167,6 @@ fn a_recovered_cluster_does_not_give_out_the_ids_of_its_lost_nodes() {
         let asked = world.ask_through(chosen, plain(&world.node(chosen).image(), "a", "new"));
         ensure(world.response(asked)? == Some(Reply::Accepted), "the cluster does not go on")?;
         let highest = world.node(chosen).image().registry.highest_id(DEFAULT_CONTEXT);
-        ensure(highest == 1_000_002, &format!("the new id is {highest}"))
+        ensure(highest >= 1_000_002, &format!("the new id is {highest}"))
     });
 }

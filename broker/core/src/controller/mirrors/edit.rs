@@ -10,7 +10,6 @@ use super::{CONFLICT, Mirror, MirrorChange, MirroredTopic, Phase, check_level, n
 use crate::config::Settings;
 use crate::controller::change::Change;
 use crate::controller::image::Image;
-use crate::controller::recovery::SKIPPED_IDS;
 use crate::controller::topics::check_topic_name;
 use crate::controller::{Rejection, Reply, error_fields};
 
@@ -148,7 +147,7 @@ fn put(image: &Image, new: Mirror) -> Result<Vec<Change>, Rejection> {
         }
         // The registry becomes writable, and records may name schemas that were not copied.
         Some(old) if old.copies_schemas() && !new.copies_schemas() => {
-            Ok(vec![new.into(), image.registry.skip_ids(SKIPPED_IDS.cast_signed())])
+            Ok(vec![new.into(), image.registry.skip_ids(old.random_number())])
         }
         Some(_) => Ok(vec![new.into()]),
     }
@@ -162,7 +161,7 @@ fn create(image: &Image, new: Mirror) -> Result<Vec<Change>, Rejection> {
     }
 
     // A producer that moves here without a restart keeps its id. The source may have skipped ids, too (mirror rule 3).
-    let skipped = SKIPPED_PRODUCER_IDS + new.uuid().as_u64_pair().1 % SKIPPED_PRODUCER_IDS;
+    let skipped = SKIPPED_PRODUCER_IDS + new.random_number() % SKIPPED_PRODUCER_IDS;
     let first_id = image.next_producer_id.checked_add_unsigned(skipped).filter(|id| *id < i64::MAX / 2);
     let first_id = first_id.ok_or_else(|| {
         (ErrorCode::PolicyViolation, "the cluster has too few producer ids left for another mirror".to_owned())

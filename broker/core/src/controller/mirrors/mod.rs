@@ -159,6 +159,11 @@ impl Mirror {
         uuid_of(&self.id)
     }
 
+    /// Returns a number that a mirror of the same source in another cluster does not have.
+    pub(super) fn random_number(&self) -> u64 {
+        self.uuid().as_u64_pair().1
+    }
+
     /// Whether it has the address of a registry, and is not promoted yet.
     pub fn copies_schemas(&self) -> bool {
         !self.is_promoted && self.settings.contains_key("registry")

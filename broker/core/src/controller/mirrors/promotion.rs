@@ -9,7 +9,6 @@ use super::{CONFLICT, Mirror, MirroredTopic, Phase};
 use crate::controller::Rejection;
 use crate::controller::change::Change;
 use crate::controller::image::{Image, uuid_of};
-use crate::controller::recovery::SKIPPED_IDS;
 
 /// What to promote.
 #[derive(Clone, PartialEq, Message)]
@@ -72,7 +71,7 @@ pub(super) fn begin(image: &Image, mirror: &Mirror, wanted: &Promotion) -> Resul
             Mirror { is_promoted: true, is_paused: false, revision: mirror.revision + 1, ..mirror.clone() }.into(),
         );
         // Copied records may name schemas that were not copied, with or without a registry.
-        changes.push(image.registry.skip_ids(SKIPPED_IDS.cast_signed()));
+        changes.push(image.registry.skip_ids(mirror.random_number()));
     }
     Ok(changes)
 }

@@ -90,12 +90,6 @@ impl Step {
 }
 
 impl Registry {
-    /// Returns the change that keeps new ids clear of those that lost nodes may have given out, in whichever context.
-    pub(in crate::controller) fn skip_ids(&self, count: i32) -> Change {
-        let highest = self.contexts.values().map(|context| context.highest_id).fold(self.id_floor, i32::max);
-        Step::IdFloor(highest.saturating_add(count)).of(&SubjectName::default())
-    }
-
     /// Whether a change is one that [`Self::as_changes`] makes, and replaces no version.
     pub(in crate::controller) fn may_restore(&self, change: &RegistryChange) -> bool {
         match &change.step {

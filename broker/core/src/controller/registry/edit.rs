@@ -101,12 +101,29 @@ pub(in crate::controller) fn decide(image: &Image, edit: &Edit) -> (Vec<Change>,
     if let Err((_, message)) = image.check_not_restoring() {
         return (Vec::new(), Reply::Rejected { code: CONFLICT, message });
     }
-    match check_level(image).and_then(|()| image.registry.step(edit)) {
-        Ok(step) => (step.map(|step| step.of(&edit.subject)).into_iter().collect(), Reply::Accepted),
+    match check_level(image).and_then(|()| changes(image, edit)) {
+        Ok(changes) => (changes, Reply::Accepted),
         Err(error) => {
             let message = error_fields((CONFLICT, error.message)).1.unwrap_or_default();
             (Vec::new(), Reply::Rejected { code: CONFLICT, message })
         }
+    }
+}
+
+fn changes(image: &Image, edit: &Edit) -> Result<Vec<Change>, RegistryError> {
+    let Some(step) = image.registry.step(edit)? else { return Ok(Vec::new()) };
+    let picks_id = matches!(&edit.action, Some(Action::Register(new)) if new.id.is_none());
+    let mirror = image.mirrors.iter().find(|mirror| !mirror.is_promoted);
+    match mirror {
+        // The next ids are those that the source gives out.
+        Some(mirror) if picks_id && !image.registry.has_own_range() => {
+            let skip = image.registry.skip_ids(mirror.random_number());
+            let mut skipped = image.clone();
+            skipped.fold(skip.clone());
+            let version = skipped.registry.step(edit)?.map(|step| step.of(&edit.subject));
+            Ok([skip].into_iter().chain(version).collect())
+        }
+        _ => Ok(vec![step.of(&edit.subject)]),
     }
 }
 

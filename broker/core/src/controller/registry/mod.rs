@@ -10,6 +10,7 @@ mod change;
 mod deletion;
 mod edit;
 mod error;
+mod ids;
 mod name;
 mod schema;
 mod settings;

@@ -15,7 +15,6 @@ use crate::controller::bucket::{Beginnings, BucketChange, Origins, remember_dele
 use crate::controller::change::{Change, ConfigChange, Kind};
 use crate::controller::image::{Image, ResourceType, Topic, uuid_of};
 use crate::controller::placement::Placement;
-use crate::controller::recovery::SKIPPED_IDS;
 use crate::controller::security::{acls, quotas};
 use crate::controller::subscriptions::{self, Subscription};
 use crate::controller::topics::{check_name, is_internal};
@@ -68,7 +67,7 @@ impl<'a> Draft<'a> {
 
         if phase != Phase::Running {
             // The old cluster may have given out schema ids after its last backup.
-            self.push(self.image.registry.skip_ids(SKIPPED_IDS.cast_signed()));
+            self.push(self.image.registry.skip_ids(run));
         }
         self.push(Kind::Restore(RestoreState { step: number.max(state.step), phase: phase.into(), ..state }));
         Ok(())
