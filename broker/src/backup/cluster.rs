@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::objects::{self, GroupsObject, Script, StateObject, read_newest, script_key};
 use super::partitions::{Source, Survey};
 use super::report::{Report, time};
-use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid};
+use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
 use crate::base::random;
 use crate::security::{Access, Session};
 
@@ -60,7 +60,7 @@ impl Restore {
             ),
         );
         if !self.is_dry_run {
-            self.make(Step::cancel(image.restore.run)).await?;
+            make_step(&self.shell, Step::cancel(image.restore.run)).await?;
         }
         Ok(report)
     }
@@ -94,7 +94,7 @@ impl Restore {
         let script = objects::write(&*self.bucket, &key, script).await.map_err(bucket_failed)?;
 
         // Clients may have written since the first look.
-        self.make(self.first_step(run, source, &backup.state).await?).await?;
+        make_step(&self.shell, self.first_step(run, source, &backup.state).await?).await?;
         tracing::info!(%source, "began to restore a cluster");
         self.carry_out(script).await
     }
@@ -120,11 +120,11 @@ impl Restore {
         // tells a consumer that it has none. Queues need their topics, and no coordinator loads one whose topic it lacks.
         let mut taken = self.set_groups(consumers).await?;
         for step in steps {
-            self.make(step).await?;
+            make_step(&self.shell, step).await?;
         }
         taken.extend(self.set_groups(shares).await?);
         if let Some(last) = last {
-            self.make(last).await?;
+            make_step(&self.shell, last).await?;
         }
 
         tracing::info!("restored the state and the groups of a cluster; its partitions are fetching their records");

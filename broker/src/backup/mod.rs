@@ -109,13 +109,13 @@ impl Restore {
         }
         Ok(())
     }
+}
 
-    async fn make(&self, step: Step) -> Result<(), Rejection> {
-        ask_controller(&self.shell, Request::Restore(Box::new(step), Arc::clone(self.shell.node.static_config())))
-            .await?;
-        self.shell.notifiers.reconciler.notify();
-        Ok(())
-    }
+/// Has the controller make a step. Afterwards this node's image has it.
+pub(crate) async fn make_step(shell: &Arc<Shell>, step: Step) -> Result<(), Rejection> {
+    ask_controller(shell, Request::Restore(Box::new(step), Arc::clone(shell.node.static_config()))).await?;
+    shell.notifiers.reconciler.notify();
+    Ok(())
 }
 
 async fn ask_controller(shell: &Arc<Shell>, request: Request) -> Result<Reply, Rejection> {

@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::catalog::Candidate;
 use super::partitions::Source;
 use super::report::{Report, ReportedTopic, time};
-use super::{Rejection, Restore, ask_controller, invalid};
+use super::{Rejection, Restore, ask_controller, invalid, make_step};
 use crate::base::random;
 
 /// Most topics of the same name that an error lists.
@@ -68,7 +68,7 @@ impl Restore {
         report_replicas(topics, &after, &mut report);
         if !self.is_dry_run {
             topic.beginnings = survey.beginnings(topic.uuid());
-            self.make(Step::topic(topic)).await?;
+            make_step(&self.shell, Step::topic(topic)).await?;
         }
         Ok(report)
     }

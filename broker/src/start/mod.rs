@@ -3,6 +3,7 @@
 
 pub(crate) mod banner;
 mod cluster_secret;
+mod copied_directory;
 mod endpoints;
 mod error;
 mod first_topics;
@@ -139,6 +140,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     wait_until_ready(&shell.node).await?;
     check_security_level(&shell)?;
     let banner = Banner::new(&shell, kafka.advertised, http_address, registry_address);
+    copied_directory::skip_ids_if_copied(&shell).await;
     create_first_state(&shell, &mut tasks).await;
     start_background_tasks(&shell, &mut tasks);
 

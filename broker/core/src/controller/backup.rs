@@ -67,6 +67,17 @@ pub struct SavedTopic {
     pub beginnings: Vec<Beginning>,
 }
 
+/// The highest ids that a cluster may have given out.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct UsedIds {
+    /// Of schemas.
+    #[prost(int32, tag = "1")]
+    pub schema: i32,
+    /// Of producers.
+    #[prost(int64, tag = "2")]
+    pub producer: i64,
+}
+
 impl SavedState {
     /// Returns what a backup has of an image.
     pub fn of(image: &Image) -> Self {

@@ -6,7 +6,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
-use super::steps::{Action, Begin, Step};
+use super::steps::{Action, Begin, SkipIds, Step};
 use super::{Phase, RestoreState};
 use crate::config::Settings;
 use crate::config::remote::BUCKET;
@@ -45,6 +45,7 @@ impl<'a> Draft<'a> {
         let state = self.image.restore.clone();
         let phase = match action.ok_or_else(newer_release)? {
             Action::Topic(topic) => return self.add_single_topic(topic),
+            Action::SkipIds(skip) => return self.skip_ids(skip),
             Action::Begin(begin) if state.phase() == Phase::None => return self.begin(run, begin),
             _ if state.run != run => return Err(invalid("another restore has begun at the same time")),
             Action::Cancel(()) if state.phase() == Phase::Running => Phase::Cancelled,
@@ -144,6 +145,15 @@ impl<'a> Draft<'a> {
             Some(own) if own != value => Err(invalid(&format!("it was {value}, and this cluster keeps {own}"))),
             _ => configs::set(&self.image, self.fixed, (kind, &config.resource), &config.name, value),
         }
+    }
+
+    fn skip_ids(&mut self, SkipIds { used, random }: SkipIds) -> Result<(), Rejection> {
+        self.image.check_histories()?;
+        self.push(self.image.registry.raise_ids(used.schema));
+        self.push(self.image.registry.skip_ids(random));
+        let producer_id = used.producer.max(self.image.next_producer_id);
+        self.push(Change::next_producer_id(producer_id.saturating_add(SKIPPED_PRODUCER_IDS)));
+        Ok(())
     }
 
     fn add_single_topic(&mut self, topic: SavedTopic) -> Result<(), Rejection> {

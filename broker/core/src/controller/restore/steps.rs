@@ -3,7 +3,7 @@
 use prost::{Message, Oneof};
 use uuid::Uuid;
 
-use crate::controller::backup::{SavedState, SavedTopic};
+use crate::controller::backup::{SavedState, SavedTopic, UsedIds};
 use crate::controller::bucket::BucketChange;
 use crate::controller::change::{Change, Command, Kind};
 use crate::controller::subscriptions::Subscription;
@@ -18,7 +18,7 @@ pub struct Step {
     pub(super) run: u64,
     #[prost(uint32, tag = "2")]
     pub(super) number: u32,
-    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9")]
     pub(super) action: Option<Action>,
 }
 
@@ -37,6 +37,9 @@ pub(super) enum Action {
     /// One topic in a running cluster. It belongs to no run.
     #[prost(message, tag = "8")]
     Topic(SavedTopic),
+    /// This and all below belong to no run either, and need `highwater.version` 11.
+    #[prost(message, tag = "9")]
+    SkipIds(SkipIds),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -58,6 +61,14 @@ pub(super) struct Begin {
 pub(super) struct Topics {
     #[prost(message, repeated, tag = "1")]
     pub(super) topics: Vec<SavedTopic>,
+}
+
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(super) struct SkipIds {
+    #[prost(message, required, tag = "1")]
+    pub(super) used: UsedIds,
+    #[prost(fixed64, tag = "2")]
+    pub(super) random: u64,
 }
 
 impl Step {
@@ -100,7 +111,16 @@ impl Step {
 
     /// Returns the request that restores one topic into a running cluster.
     pub fn topic(topic: SavedTopic) -> Self {
-        Self { run: 0, number: 0, action: Some(Action::Topic(topic)) }
+        Self::single(Action::Topic(topic))
+    }
+
+    /// Returns the request that lets schema ids and producer ids continue far above these, and above the cluster's own.
+    pub fn skip_ids(used: UsedIds, random: u64) -> Self {
+        Self::single(Action::SkipIds(SkipIds { used, random }))
+    }
+
+    fn single(action: Action) -> Self {
+        Self { run: 0, number: 0, action: Some(action) }
     }
 }
 
