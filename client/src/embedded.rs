@@ -129,13 +129,33 @@ pub enum RestoreOperation {
     TakeOver = 3,
     /// Give up the restore of a cluster.
     Cancel = 4,
+    /// Restore a cluster at a time, or from a history. An older release would ignore those fields.
+    EarlierCluster = 5,
+    /// The same for one topic.
+    EarlierTopic = 6,
+    /// Delete a left history.
+    DeleteHistory = 7,
+    /// End the pins of a restored cluster.
+    Unpin = 8,
+    /// Delete the backups of a topic from before a time.
+    DeleteBackups = 9,
 }
 
 impl RestoreOperation {
     /// Finds an operation by its number.
     pub fn from_number(number: i8) -> Option<Self> {
-        [Self::List, Self::Cluster, Self::Topic, Self::TakeOver, Self::Cancel]
-            .into_iter()
-            .find(|one| *one as i8 == number)
+        let all = [
+            Self::List,
+            Self::Cluster,
+            Self::Topic,
+            Self::TakeOver,
+            Self::Cancel,
+            Self::EarlierCluster,
+            Self::EarlierTopic,
+            Self::DeleteHistory,
+            Self::Unpin,
+            Self::DeleteBackups,
+        ];
+        all.into_iter().find(|operation| *operation as i8 == number)
     }
 }

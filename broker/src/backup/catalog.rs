@@ -5,14 +5,14 @@ use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::bucket::DeletedTopic;
 use highwater_core::controller::topics::is_internal;
 use highwater_node::bucket::BucketError;
-use highwater_node::tiering::{cluster_key, read_owner};
+use highwater_node::tiering::{Contents, RestorePoint, read_owner};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::restore_backup_response::BackedUpCluster;
 use uuid::Uuid;
 
-use super::objects::{GroupsObject, StateObject, read_newest};
+use super::objects::{Index, StateObject, next_second};
 use super::partitions::Source;
-use super::report::{Report, ReportedTopic};
+use super::report::{Report, ReportedTopic, time};
 use super::{Rejection, Restore, bucket_failed};
 use crate::base::limits::{LISTED_BACKUPS, LISTED_DELETED_TOPICS, RESTORE_REQUESTS};
 
@@ -25,10 +25,20 @@ pub(super) struct Candidate {
     pub(super) deleted_at: Option<i64>,
 }
 
+impl Candidate {
+    pub(super) fn live(topic: SavedTopic) -> Self {
+        Self { topic, deleted_at: None }
+    }
+
+    pub(super) fn deleted(topic: &DeletedTopic) -> Self {
+        Self { topic: topic.into(), deleted_at: Some(topic.deleted_at) }
+    }
+}
+
 impl Source {
-    /// A topic that was deleted before a restore has its folder in one of the origins.
-    pub(super) fn of(cluster_id: Uuid, topic_id: Uuid, is_deleted: bool, origins: &[Uuid]) -> Self {
-        let origins = origins.iter().copied().filter(|_| is_deleted);
+    /// What a topic had before a restore is in the folder of an origin.
+    pub(super) fn of(cluster_id: Uuid, topic_id: Uuid, may_be_older: bool, origins: &[Uuid]) -> Self {
+        let origins = origins.iter().copied().filter(|_| may_be_older);
         Self { cluster_ids: [cluster_id].into_iter().chain(origins).collect(), topic_id }
     }
 }
@@ -56,9 +66,10 @@ impl Restore {
 
     async fn describe(&self, cluster_id: Uuid) -> Result<BackedUpCluster, BucketError> {
         let named = |state: &str| BackedUpCluster { cluster_id, state: state.to_owned(), ..BackedUpCluster::default() };
+        let index = Index::list(&*self.bucket, cluster_id).await?;
         let read = async {
-            let backup = read_newest::<StateObject>(&*self.bucket, cluster_id).await?;
-            let groups = read_newest::<GroupsObject>(&*self.bucket, cluster_id).await?.unwrap_or_default();
+            let backup = index.state(&*self.bucket, RestorePoint::default()).await?;
+            let groups = index.groups(&*self.bucket, RestorePoint::default()).await?.unwrap_or_default();
             Ok((backup, groups, self.successor(cluster_id).await?))
         };
         let (backup, groups, successor) = match read.await {
@@ -75,13 +86,16 @@ impl Restore {
             Some(_) => "stopped",
         };
         let count = |number: usize| i32::try_from(number).unwrap_or(i32::MAX);
-        Ok(BackedUpCluster {
+        let mut cluster = BackedUpCluster {
+            earliest_ms: backup.as_ref().map_or(-1, |backup| index.earliest_ms(backup)),
             saved_at_ms: backup.as_ref().map_or(-1, |backup| backup.saved_at),
             taken_over_by: successor.unwrap_or_default(),
             topics: count(backup.map_or(0, |backup| backup.state.topics.len())),
             groups: count(groups.coordinators.iter().map(|coordinator| coordinator.groups.len()).sum()),
             ..named(state)
-        })
+        };
+        self.describe_kept(&index, &mut cluster).await?;
+        Ok(cluster)
     }
 
     async fn list_deleted(&self, report: &mut Report) -> Result<(), BucketError> {
@@ -100,8 +114,9 @@ impl Restore {
             Source::of(image.cluster_id, SavedTopic::from(topic).uuid(), true, &image.bucket.origins)
         };
         let sources: Vec<Source> = deleted.iter().map(|topic| source(topic)).collect();
-        let found = stream::iter(sources).map(|source| self.has_objects(source)).buffered(RESTORE_REQUESTS);
-        for (topic, _) in deleted.iter().zip(found.try_collect::<Vec<bool>>().await?).filter(|(_, found)| *found) {
+        let folders = stream::iter(sources).map(|source| self.first_backup(source)).buffered(RESTORE_REQUESTS);
+        for (topic, first_backup) in deleted.iter().zip(folders.try_collect::<Vec<_>>().await?) {
+            let Some(first_ms) = first_backup else { continue };
             report.topics.push(ReportedTopic {
                 cluster_id: image.cluster_id.as_bytes().to_vec(),
                 id: topic.id.clone(),
@@ -110,42 +125,59 @@ impl Restore {
                 bytes: None,
                 saved_at: Some(topic.deleted_at),
                 is_deleted: true,
+                earliest: (first_ms > 0).then(|| next_second(first_ms)),
             });
         }
         Ok(())
     }
 
-    async fn has_objects(&self, source: Source) -> Result<bool, BucketError> {
+    /// Returns the time from which on all partitions of a topic have a backup, or 0 if that is unknown. `None` if it has no objects.
+    async fn first_backup(&self, source: Source) -> Result<Option<i64>, BucketError> {
         for cluster_id in source.cluster_ids {
-            if !self.bucket.list(&cluster_key(cluster_id, &source.topic_id.to_string())).await?.is_empty() {
-                return Ok(true);
+            let partitions = Contents::list_topic(&*self.bucket, cluster_id, source.topic_id).await?;
+            let firsts = partitions.iter().map(|contents| contents.manifests.first().map_or(0, |name| name.time_ms));
+            if let Some(time_ms) = firsts.max() {
+                return Ok(Some(time_ms));
             }
         }
-        Ok(false)
+        Ok(None)
     }
 
-    /// Returns the topics of a cluster, deleted ones too, and its origins. Those of this cluster need no backup of its state.
-    pub(super) async fn topics_of(&self, cluster_id: Uuid) -> Result<(Vec<Candidate>, Vec<Uuid>), Rejection> {
-        let live = |topic| Candidate { topic, deleted_at: None };
-        let deleted = |topic: &DeletedTopic| Candidate { topic: topic.into(), deleted_at: Some(topic.deleted_at) };
+    /// Returns the topics of this cluster, deleted ones too.
+    pub(super) fn own_topics(&self) -> Vec<Candidate> {
         let image = self.shell.image();
-        if cluster_id == image.cluster_id {
-            let topics = image.topics().filter(|topic| !is_internal(&topic.name));
-            let topics = topics.map(|topic| live(SavedTopic::of(&image, topic)));
-            let all = topics.chain(image.bucket.deleted.values().map(|topic| deleted(topic)));
-            return Ok((all.collect(), image.bucket.origins.clone()));
-        }
-        let state = self.state_of(cluster_id).await?.state;
-        let origins = state.origins();
-        Ok((state.topics.into_iter().map(live).chain(state.deleted.iter().map(deleted)).collect(), origins))
+        let topics = image.topics().filter(|topic| !is_internal(&topic.name));
+        let live = topics.map(|topic| Candidate::live(SavedTopic::of(&image, topic)));
+        live.chain(image.bucket.deleted.values().map(|topic| Candidate::deleted(topic))).collect()
     }
 
-    pub(super) async fn state_of(&self, cluster_id: Uuid) -> Result<StateObject, Rejection> {
-        read_newest(&*self.bucket, cluster_id).await.map_err(bucket_failed)?.ok_or_else(|| {
-            let message =
-                format!("{} has no backup of cluster {cluster_id}: `highwater restore` lists those it has", self.url());
+    /// Reads the state of a cluster, which must have one.
+    pub(super) async fn state_of(
+        &self,
+        cluster_id: Uuid,
+        index: &Index,
+        point: RestorePoint,
+    ) -> Result<StateObject, Rejection> {
+        index.state(&*self.bucket, point).await.map_err(bucket_failed)?.ok_or_else(|| {
+            let when = point.at_ms.map(|at_ms| format!(" from {} or before", time(at_ms))).unwrap_or_default();
+            let message = format!(
+                "{} has no backup of cluster {cluster_id}{when}: `highwater restore` lists those it has",
+                self.url()
+            );
             (ErrorCode::ResourceNotFound, message)
         })
+    }
+
+    /// Warns if backups of the time that is asked for may have been deleted.
+    pub(super) fn check_time(&self, index: &Index, newest: &StateObject, report: &mut Report) {
+        let earliest_ms = index.earliest_ms(newest);
+        if !self.point.includes(earliest_ms) {
+            let message = format!(
+                "The bucket has all backups only from {} on. For an earlier time, partitions and groups may come back older, or empty",
+                time(earliest_ms)
+            );
+            report.warn("too_early", message);
+        }
     }
 
     /// Returns the cluster that has taken over from this one, if any.

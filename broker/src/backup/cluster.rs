@@ -11,11 +11,12 @@ use highwater_core::controller::image::Image;
 use highwater_core::controller::restore::{Phase, Step};
 use highwater_core::controller::topics::is_internal;
 use highwater_core::group::{SavedGroup, SavedOffset};
-use highwater_protocol::acl::{CLUSTER, Operation, ResourceType};
+use highwater_node::tiering::RestorePoint;
+use highwater_protocol::acl::{Acl, CLUSTER, Operation, ResourceType};
 use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
-use super::objects::{self, GroupsObject, Script, StateObject, read_newest, script_key};
+use super::objects::{self, GroupsObject, Index, Script, StateObject, newest_state, script_key};
 use super::partitions::{Source, Survey};
 use super::report::{Report, time};
 use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
@@ -67,13 +68,24 @@ impl Restore {
 
     async fn begin(&self, source: Uuid, session: &Session) -> Result<Report, Rejection> {
         let (run, mut report) = (random(), Report::default());
-        let mut backup = self.read_backup(source, &mut report).await?;
-        let groups = read_newest::<GroupsObject>(&*self.bucket, source).await.map_err(bucket_failed)?;
+        if source == self.shell.image().cluster_id {
+            let advice = "restore it into a new cluster, or add --topic OLD --as NEW for one topic";
+            return Err(invalid(format!("{source} is this cluster itself: {advice}")));
+        }
+        let index = Index::list(&*self.bucket, source).await.map_err(bucket_failed)?;
+        let newest = self.state_of(source, &index, RestorePoint::default()).await?;
+        let mut backup = self.read_backup(source, &index, &newest, &mut report).await?;
+        let successor = self.check_successor(source, &newest, &mut report).await?;
+        let used_ids = self.used_ids(source, &index, &backup.state).await.map_err(bucket_failed)?;
+        backup.state.raise_ids(used_ids);
+        let groups = index.groups(&*self.bucket, self.point).await.map_err(bucket_failed)?;
         self.wait_for_own_folder().await?;
 
         let first = self.first_step(run, source, &backup.state).await?;
         let (after, skipped) = self.rehearse(first, run, backup.state.clone()).await?;
-        let source_of = |topic_id| Source { cluster_ids: vec![source], topic_id };
+        // A successor deletes the backups that its own have replaced.
+        let cluster_ids: Vec<Uuid> = [source].into_iter().chain(successor).collect();
+        let source_of = |topic_id| Source { cluster_ids: cluster_ids.clone(), topic_id };
         let topics: Vec<_> = backup.state.topics.iter().map(|topic| (source_of(topic.uuid()), topic)).collect();
         let survey = self.survey(&topics, &after).await?;
 
@@ -89,7 +101,14 @@ impl Restore {
         let state = backup.state.clone();
         let clamp = move |topic_id, partition, offset| survey.clamp(topic_id, partition, offset).unwrap_or(0);
         let steps = compute(move || Step::after_begin(run, state, clamp)).await;
-        let script = Script { steps, groups, report, saved_at: backup.saved_at };
+        let script = Script {
+            steps,
+            groups,
+            report,
+            saved_at: newest.saved_at,
+            at_ms: self.point.at_ms,
+            history: self.point.history,
+        };
         let key = script_key(after.cluster_id, run);
         let script = objects::write(&*self.bucket, &key, script).await.map_err(bucket_failed)?;
 
@@ -102,6 +121,12 @@ impl Restore {
     async fn resume(&self, image: &Image) -> Result<Report, Rejection> {
         let key = script_key(image.cluster_id, image.restore.run);
         let mut script: Script = objects::read(&*self.bucket, key).await.map_err(bucket_failed)?;
+        if !self.point.is_newest() && self.point != (RestorePoint { at_ms: script.at_ms, history: script.history }) {
+            return Err(invalid(format!(
+                "a backup of another time or history was restored into this cluster. To continue that restore, leave out --at and \
+                 --history. For another one, {START_AGAIN}"
+            )));
+        }
         if !image.is_restoring() {
             let exists = |id: &[u8]| Uuid::from_slice(id).is_ok_and(|id| image.topic_by_id(id).is_some());
             script.report.topics.retain(|topic| exists(&topic.id));
@@ -134,40 +159,69 @@ impl Restore {
         Ok(report)
     }
 
-    /// Reads the state of a cluster, unless another one is the right one to restore.
-    async fn read_backup(&self, source: Uuid, report: &mut Report) -> Result<StateObject, Rejection> {
-        if source == self.shell.image().cluster_id {
-            let advice = "restore it into a new cluster, or add --topic OLD --as NEW for one topic";
-            return Err(invalid(format!("{source} is this cluster itself: {advice}")));
-        }
-        let backup = self.state_of(source).await?;
+    /// Reads the state that is asked for, with the rights of the newest one.
+    async fn read_backup(
+        &self,
+        source: Uuid,
+        index: &Index,
+        newest: &StateObject,
+        report: &mut Report,
+    ) -> Result<StateObject, Rejection> {
+        let mut backup =
+            if self.point.is_newest() { newest.clone() } else { self.state_of(source, index, self.point).await? };
         if let Some(origin) = backup.state.origins().first().filter(|_| backup.state.is_restoring) {
             return Err(invalid(format!("cluster {source} is only half restored: run `highwater restore {origin}`")));
         }
+        report.warn("time", self.describe_time(&backup, newest));
+        self.check_time(index, newest, report);
+        self.check_history(source, None, report).await?;
 
-        // Each partition has a rhythm of its own.
-        let (at, earliest) = (time(backup.saved_at), time(backup.saved_at.saturating_sub(backup.interval_ms)));
-        report.warn("time", format!("The backup is of {at}. Records from {earliest} on may be missing"));
-        if let Some(newer) = self.successor(source).await.map_err(bucket_failed)? {
-            match self.state_of(newer).await {
-                Ok(of_newer) if !of_newer.state.is_restoring => {
-                    return Err(invalid(format!(
-                        "cluster {source} was restored before, and cluster {newer} has taken over. Its backup is of {}: run \
-                         `highwater restore {newer}`",
-                        time(of_newer.saved_at)
-                    )));
-                }
-                Err(failed @ (ErrorCode::KafkaStorageError, _)) => return Err(failed),
-                _ => report.warn(
-                    "taken_over",
-                    format!("Cluster {newer} has taken over from this one, but has no backup. What it has written is missing"),
-                ),
-            }
-        } else if backup.is_recent(self.shell.clock().wall.0) {
-            let message = "The backup is recent, so its cluster may still be running. The restore does not disturb it";
-            report.warn("running", message);
-        }
+        let revoked = backup.state.take_rights_of(&newest.state);
+        let message =
+            "The newest backup lacks these rights, so they do not come back. `highwater acl allow` grants them again";
+        report.warn_about("revoked", message, revoked.iter().map(describe_right));
         Ok(backup)
+    }
+
+    fn describe_time(&self, backup: &StateObject, newest: &StateObject) -> String {
+        if let Some(history) = self.point.history {
+            return format!(
+                "The backup is of history {history}. Partitions that lost nothing when it was left may have later records, too"
+            );
+        }
+        let at_ms = self.point.at_ms.unwrap_or(i64::MAX).min(newest.saved_at);
+        // Each partition has a rhythm of its own.
+        let earliest_ms = at_ms.saturating_sub(backup.interval_ms);
+        format!("The backup is of {}. Records from {} on may be missing", time(at_ms), time(earliest_ms))
+    }
+
+    /// Returns the cluster that has taken over from the source. Fails if that is the right one to restore.
+    async fn check_successor(
+        &self,
+        source: Uuid,
+        newest: &StateObject,
+        report: &mut Report,
+    ) -> Result<Option<Uuid>, Rejection> {
+        let Some(newer) = self.successor(source).await.map_err(bucket_failed)? else {
+            if newest.is_recent(self.shell.clock().wall.0) {
+                let message =
+                    "The backup is recent, so its cluster may still be running. The restore does not disturb it";
+                report.warn("running", message);
+            }
+            return Ok(None);
+        };
+        if self.point.is_newest()
+            && let Some(of_newer) = newest_state(&*self.bucket, newer).await.map_err(bucket_failed)?
+            && !of_newer.state.is_restoring
+        {
+            return Err(invalid(format!(
+                "cluster {source} was restored before, and cluster {newer} has taken over. Its backup is of {}: run \
+                 `highwater restore {newer}`. To go back before that, add --history or --at",
+                time(of_newer.saved_at)
+            )));
+        }
+        report.warn("taken_over", format!("Cluster {newer} has taken over from this one. What it has written is missing, and so are its changes of rights"));
+        Ok(Some(newer))
     }
 
     /// Checks that this cluster has no records and no schemas.
@@ -267,9 +321,15 @@ impl Restore {
     }
 }
 
+fn describe_right(acl: &Acl) -> String {
+    let resource = format!("{} {} {}", acl.pattern_type.name(), acl.resource_type.name(), acl.resource_name);
+    format!("{} on {resource} for {} from {}", acl.operation.name(), acl.principal, acl.host)
+}
+
 /// Returns the groups with offsets that the restored partitions have.
 fn fit_groups(saved: Option<GroupsObject>, survey: &Survey, old_ms: i64, report: &mut Report) -> Vec<SavedGroup> {
-    let oldest = saved.as_ref().map_or(Some(0), |saved| saved.coordinators.iter().map(|one| one.saved_at).min());
+    let unanswered = saved.iter().flat_map(|saved| &saved.coordinators).filter(|coordinator| !coordinator.is_current);
+    let oldest = if saved.is_some() { unanswered.map(|coordinator| coordinator.saved_at).min() } else { Some(0) };
     match oldest {
         Some(0) => {
             report.warn("old_groups", "Some groups were never saved, and start where their auto.offset.reset says")

@@ -1,16 +1,20 @@
 //! The backup of the cluster's state and groups, and the restore of clusters and topics. Records are not handled here: the leader
 //! of each partition uploads them, and carries out the plan that a restore has left in its folder.
 //!
-//! Invariant: a restore only reads the folders of other clusters, and a backup has no secret.
+//! Invariant: a restore adds nothing but pins to the folders of other clusters, and a backup has no secret.
 
 mod catalog;
 mod cluster;
+mod erasure;
 pub(crate) mod groups;
+mod kept;
+mod lineage;
 mod objects;
 mod partitions;
 mod report;
 mod take_over;
 mod topic;
+mod used_ids;
 mod writer;
 
 use std::sync::Arc;
@@ -18,12 +22,14 @@ use std::sync::Arc;
 use highwater_core::controller::restore::Step;
 use highwater_core::controller::{Reply, Request};
 use highwater_node::bucket::{Bucket, BucketError};
-use highwater_node::tiering::Ownership;
+use highwater_node::tiering::{Ownership, RestorePoint};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
+use self::kept::KeptWarnings;
+pub(crate) use self::kept::warnings;
 pub(crate) use self::report::Report;
 pub(crate) use self::writer::back_up;
 use crate::base::actions::Actions;
@@ -39,6 +45,7 @@ pub(crate) struct Backups {
     status: Mutex<BackupStatus>,
     /// One restore at a time writes plans.
     turn: tokio::sync::Mutex<()>,
+    kept: tokio::sync::Mutex<KeptWarnings>,
 }
 
 /// How the backups of state and groups go. All is `None` unless this node leads the controller.
@@ -64,6 +71,8 @@ pub(crate) struct Restore {
     bucket: Arc<dyn Bucket>,
     /// Whether it only reports what it would do.
     is_dry_run: bool,
+    /// Which backup it takes.
+    pub(crate) point: RestorePoint,
 }
 
 impl Restore {
@@ -80,7 +89,7 @@ impl Restore {
         if !url.is_empty() && url != bucket.url().trim_end_matches('/') {
             return Err(invalid(format!("a restore reads only the cluster's own bucket, {}: {advice}", bucket.url())));
         }
-        Ok(Self { shell: Arc::clone(shell), bucket, is_dry_run })
+        Ok(Self { shell: Arc::clone(shell), bucket, is_dry_run, point: RestorePoint::default() })
     }
 
     /// Waits for earlier restores on this node, and for an image that has all that any node has done so far.

@@ -1,26 +1,23 @@
 //! The objects of a backup that belong to no partition. Fields may be added, but never changed or removed.
 //!
 //! ```text
-//! <cluster id>/backup/state-<term>      topics, settings, ACLs, quotas, schemas, subscriptions
-//! <cluster id>/backup/groups-<term>     the offsets of groups and queues
+//! <cluster id>/backup/state-<name>      topics, settings, ACLs, quotas, schemas, subscriptions
+//! <cluster id>/backup/groups-<name>     the offsets of groups and queues
+//! <cluster id>/backup/heartbeat         when both were last found unchanged
 //! <cluster id>/restore-<run>            what a restore into this cluster has decided to do
 //! ```
-//!
-//! The term is that of the controller's leader, and the highest one counts. So a deposed leader replaces nothing of its successor.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_core::controller::backup::SavedState;
 use highwater_core::controller::restore::Step;
 use highwater_core::group::SavedGroup;
 use highwater_node::bucket::{Bucket, BucketError};
-use highwater_node::tiering::{cluster_key, seal, unseal};
-use highwater_protocol::ids::LeaderEpoch;
+use highwater_node::tiering::{BackupName, RestorePoint, cluster_key, seal, unseal};
 use prost::Message;
 use uuid::Uuid;
 
 use super::{Report, compute};
-
-/// How often a reader lists the folder, because a new leader may delete what it has just found.
-const READ_ATTEMPTS: usize = 3;
 
 /// The state of a cluster.
 #[derive(Clone, PartialEq, Message)]
@@ -35,6 +32,19 @@ pub(super) struct StateObject {
     /// The ids of the topics with a partition whose backup was overdue. Its manifest cannot tell that from being idle.
     #[prost(bytes = "vec", repeated, tag = "4")]
     pub(super) overdue: Vec<Vec<u8>>,
+    /// `remote.delete.delay.ms`
+    #[prost(int64, tag = "5")]
+    pub(super) delete_delay_ms: i64,
+}
+
+/// Says that a state was still current at some time. Only this object is overwritten.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Heartbeat {
+    #[prost(int64, tag = "1")]
+    pub(super) saved_at: i64,
+    /// The name of that state.
+    #[prost(string, tag = "2")]
+    pub(super) state: String,
 }
 
 /// The groups of a cluster.
@@ -56,6 +66,9 @@ pub(super) struct Coordinator {
     pub(super) saved_at: i64,
     #[prost(message, repeated, tag = "2")]
     pub(super) groups: Vec<SavedGroup>,
+    /// Whether it has answered. Its groups are then the same until the next backup of the groups.
+    #[prost(bool, tag = "3")]
+    pub(super) is_current: bool,
 }
 
 /// All that a restore does after its first step. A second attempt continues with this, even if the backup has changed since.
@@ -68,22 +81,91 @@ pub(super) struct Script {
     pub(super) groups: Vec<SavedGroup>,
     #[prost(message, required, tag = "3")]
     pub(super) report: Report,
-    /// The time of the backup.
+    /// The time of the other cluster's newest backup.
     #[prost(int64, tag = "4")]
     pub(super) saved_at: i64,
+    /// The [`RestorePoint`].
+    #[prost(int64, optional, tag = "5")]
+    pub(super) at_ms: Option<i64>,
+    #[prost(uint32, optional, tag = "6")]
+    pub(super) history: Option<u32>,
 }
 
-/// An object that each leader of the controller writes under its own term.
-pub(super) trait TermObject: Message + Default + 'static {
-    const PREFIX: &str;
+/// One listing of the backups of a cluster's state and groups.
+pub(super) struct Index {
+    cluster_id: Uuid,
+    pub(super) states: BTreeSet<BackupName>,
+    pub(super) groups: BTreeSet<BackupName>,
 }
 
-impl TermObject for StateObject {
-    const PREFIX: &str = "state-";
-}
+impl Index {
+    pub(super) async fn list(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<Self, BucketError> {
+        let mut index = Self { cluster_id, states: BTreeSet::new(), groups: BTreeSet::new() };
+        for object in bucket.list(&cluster_key(cluster_id, "backup")).await? {
+            match object.key.rsplit('/').next().and_then(|name| name.split_once('-')) {
+                Some(("state", name)) => index.states.extend(BackupName::parse(name)),
+                Some(("groups", name)) => index.groups.extend(BackupName::parse(name)),
+                _ => {}
+            }
+        }
+        Ok(index)
+    }
 
-impl TermObject for GroupsObject {
-    const PREFIX: &str = "groups-";
+    /// Reads a state. Its `saved_at` is the last time at which it is known to have been current.
+    pub(super) async fn state(
+        &self,
+        bucket: &dyn Bucket,
+        point: RestorePoint,
+    ) -> Result<Option<StateObject>, BucketError> {
+        let Some(name) = point.choose(self.states.iter().copied()) else { return Ok(None) };
+        let mut state: StateObject = read(bucket, state_key(self.cluster_id, name)).await?;
+        if name.is_reused() {
+            return Ok(point.includes(state.saved_at).then_some(state));
+        }
+
+        let heartbeat = match read::<Heartbeat>(bucket, heartbeat_key(self.cluster_id)).await {
+            Err(BucketError::NotFound(_) | BucketError::Damaged(_)) => Heartbeat::default(),
+            heartbeat => heartbeat?,
+        };
+        if heartbeat.state == name.to_string() {
+            state.saved_at = state.saved_at.max(heartbeat.saved_at.min(point.at_ms.unwrap_or(i64::MAX)));
+        }
+        Ok(Some(state))
+    }
+
+    pub(super) async fn groups(
+        &self,
+        bucket: &dyn Bucket,
+        point: RestorePoint,
+    ) -> Result<Option<GroupsObject>, BucketError> {
+        let Some(name) = point.choose(self.groups.iter().copied()) else { return Ok(None) };
+        read(bucket, groups_key(self.cluster_id, name)).await.map(Some)
+    }
+
+    /// Returns the first whole second from which on no backup has been deleted.
+    pub(super) fn earliest_ms(&self, newest: &StateObject) -> i64 {
+        let times = self.states.iter().filter(|name| !name.is_reused()).map(|name| name.time_ms);
+        let first = times.min().unwrap_or(newest.saved_at);
+        next_second(first.max(newest.saved_at.saturating_sub(newest.delete_delay_ms)))
+    }
+
+    /// Returns the keys of the backups that a later one of the same history has replaced.
+    pub(super) fn replaced_keys(&self) -> Vec<String> {
+        let states = &self.states - &last_of_each_history(&self.states);
+        let groups = &self.groups - &last_of_each_history(&self.groups);
+        self.keys(|name| states.contains(name), |name| groups.contains(name))
+    }
+
+    /// Returns the keys of the backups that were written in a later term.
+    pub(super) fn keys_after(&self, term: i32) -> Vec<String> {
+        self.keys(|name| name.term > term, |name| name.term > term)
+    }
+
+    fn keys(&self, is_state: impl Fn(&BackupName) -> bool, are_groups: impl Fn(&BackupName) -> bool) -> Vec<String> {
+        let states = self.states.iter().copied().filter(is_state).map(|name| state_key(self.cluster_id, name));
+        let groups = self.groups.iter().copied().filter(are_groups).map(|name| groups_key(self.cluster_id, name));
+        states.chain(groups).collect()
+    }
 }
 
 impl StateObject {
@@ -103,43 +185,34 @@ pub(super) fn overdue_ms(interval_ms: i64) -> i64 {
     interval_ms.saturating_mul(2).saturating_add(5000)
 }
 
-pub(super) fn folder(cluster_id: Uuid) -> String {
-    cluster_key(cluster_id, "backup")
+/// Rounds a time up. It is printed to the second, and a restore of the printed time has to find its backup.
+pub(super) fn next_second(ms: i64) -> i64 {
+    ms.saturating_add(999) / 1000 * 1000
 }
 
-pub(super) fn key_of<M: TermObject>(cluster_id: Uuid, term: LeaderEpoch) -> String {
-    format!("{}/{}{:010}", folder(cluster_id), M::PREFIX, term.0)
+pub(super) fn last_of_each_history(names: &BTreeSet<BackupName>) -> BTreeSet<BackupName> {
+    let by_history: BTreeMap<u32, BackupName> = names.iter().map(|name| (name.history, *name)).collect();
+    by_history.into_values().collect()
 }
 
-pub(super) fn term_of(key: &str) -> Option<LeaderEpoch> {
-    let (_, digits) = key.rsplit_once('-').filter(|(_, digits)| digits.len() == 10)?;
-    digits.parse().ok().map(LeaderEpoch)
+pub(super) fn state_key(cluster_id: Uuid, name: BackupName) -> String {
+    cluster_key(cluster_id, &format!("backup/state-{name}"))
+}
+
+pub(super) fn groups_key(cluster_id: Uuid, name: BackupName) -> String {
+    cluster_key(cluster_id, &format!("backup/groups-{name}"))
+}
+
+pub(super) fn heartbeat_key(cluster_id: Uuid) -> String {
+    cluster_key(cluster_id, "backup/heartbeat")
 }
 
 pub(super) fn script_key(cluster_id: Uuid, run: u64) -> String {
     cluster_key(cluster_id, &format!("restore-{run:016x}"))
 }
 
-/// Returns the object of the highest term, if there is any.
-pub(super) async fn read_newest<M: TermObject>(
-    bucket: &dyn Bucket,
-    cluster_id: Uuid,
-) -> Result<Option<M>, BucketError> {
-    let prefix = format!("{}/{}", folder(cluster_id), M::PREFIX);
-    let mut attempts = 1;
-    loop {
-        let keys = bucket.list(&folder(cluster_id)).await?.into_iter().map(|listed| listed.key);
-        let Some(key) = keys
-            .filter(|key| key.len() == prefix.len() + 10 && key.starts_with(&prefix) && term_of(key).is_some())
-            .max()
-        else {
-            return Ok(None);
-        };
-        match read(bucket, key).await {
-            Err(BucketError::NotFound(_)) if attempts < READ_ATTEMPTS => attempts += 1,
-            object => return object.map(Some),
-        }
-    }
+pub(super) async fn newest_state(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<Option<StateObject>, BucketError> {
+    Index::list(bucket, cluster_id).await?.state(bucket, RestorePoint::default()).await
 }
 
 pub(super) async fn read<M: Message + Default + 'static>(bucket: &dyn Bucket, key: String) -> Result<M, BucketError> {

@@ -10,7 +10,7 @@ use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::bucket::Beginning;
 use highwater_core::controller::image::Image;
 use highwater_node::bucket::BucketError;
-use highwater_node::tiering::{Folder, RestorePlan};
+use highwater_node::tiering::{Contents, Folder, Holder, RestorePlan, RestorePoint};
 use highwater_protocol::ids::Offset;
 use uuid::Uuid;
 
@@ -38,6 +38,19 @@ struct Found {
     missing: Vec<Range<Offset>>,
     /// Whether retention deletes some of its records right after the restore.
     expires: bool,
+    completeness: Completeness,
+    /// Whether the bucket has rejected its pin.
+    lacks_pin: bool,
+}
+
+/// How much of a partition a plan has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Completeness {
+    /// All records up to its time.
+    Whole,
+    /// Only the tiered records, or only those with which the partition was restored.
+    Part,
+    Nothing,
 }
 
 impl Restore {
@@ -62,7 +75,16 @@ impl Restore {
     }
 
     async fn find(&self, source: &Source, target: Folder, config: &TopicConfig) -> Result<Option<Found>, BucketError> {
-        let Some(plan) = self.plan(source, target.partition).await? else { return Ok(None) };
+        let Some((folder, mut plan)) = self.plan(source, target.partition).await? else { return Ok(None) };
+        let lacks_pin = !self.is_dry_run && !self.pin(&plan, source, target).await?;
+        plan.check_objects(&*self.bucket, target).await?;
+        let completeness = if plan.is_blank() {
+            Completeness::Nothing
+        } else if plan.is_unfinished() || !plan.is_from(folder) {
+            Completeness::Part
+        } else {
+            Completeness::Whole
+        };
         if !self.is_dry_run {
             plan.save(&*self.bucket, target).await?;
         }
@@ -75,25 +97,37 @@ impl Restore {
             saved_at: plan.saved_at().0,
             bytes: plan.bytes(),
             missing: plan.missing(),
+            completeness,
+            lacks_pin,
             expires: config.cleanup_policy.contains("delete")
                 && (exceeds(config.retention_ms, age_ms)
                     || exceeds(config.retention_bytes, plan.bytes().cast_signed())),
         }))
     }
 
-    async fn plan(&self, source: &Source, partition: i32) -> Result<Option<RestorePlan>, BucketError> {
+    /// Returns the plan of a partition, and the folder in which it was found.
+    async fn plan(&self, source: &Source, partition: i32) -> Result<Option<(Folder, RestorePlan)>, BucketError> {
+        let mut point = self.point;
         for &cluster_id in &source.cluster_ids {
             let folder = Folder { cluster_id, topic_id: source.topic_id, partition };
-            if let Some(plan) = RestorePlan::find(&*self.bucket, folder).await? {
-                return Ok(Some(plan));
+            let contents = Contents::list(&*self.bucket, folder).await?;
+            if let Some(plan) = RestorePlan::find(&*self.bucket, &contents, point).await? {
+                return Ok(Some((folder, plan)));
             }
-            // The partition was itself restored, and lost before its first backup.
-            match RestorePlan::load(&*self.bucket, folder).await {
-                Err(BucketError::NotFound(_)) => {}
-                plan => return plan.map(Some),
-            }
+            // Each cluster counts its own histories.
+            point = RestorePoint { history: None, ..point };
         }
         Ok(None)
+    }
+
+    /// Returns false if the keys of this cluster may only read the folder of the other one.
+    async fn pin(&self, plan: &RestorePlan, source: &Source, target: Folder) -> Result<bool, BucketError> {
+        let keeps_id = source.topic_id == target.topic_id;
+        let holder = if keeps_id { Holder::Cluster(target.cluster_id) } else { Holder::Topic(target.topic_id) };
+        match plan.pin(&*self.bucket, holder).await {
+            Err(BucketError::Denied(_)) => Ok(false),
+            pinned => pinned.map(|()| true),
+        }
     }
 }
 
@@ -126,10 +160,22 @@ impl Survey {
             bytes: Some(of(topic).map(|found| found.bytes).sum()),
             saved_at: of(topic).map(|found| found.saved_at).max(),
             is_deleted: false,
+            earliest: None,
         }));
 
-        let without = topics.iter().filter_map(|topic| self.name(topic, |found| found.is_none()));
+        let completeness = |found: Option<&Found>| found.map_or(Completeness::Nothing, |found| found.completeness);
+        let without =
+            topics.iter().filter_map(|topic| self.name(topic, |found| completeness(found) == Completeness::Nothing));
         report.warn_about("no_backup", "These have no backup, and come back empty", without);
+        let partly =
+            topics.iter().filter_map(|topic| self.name(topic, |found| completeness(found) == Completeness::Part));
+        let message =
+            "No backup of these had finished. They come back with their tiered records, or as they were last restored";
+        report.warn_about("unfinished_backup", message, partly);
+        let unpinned =
+            topics.iter().filter_map(|topic| self.name(topic, |found| found.is_some_and(|found| found.lacks_pin)));
+        let message = "The bucket does not let this cluster pin the backups of these, so their own cluster may delete their objects";
+        report.warn_about("not_pinned", message, unpinned);
         let missing = topics.iter().flat_map(|topic| self.missing(topic));
         report.warn_about("missing_objects", "The objects with these offsets are gone from the bucket", missing);
         let expiring =

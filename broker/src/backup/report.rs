@@ -33,6 +33,9 @@ pub(super) struct ReportedTopic {
     pub(super) saved_at: Option<i64>,
     #[prost(bool, tag = "7")]
     pub(super) is_deleted: bool,
+    /// Of a deleted topic: the earliest time that can be restored.
+    #[prost(int64, optional, tag = "8")]
+    pub(super) earliest: Option<i64>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -74,6 +77,7 @@ impl Report {
             partitions: topic.partitions.cast_signed(),
             bytes: topic.bytes.map_or(-1, u64::cast_signed),
             saved_at_ms: topic.saved_at.unwrap_or(-1),
+            earliest_ms: topic.earliest.unwrap_or(-1),
         });
         let warning = |Warning { kind, message, subjects }| RestoreWarning { kind, message, subjects };
         (topics.collect(), self.warnings.into_iter().map(warning).collect())

@@ -1,17 +1,30 @@
 //! Makes this cluster the owner of its folder in the bucket, and of the folders of the clusters that it was restored from.
 
+use std::collections::BTreeSet;
+
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use highwater_core::controller::Request;
+use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_core::controller::image::Image;
-use highwater_node::tiering::Ownership;
+use highwater_node::bucket::BucketError;
+use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Ownership, RestorePlan, SavedManifest};
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::{Instant, sleep};
+use uuid::Uuid;
 
-use super::objects::{Script, StateObject, read, read_newest, script_key};
+use super::objects::{Index, Script, newest_state, read, script_key};
 use super::report::{Report, time};
 use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
-use crate::base::limits::{CONTROLLER_CHECK, RESTORE_PATIENCE};
+use crate::base::limits::{CONTROLLER_CHECK, RESTORE_PATIENCE, RESTORE_REQUESTS};
 use crate::base::random;
+
+/// A backup of the old cluster with records that this one was restored without.
+struct NewerBackup {
+    topic: String,
+    folder: Folder,
+    name: BackupName,
+}
 
 impl Restore {
     /// Completes once this node has seen the new owners in the bucket.
@@ -24,16 +37,41 @@ impl Restore {
                 "the cluster is only half restored: first run `highwater restore {source}` again"
             )));
         }
-        let report = self.consequences().await?;
+        let mut report = self.consequences().await?;
+        let newer = self.newer_backups(image.restore.source()).await.map_err(bucket_failed)?;
+        if let Some(first) = newer.first() {
+            let what = format!("The old cluster has a backup of {} with records that this one lacks", first.topic);
+            image.check_histories().map_err(|(code, why)| (code, format!("{what}. To keep it, {why}")))?;
+        }
+        let message = "The old cluster has backed up records of these that this one lacks. They are kept as a history, which \
+                       `highwater restore` lists. To have them in place, restore its newest backup on empty directories instead";
+        report.warn_about(
+            "newer_backup",
+            message,
+            newer.iter().map(|backup| backup.topic.clone()).collect::<BTreeSet<_>>(),
+        );
         if self.is_dry_run {
             return Ok(report);
         }
 
+        // Leaders hold these, too, but this cluster may lack some of the partitions.
+        let holds = newer
+            .into_iter()
+            .map(|backup| Holder::History(backup.name.history).hold(&*self.bucket, backup.folder, backup.name));
+        stream::iter(holds.collect::<Vec<_>>())
+            .buffered(RESTORE_REQUESTS)
+            .try_collect::<()>()
+            .await
+            .map_err(bucket_failed)?;
+        if image.has_histories() && self.shell.node.bucket_status().ownership != Ownership::Ours {
+            self.begin_history(&image).await?;
+        }
         ask_controller(&self.shell, Request::EditBucket(BucketEdit::TakeOver(random()))).await?;
         let deadline = Instant::now() + RESTORE_PATIENCE;
         loop {
             let status = self.shell.node.bucket_status();
             if matches!(status.ownership, Ownership::Ours) && status.foreign_origins.is_empty() {
+                self.delete_markers(&self.pins_of(image.cluster_id).await?).await?;
                 return Ok(report);
             }
             if Instant::now() >= deadline {
@@ -45,7 +83,43 @@ impl Restore {
         }
     }
 
-    /// Returns the time of the backup that this cluster was restored from.
+    /// Begins a history above all in this cluster's folder. An old copy of the disks may not know them all.
+    async fn begin_history(&self, image: &Image) -> Result<(), Rejection> {
+        let index = Index::list(&*self.bucket, image.cluster_id).await.map_err(bucket_failed)?;
+        let highest = index.states.last().map_or(0, |name| name.history).max(image.bucket.history.number);
+        let edit = BucketEdit::begin_history(highest.saturating_add(1));
+        ask_controller(&self.shell, Request::EditBucket(edit)).await.map(drop)
+    }
+
+    async fn newer_backups(&self, source: Uuid) -> Result<Vec<NewerBackup>, BucketError> {
+        if source.is_nil() || self.successor(source).await? == Some(self.shell.image().cluster_id) {
+            return Ok(Vec::new());
+        }
+        let topics = newest_state(&*self.bucket, source).await?.unwrap_or_default().state.topics;
+        stream::iter(topics).map(|topic| self.newer_in(source, topic)).buffered(RESTORE_REQUESTS).try_concat().await
+    }
+
+    async fn newer_in(&self, source: Uuid, topic: SavedTopic) -> Result<Vec<NewerBackup>, BucketError> {
+        let image = self.shell.image();
+        let mut newer = Vec::new();
+        for Contents { folder, manifests, .. } in Contents::list_topic(&*self.bucket, source, topic.uuid()).await? {
+            let Some(&name) = manifests.last() else { continue };
+            let Some(saved) = SavedManifest::read(&*self.bucket, folder, name).await? else { continue };
+            let own = Folder { cluster_id: image.cluster_id, ..folder };
+            let has_more = match RestorePlan::load_if_any(&*self.bucket, own).await? {
+                Some(plan) => !plan.has_all_of(&saved),
+                // An earlier release has deleted the plan, so only the leader can tell.
+                None if image.bucket.beginning(folder.topic_id, folder.partition).is_restored() => false,
+                None => saved.objects().next().is_some(),
+            };
+            if has_more {
+                newer.push(NewerBackup { topic: topic.name.clone(), folder, name });
+            }
+        }
+        Ok(newer)
+    }
+
+    /// Returns the time of the old cluster's newest backup when this one was restored.
     async fn restored_at(&self, image: &Image) -> Option<i64> {
         let script = read::<Script>(&*self.bucket, script_key(image.cluster_id, image.restore.run)).await;
         script.ok().map(|script| script.saved_at)
@@ -60,15 +134,14 @@ impl Restore {
                 continue;
             }
             origins.push(successor.map_or(origin.to_string(), |other| format!("{origin} (now owned by {other})")));
-            let backup =
-                read_newest::<StateObject>(&*self.bucket, successor.unwrap_or(origin)).await.map_err(bucket_failed)?;
+            let backup = newest_state(&*self.bucket, successor.unwrap_or(origin)).await.map_err(bucket_failed)?;
             if let Some(backup) = backup.filter(|backup| backup.is_recent(self.shell.clock().wall.0)) {
                 if origin == image.restore.source()
                     && self.restored_at(&image).await.is_some_and(|at| at < backup.saved_at)
                 {
                     return Err(invalid(format!(
                         "cluster {} is running: it has written a backup at {}, after the one that was restored. A take-over would \
-                         delete its records. In a rehearsal, do not take over. Otherwise stop that cluster, and run this again \
+                         end its backups. In a rehearsal, do not take over. Otherwise stop that cluster, and run this again \
                          once `highwater restore` shows it as stopped",
                         successor.unwrap_or(origin),
                         time(backup.saved_at)
@@ -88,8 +161,11 @@ impl Restore {
             report.warn("missing_objects", message);
         }
         if ownership != Ownership::Ours {
-            let message = "This cluster does not own its own folder. Whichever cluster does stops uploading, and what it has \
-                           written there is deleted, also if it is newer than these disks. If the bucket is a folder, first make sure that all nodes have mounted it";
+            let fate = if image.has_histories() { "kept as a history" } else { "deleted" };
+            let message = format!(
+                "This cluster does not own its own folder. Whichever cluster does stops uploading, and what it has written there \
+                 that these disks lack is {fate}. If the bucket is a folder, first make sure that all nodes have mounted it"
+            );
             report.warn("own_folder", message);
         } else if origins.is_empty() {
             report.warn("done", "This cluster owns all its folders already");
@@ -97,11 +173,10 @@ impl Restore {
         if !origins.is_empty() && self.shell.setting("remote.backup.ms").trim().starts_with('-') {
             report.warn(
                 "backups_off",
-                "Backups are off in this cluster, and it will delete objects of the old backup: set remote.backup.ms",
+                "Backups are off in this cluster, so the bucket will have none of its new records: set remote.backup.ms",
             );
         }
-        let message =
-            "These clusters can no longer upload, and their objects are deleted unless this cluster needs them";
+        let message = "These clusters can no longer upload, and their backups are deleted once those of this cluster have replaced them";
         report.warn_about("origins", message, origins);
         report.warn_about("running", "These may still be running. Never take over in a rehearsal", running);
         Ok(report)

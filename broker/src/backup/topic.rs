@@ -1,17 +1,19 @@
 //! Restores one topic into a running cluster, under a new id.
 
 use highwater_core::controller::Request;
-use highwater_core::controller::backup::SavedTopic;
+use highwater_core::controller::backup::{SavedState, SavedTopic};
 use highwater_core::controller::bucket::{Beginning, BucketEdit};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::restore::Step;
+use highwater_node::tiering::RestorePoint;
 use highwater_protocol::error_code::ErrorCode;
 use uuid::Uuid;
 
 use super::catalog::Candidate;
+use super::objects::Index;
 use super::partitions::Source;
 use super::report::{Report, ReportedTopic, time};
-use super::{Rejection, Restore, ask_controller, invalid, make_step};
+use super::{Rejection, Restore, ask_controller, bucket_failed, invalid, make_step};
 use crate::base::random;
 
 /// Most topics of the same name that an error lists.
@@ -28,14 +30,19 @@ impl Restore {
         let _turn = self.take_turn().await?;
         let image = self.shell.image();
         let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };
-        let (candidates, origins) = self.topics_of(cluster_id).await?;
-        let Candidate { mut topic, deleted_at } = choose(candidates, cluster_id, name, id)?;
-        let source = Source::of(cluster_id, topic.uuid(), deleted_at.is_some(), &origins);
-        if let Some(report) = restored_before(&image, cluster_id, source.topic_id, new_name) {
+        let mut report = Report::default();
+        let state = self.state_for_topic(cluster_id, &mut report).await?;
+        let Candidate { mut topic, deleted_at } =
+            choose(self.candidates(cluster_id, state.as_ref(), name), cluster_id, name, id)?;
+        let origins = state.as_ref().map_or_else(|| image.bucket.origins.clone(), SavedState::origins);
+        let source = Source::of(cluster_id, topic.uuid(), deleted_at.is_some() || self.point.at_ms.is_some(), &origins);
+        self.check_history(cluster_id, Some(source.topic_id), &mut report).await?;
+        let mark = mark_of(source.topic_id, self.point);
+        if let Some(report) = restored_before(&image, cluster_id, mark, new_name) {
             return Ok(report);
         }
 
-        topic.id = Uuid::from_u64_pair(random(), mark_of(source.topic_id)).as_bytes().to_vec();
+        topic.id = Uuid::from_u64_pair(random(), mark).as_bytes().to_vec();
         new_name.clone_into(&mut topic.name);
         topic.settings.extend(["retention.ms", "retention.bytes"].map(|name| (name.to_owned(), "-1".to_owned())));
         topic.beginnings = vec![Beginning::default(); topic.partitions as usize];
@@ -44,23 +51,26 @@ impl Restore {
         if !self.is_dry_run {
             self.wait_for_own_folder().await?;
         }
-        if deleted_at.is_some() && cluster_id == image.cluster_id && !self.is_dry_run {
+        if image.bucket.deleted.contains_key(&source.topic_id) && !self.is_dry_run {
             ask_controller(&self.shell, Request::EditBucket(BucketEdit::Keep(source.topic_id.as_bytes().to_vec())))
                 .await?;
         }
         let survey = self.survey(&[(source, &topic)], &after).await?;
         if survey.is_empty() {
-            let why = "it has records only of tiered topics, and of all others while remote.backup.ms is set";
+            let why = match self.point.at_ms {
+                Some(at_ms) => format!("none is from {} or before; `highwater restore` lists the times", time(at_ms)),
+                None => "it has records only of tiered topics, and of all others once a backup with remote.backup.ms has finished".to_owned(),
+            };
             return Err((ErrorCode::ResourceNotFound, format!("the bucket has no backup of topic {name:.255}: {why}")));
         }
 
-        let (mut report, topics) = (Report::default(), std::slice::from_ref(&topic));
+        let topics = std::slice::from_ref(&topic);
         survey.report(cluster_id, topics, &mut report);
         if let Some(saved_at) = report.topics[0].saved_at {
             report.warn(
                 "time",
                 format!(
-                    "The last backup of the topic is of {}. Later records are missing; other partitions may end an interval earlier",
+                    "The backup of the topic is of {}. Later records are missing; other partitions may end an interval earlier",
                     time(saved_at)
                 ),
             );
@@ -71,6 +81,40 @@ impl Restore {
             make_step(&self.shell, Step::topic(topic)).await?;
         }
         Ok(report)
+    }
+
+    /// Returns the state in which to look for a topic. This cluster needs none for the topics that it knows.
+    async fn state_for_topic(&self, cluster_id: Uuid, report: &mut Report) -> Result<Option<SavedState>, Rejection> {
+        let is_own = cluster_id == self.shell.image().cluster_id;
+        if is_own && self.point.is_newest() {
+            return Ok(None);
+        }
+        let index = Index::list(&*self.bucket, cluster_id).await.map_err(bucket_failed)?;
+        if self.point.at_ms.is_some()
+            && let Some(newest) = index.state(&*self.bucket, RestorePoint::default()).await.map_err(bucket_failed)?
+        {
+            self.check_time(&index, &newest, report);
+        }
+        match self.state_of(cluster_id, &index, self.point).await {
+            Err((ErrorCode::ResourceNotFound, _)) if is_own => Ok(None),
+            object => Ok(Some(object?.state)),
+        }
+    }
+
+    /// Returns the topics that a name or an id may mean. At an earlier time, a name means the topic that had it then.
+    fn candidates(&self, cluster_id: Uuid, state: Option<&SavedState>, name: &str) -> Vec<Candidate> {
+        let Some(state) = state else { return self.own_topics() };
+        let mut candidates: Vec<Candidate> = state.topics.iter().cloned().map(Candidate::live).collect();
+        if !self.point.is_newest() && state.topics.iter().any(|topic| topic.name == name) {
+            return candidates;
+        }
+        candidates.extend(state.deleted.iter().map(Candidate::deleted));
+        if cluster_id == self.shell.image().cluster_id {
+            candidates.extend(self.own_topics());
+            candidates.sort_by_key(|candidate| candidate.topic.uuid());
+            candidates.dedup_by_key(|candidate| candidate.topic.uuid());
+        }
+        candidates
     }
 }
 
@@ -85,7 +129,12 @@ pub(super) fn report_replicas(topics: &[SavedTopic], after: &Image, report: &mut
     report.warn_about("replicas", message, fewer);
 }
 
-fn choose(mut candidates: Vec<Candidate>, cluster_id: Uuid, name: &str, id: Uuid) -> Result<Candidate, Rejection> {
+pub(super) fn choose(
+    mut candidates: Vec<Candidate>,
+    cluster_id: Uuid,
+    name: &str,
+    id: Uuid,
+) -> Result<Candidate, Rejection> {
     let has_name = candidates.iter().any(|candidate| candidate.topic.name == name);
     candidates.retain(|candidate| if has_name { candidate.topic.name == name } else { candidate.topic.uuid() == id });
     if candidates.len() > 1 {
@@ -107,14 +156,15 @@ fn choose(mut candidates: Vec<Candidate>, cluster_id: Uuid, name: &str, id: Uuid
     })
 }
 
-/// Returns the second half of the id of each topic that is restored from this one. A second attempt finds the first one by it.
-fn mark_of(source: Uuid) -> u64 {
+/// Returns the second half of the id of each topic that is restored from this backup. A second attempt finds the first one by it.
+fn mark_of(source: Uuid, point: RestorePoint) -> u64 {
     let (high, low) = source.as_u64_pair();
-    high ^ low
+    let history = point.history.map_or(0, |number| u64::from(number) + 1);
+    high ^ low ^ point.at_ms.unwrap_or(0).cast_unsigned() ^ history.reverse_bits()
 }
 
-fn restored_before(image: &Image, cluster_id: Uuid, source: Uuid, name: &str) -> Option<Report> {
-    let topic = image.topic(name).filter(|topic| topic.id.as_u64_pair().1 == mark_of(source))?;
+fn restored_before(image: &Image, cluster_id: Uuid, mark: u64, name: &str) -> Option<Report> {
+    let topic = image.topic(name).filter(|topic| topic.id.as_u64_pair().1 == mark)?;
     let SavedTopic { id, name, partitions, .. } = SavedTopic::of(image, topic);
     let mut report = Report::default();
     report.warn(

@@ -6,42 +6,50 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use highwater_client::admin::RemotePartition;
-use highwater_core::controller::Request;
 use highwater_core::controller::backup::SavedState;
-use highwater_core::controller::bucket::BucketEdit;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::topics::is_internal;
 use highwater_core::group::OFFSETS_TOPIC;
 use highwater_node::bucket::{Bucket, BucketError};
-use highwater_node::tiering::Ownership;
+use highwater_node::tiering::{BackupName, Ownership, RestorePoint};
 use highwater_protocol::ids::LeaderEpoch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::objects::{self, Coordinator, GroupsObject, StateObject, key_of, overdue_ms, read_newest};
+use super::lineage::Lineage;
+use super::objects::{
+    self, Coordinator, GroupsObject, Heartbeat, Index, StateObject, groups_key, heartbeat_key, newest_state,
+    overdue_ms, state_key,
+};
 use super::report::time;
-use super::{BackupStatus, ask_controller, compute, groups};
-use crate::base::actions::Actions;
+use super::{BackupStatus, Rejection, bucket_failed, compute, groups, invalid};
 use crate::base::limits::{BACKUP_CHECK, BACKUP_RETRY, USAGE_WAIT};
-use crate::base::random;
 use crate::shell::Shell;
 
 /// The pause after a backup is this many times as long as it took to gather the state.
 const PAUSE_FACTOR: u32 = 10;
+/// So many new producer ids count as a change of the state.
+const UNSAVED_PRODUCER_IDS: i64 = 1 << 24;
 
 /// The backups of one term in one bucket.
 struct Writer {
-    term: LeaderEpoch,
+    lineage: Lineage,
     url: String,
     /// When the last complete backup began.
     completed_at: Option<Instant>,
-    /// The last state that was written, and the last image that had it.
-    written: Option<(SavedState, Arc<Image>)>,
+    /// The last state and the last groups that were written.
+    state: Option<Written<StateObject>>,
+    groups: Option<Written<GroupsObject>>,
+    /// The last image that had that state.
+    image: Option<Arc<Image>>,
     /// [`StateObject::overdue`], as of the last interval.
     overdue: Vec<Vec<u8>>,
-    /// Whether the objects of earlier terms are deleted.
-    has_cleaned_up: bool,
     /// How long the last state took to gather.
     effort: Duration,
+}
+
+struct Written<T> {
+    name: BackupName,
+    object: T,
 }
 
 /// Runs as long as the node does.
@@ -62,10 +70,11 @@ pub(crate) async fn back_up(shell: Arc<Shell>) {
             continue;
         };
 
-        writer.take_if(|writer| writer.term != term || writer.url != bucket.url());
+        writer.take_if(|writer| writer.lineage.term != term || writer.url != bucket.url());
         let writer = writer.get_or_insert_with(|| Writer::new(term, bucket.url()));
-        if let Err(why) = writer.write_if_due(&shell, &*bucket, interval).await {
-            if shell.backups.status.lock().failure.replace(why.clone()).is_none() {
+        if let Err((_, why)) = writer.write_if_due(&shell, &*bucket, interval).await {
+            let is_news = shell.backups.status.lock().failure.replace(why.clone()).is_none();
+            if is_news && duty(&shell).is_some_and(|(now, _)| now == term) {
                 tracing::warn!(reason = why, "failed to back up the cluster's state and groups; trying again");
             }
             pause = BACKUP_RETRY.min(interval);
@@ -86,7 +95,7 @@ async fn forgotten_backups(shell: &Shell, last: &mut Option<Option<i64>>) -> Opt
         return None;
     };
     if last.is_none() {
-        let state = read_newest::<StateObject>(&*bucket, image.cluster_id).await;
+        let state = newest_state(&*bucket, image.cluster_id).await;
         *last = Some(state.ok().flatten().map(|state| state.saved_at));
     }
     last.flatten().map(|saved_at| format!("the last backup is of {}", time(saved_at)))
@@ -101,14 +110,14 @@ fn duty(shell: &Shell) -> Option<(LeaderEpoch, Duration)> {
 
 impl Writer {
     fn new(term: LeaderEpoch, url: &str) -> Self {
-        let url = url.to_owned();
         Self {
-            term,
-            url,
+            lineage: Lineage::new(term),
+            url: url.to_owned(),
             completed_at: None,
-            written: None,
+            state: None,
+            groups: None,
+            image: None,
             overdue: Vec::new(),
-            has_cleaned_up: false,
             effort: Duration::ZERO,
         }
     }
@@ -118,32 +127,55 @@ impl Writer {
         shell: &Arc<Shell>,
         bucket: &dyn Bucket,
         interval: Duration,
-    ) -> Result<(), String> {
-        let (image, started, started_at) = (shell.image(), Instant::now(), shell.clock().wall);
-        let was_restored = self.written.as_ref().is_some_and(|(_, before)| before.restore != image.restore);
-        if was_restored {
+    ) -> Result<(), Rejection> {
+        let image = shell.image();
+        let begins_again = self.image.as_ref().is_none_or(|before| {
+            before.restore != image.restore || before.bucket.history.number != image.bucket.history.number
+        });
+        if begins_again {
             self.completed_at = None;
         }
         // The state of a half restored cluster says so, and its groups mean nothing yet.
-        let is_due = self.completed_at.is_none_or(|at| at.elapsed() >= interval) && !image.is_restoring();
+        if self.completed_at.is_none_or(|at| at.elapsed() >= interval) && !image.is_restoring() {
+            return self.write_all(shell, bucket, interval).await;
+        }
+        if self.image.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &image)) {
+            self.write_state(shell, bucket, image, interval).await?;
+        }
+        Ok(())
+    }
+
+    async fn write_all(
+        &mut self,
+        shell: &Arc<Shell>,
+        bucket: &dyn Bucket,
+        interval: Duration,
+    ) -> Result<(), Rejection> {
+        let started = Instant::now();
+        let started_at = shell.clock().wall;
+        let image = shell.image();
+        let index = Index::list(bucket, image.cluster_id).await.map_err(bucket_failed)?;
+        self.lineage.compare(shell, bucket, &index).await?;
+        // Readers of a reused name know no heartbeat, and take the time from the object.
+        self.state.take_if(|last| last.name.is_reused() || !index.states.contains(&last.name));
+        self.groups.take_if(|last| last.name.is_reused() || !index.groups.contains(&last.name));
 
         // Groups come first, so that the state has all their topics, and never ends a restore before they are saved.
-        let mut silent = 0;
-        if is_due {
-            silent = self.write_groups(shell, bucket, &image).await.map_err(|error| error.to_string())?;
-            self.overdue = overdue_topics(shell, &image, interval).await;
-        }
+        let silent = self.write_groups(shell, bucket, &image, &index).await.map_err(bucket_failed)?;
+        self.overdue = overdue_topics(shell, &image, interval).await;
         let image = Some(shell.image()).filter(|newer| newer.restore == image.restore).unwrap_or(image);
-        self.write_state(shell, bucket, image, interval, is_due).await.map_err(|error| error.to_string())?;
-        if !is_due {
-            return Ok(());
+        let key = heartbeat_key(image.cluster_id);
+        let name = self.write_state(shell, bucket, image, interval).await?;
+        if !name.is_reused() {
+            let heartbeat = Heartbeat { saved_at: started_at.0, state: name.to_string() };
+            objects::write(bucket, &key, heartbeat).await.map_err(bucket_failed)?;
         }
 
-        self.clean_up(shell, bucket).await?;
+        self.lineage.sweep(shell, bucket, &index).await?;
         if silent > 0 {
-            return Err(format!(
+            return Err(invalid(format!(
                 "{silent} partitions of {OFFSETS_TOPIC} do not answer, so their groups keep older offsets"
-            ));
+            )));
         }
         self.completed_at = Some(started);
         let mut status = shell.backups.status.lock();
@@ -151,87 +183,105 @@ impl Writer {
         Ok(())
     }
 
-    /// Returns how many coordinators have not answered. Their groups stay as the last backup has them.
-    async fn write_groups(&self, shell: &Shell, bucket: &dyn Bucket, image: &Image) -> Result<usize, BucketError> {
-        let (saved_at, run) = (shell.clock().wall.0, image.restore.run);
-        let answers = groups::gather(shell, image).await;
-        let silent = answers.iter().filter(|answer| answer.is_none()).count();
-        let before = match silent {
-            0 => None,
-            _ => read_newest::<GroupsObject>(bucket, image.cluster_id).await?.filter(|before| before.run == run),
-        };
-
-        let mut before = before.unwrap_or_default().coordinators.into_iter();
-        let mut coordinators = Vec::new();
-        for answer in answers {
-            let earlier = before.next().unwrap_or_default();
-            coordinators.push(answer.map_or(earlier, |groups| Coordinator { saved_at, groups }));
-        }
-        let key = key_of::<GroupsObject>(image.cluster_id, self.term);
-        objects::write(bucket, &key, GroupsObject { coordinators, run }).await.map(|_| silent)
-    }
-
-    /// Writes the state if it is due, or has changed.
-    async fn write_state(
+    /// Writes the groups if they have changed. Returns how many coordinators have not answered: their groups stay as they were.
+    async fn write_groups(
         &mut self,
         shell: &Shell,
         bucket: &dyn Bucket,
-        image: Arc<Image>,
-        interval: Duration,
-        is_due: bool,
-    ) -> Result<(), BucketError> {
-        if !is_due && self.written.as_ref().is_some_and(|(_, before)| Arc::ptr_eq(before, &image)) {
-            return Ok(());
-        }
-        let (started, saved_at, shared) = (Instant::now(), shell.clock().wall.0, Arc::clone(&image));
-        let mut state = compute(move || SavedState::of(&shared)).await;
-        let is_same = self.written.as_mut().is_some_and(|(before, _)| {
-            // A restore skips far more producer ids than one interval uses.
-            before.next_producer_id = state.next_producer_id;
-            *before == state
-        });
-        self.effort = started.elapsed();
+        image: &Image,
+        index: &Index,
+    ) -> Result<usize, BucketError> {
+        let (saved_at, run) = (shell.clock().wall.0, image.restore.run);
+        let answers = groups::gather(shell, image).await;
+        let silent = answers.iter().filter(|answer| answer.is_none()).count();
+        let before = match &self.groups {
+            _ if silent == 0 => None,
+            Some(last) => Some(last.object.clone()),
+            None => index.groups(bucket, RestorePoint::default()).await?,
+        };
 
-        if is_due || !is_same {
-            let object = StateObject { saved_at, interval_ms: millis(interval), state, overdue: self.overdue.clone() };
-            let key = key_of::<StateObject>(image.cluster_id, self.term);
-            state = objects::write(bucket, &key, object).await?.state;
+        let mut before = before.filter(|before| before.run == run).unwrap_or_default().coordinators.into_iter();
+        let mut object = GroupsObject { coordinators: Vec::new(), run };
+        for answer in answers {
+            let earlier = Coordinator { is_current: false, ..before.next().unwrap_or_default() };
+            object.coordinators.push(answer.map_or(earlier, |groups| Coordinator {
+                saved_at,
+                groups,
+                is_current: true,
+            }));
         }
-        self.written = Some((state, image));
-        Ok(())
+
+        // It is taken, because a write that fails may still arrive.
+        let last = self.groups.take().filter(|last| last.is_of_present_history(shell));
+        self.groups = Some(match last {
+            Some(last) if last.object.has_groups_of(&object) => Written { object, ..last },
+            _ => {
+                let name = self.lineage.next_name(shell);
+                Written { name, object: objects::write(bucket, &groups_key(image.cluster_id, name), object).await? }
+            }
+        });
+        Ok(silent)
     }
 
-    /// Deletes the objects of other terms. Higher ones are those of a copy of the disks, which a restore would prefer.
-    async fn clean_up(&mut self, shell: &Arc<Shell>, bucket: &dyn Bucket) -> Result<(), String> {
-        let listed =
-            bucket.list(&objects::folder(shell.image().cluster_id)).await.map_err(|error| error.to_string())?;
-        // Lower terms go only once: if this is the copy, they are those of the original, which goes on.
-        let must_go = |key: &String| {
-            objects::term_of(key).is_some_and(|term| term > self.term || term < self.term && !self.has_cleaned_up)
+    /// Writes the state if it has changed. Returns the name under which the bucket has it.
+    async fn write_state(
+        &mut self,
+        shell: &Arc<Shell>,
+        bucket: &dyn Bucket,
+        image: Arc<Image>,
+        interval: Duration,
+    ) -> Result<BackupName, Rejection> {
+        let started = Instant::now();
+        let shared = Arc::clone(&image);
+        let object = StateObject {
+            saved_at: shell.clock().wall.0,
+            interval_ms: millis(interval),
+            state: compute(move || SavedState::of(&shared)).await,
+            overdue: self.overdue.clone(),
+            delete_delay_ms: shell.node.remote_config().delete_delay_ms.cast_signed(),
         };
-        let others: Vec<String> = listed.into_iter().map(|listed| listed.key).filter(must_go).collect();
-        if others.is_empty() {
-            self.has_cleaned_up = true;
-            return Ok(());
-        }
+        let mut last = self.state.take().filter(|last| last.is_of_present_history(shell));
+        let unchanged = last.take_if(|last| last.object.has_state_of(&object));
+        self.effort = started.elapsed();
 
-        // The confirmation comes after the listing, which therefore has nothing of a successor.
-        let (controller, mut actions) = (shell.node.controller(), Actions::default());
-        let confirmation = controller.confirm_leadership(&mut actions);
-        actions.run(&shell.notifiers);
-        if confirmation.await.is_err() || controller.serving().is_none_or(|serving| serving.epoch != self.term) {
-            return Ok(());
-        }
-        if self.has_cleaned_up {
-            tracing::warn!(
-                bucket = bucket.url(),
-                "a cluster on a copy of these disks has written a backup; replacing it. Stop that cluster, or give it another bucket"
-            );
-            ask_controller(shell, Request::EditBucket(BucketEdit::ShutOut(random()))).await.map_err(|(_, why)| why)?;
-        }
-        bucket.delete(others).await.map_err(|error| error.to_string())?;
-        self.has_cleaned_up = true;
-        Ok(())
+        let written = match unchanged {
+            Some(last) => last,
+            None => {
+                let name = self.lineage.next_state_name(shell).await?;
+                let object = objects::write(bucket, &state_key(image.cluster_id, name), object).await;
+                Written { name, object: object.map_err(bucket_failed)? }
+            }
+        };
+        self.lineage.note_written();
+        self.image = Some(image);
+        Ok(self.state.insert(written).name)
+    }
+}
+
+impl<T> Written<T> {
+    fn is_of_present_history(&self, shell: &Shell) -> bool {
+        self.name.history == shell.image().bucket.history.number
+    }
+}
+
+impl GroupsObject {
+    /// Whether both differ only in their times.
+    fn has_groups_of(&self, other: &Self) -> bool {
+        let mut pairs = self.coordinators.iter().zip(&other.coordinators);
+        self.run == other.run
+            && self.coordinators.len() == other.coordinators.len()
+            && pairs.all(|(own, other)| own.is_current == other.is_current && own.groups == other.groups)
+    }
+}
+
+impl StateObject {
+    /// Whether both differ only in their times, and in far fewer producer ids than a restore skips. Takes the other's time.
+    fn has_state_of(&mut self, other: &Self) -> bool {
+        let saved_id = std::mem::replace(&mut self.state.next_producer_id, other.state.next_producer_id);
+        self.saved_at = other.saved_at;
+        let is_same = self == other;
+        self.state.next_producer_id = saved_id;
+        is_same && other.state.next_producer_id - saved_id < UNSAVED_PRODUCER_IDS
     }
 }
 

@@ -299,6 +299,10 @@ pub(crate) const GROUP_REMOVAL_CHECK: Duration = Duration::from_millis(50);
 /// How often the controller's leader looks whether a backup is due, and the longest pause after one has failed.
 pub(crate) const BACKUP_CHECK: Duration = Duration::from_millis(500);
 pub(crate) const BACKUP_RETRY: Duration = Duration::from_secs(10);
+
+/// How long a check of health waits for the list of left histories and pins, and how long it then uses that list.
+pub(crate) const KEPT_BACKUPS_WAIT: Duration = Duration::from_secs(1);
+pub(crate) const KEPT_BACKUPS_PAUSE: Duration = Duration::from_secs(2);
 /// Coordinators that a backup or a restore asks at a time, and how long it waits for one answer.
 pub(crate) const COORDINATOR_REQUESTS: usize = 16;
 pub(crate) const COORDINATOR_WAIT: Duration = Duration::from_secs(10);

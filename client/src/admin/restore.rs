@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use highwater_protocol::acl::Operation;
 use highwater_protocol::api::ApiKey;
+use highwater_protocol::message::restore_backup_response::KeptHistory;
 use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
 use uuid::Uuid;
 
@@ -43,6 +44,41 @@ pub enum Restore {
     TakeOver,
     /// Give up the restore of a cluster, and keep what has come back so far.
     Cancel,
+    /// Delete a history that a recovery has left.
+    DeleteHistory {
+        /// The cluster that had it, unless that is this one.
+        cluster: Option<String>,
+        /// Its number.
+        history: u32,
+    },
+    /// Stop keeping the backup from which the cluster with this id was restored, as after a rehearsal.
+    Unpin(String),
+    /// Delete the earlier backups of a topic, in all histories.
+    DeleteBackups {
+        /// Its name or id.
+        topic: String,
+        /// Backups from this time on stay, in ms since 1970.
+        before_ms: i64,
+    },
+}
+
+/// Which backup of a cluster or a topic to restore. The default is the newest.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin, id: String) -> Result<()> {
+/// let mut options = RestoreOptions::default();
+/// options.history = Some(0);
+/// admin.restore_with(Restore::Cluster(id), options, false).await?;
+/// # Ok(()) }
+/// ```
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct RestoreOptions {
+    /// Take the newest backup at or before this time, in ms since 1970.
+    pub at_ms: Option<i64>,
+    /// Take the backups of this left history.
+    pub history: Option<u32>,
 }
 
 /// What the bucket has, or what a restore brings back.
@@ -90,6 +126,33 @@ pub struct ClusterBackup {
     pub topics: i32,
     /// The number of its groups.
     pub groups: i32,
+    /// The earliest time that can be restored, in ms since 1970.
+    pub earliest_ms: Option<i64>,
+    /// The histories that it has left, and that have what its present one lacks.
+    pub histories: Vec<LeftHistory>,
+    /// The clusters that were restored from it, and for which it keeps a backup.
+    pub pinned_by: Vec<String>,
+}
+
+/// The backups from before a recovery that has lost records.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// for history in &admin.list_backups().await?.clusters[0].histories {
+///     println!("history {} has records of {:?}", history.number, history.topics);
+/// }
+/// # Ok(()) }
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct LeftHistory {
+    /// Its number.
+    pub number: u32,
+    /// About when it was last backed up, in ms since 1970.
+    pub saved_at_ms: Option<i64>,
+    /// The topics of which it has records that the present history lacks.
+    pub topics: Vec<String>,
 }
 
 /// A topic in the bucket.
@@ -115,6 +178,8 @@ pub struct TopicBackup {
     pub bytes: Option<i64>,
     /// In ms since 1970: its last upload or, in a listing, when it was deleted.
     pub saved_at_ms: Option<i64>,
+    /// In a listing: the earliest time that can be restored, in ms since 1970.
+    pub earliest_ms: Option<i64>,
 }
 
 /// Something that an operator should know before a restore.
@@ -148,7 +213,7 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn list_backups(&self) -> Result<BackupReport> {
-        self.call_restore(request(RestoreOperation::List, None)?, "listing backups").await
+        self.call_restore(request(RestoreOperation::List, None)?, "listing backups").await.map(report)
     }
 
     /// Starts a restore, or with `dry_run` only reports what it would do. It can be repeated after any failure. Afterwards the
@@ -161,17 +226,50 @@ impl Admin {
     /// # Ok(()) }
     /// ```
     pub async fn restore(&self, restore: Restore, dry_run: bool) -> Result<BackupReport> {
+        self.restore_with(restore, RestoreOptions::default(), dry_run).await
+    }
+
+    /// The same as [`Admin::restore`], with options for a cluster or a topic.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin, id: String) -> Result<()> {
+    /// let mut options = RestoreOptions::default();
+    /// options.at_ms = Some(1_798_000_000_000);
+    /// admin.restore_with(Restore::Cluster(id), options, false).await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn restore_with(&self, restore: Restore, options: RestoreOptions, dry_run: bool) -> Result<BackupReport> {
+        let is_earlier = options.at_ms.is_some() || options.history.is_some();
         let (request, what) = match restore {
-            Restore::Cluster(source) => (request(RestoreOperation::Cluster, Some(&source))?, "restoring a cluster"),
+            Restore::Cluster(source) => {
+                let operation = if is_earlier { RestoreOperation::EarlierCluster } else { RestoreOperation::Cluster };
+                (with_options(request(operation, Some(&source))?, options), "restoring a cluster")
+            }
             Restore::Topic { cluster, topic, new_name } => {
-                let topic_id = Uuid::try_parse(&topic).unwrap_or_default();
-                let request = request(RestoreOperation::Topic, cluster.as_deref())?;
-                (RestoreBackupRequest { topic, topic_id, new_name, ..request }, "restoring a topic")
+                let operation = if is_earlier { RestoreOperation::EarlierTopic } else { RestoreOperation::Topic };
+                let request = with_options(request(operation, cluster.as_deref())?, options);
+                (RestoreBackupRequest { new_name, ..with_topic(request, topic) }, "restoring a topic")
+            }
+            _ if options != RestoreOptions::default() => {
+                return Err(Error::new(
+                    Kind::Config,
+                    "only the restore of a cluster or a topic takes options".to_owned(),
+                ));
             }
             Restore::TakeOver => (request(RestoreOperation::TakeOver, None)?, "taking over the bucket"),
             Restore::Cancel => (request(RestoreOperation::Cancel, None)?, "cancelling the restore"),
+            Restore::DeleteHistory { cluster, history } => {
+                let request = request(RestoreOperation::DeleteHistory, cluster.as_deref())?;
+                (RestoreBackupRequest { history: history.into(), ..request }, "deleting a history")
+            }
+            Restore::Unpin(cluster) => (request(RestoreOperation::Unpin, Some(&cluster))?, "ending pins"),
+            Restore::DeleteBackups { topic, before_ms } => {
+                let request = with_topic(request(RestoreOperation::DeleteBackups, None)?, topic);
+                (RestoreBackupRequest { time_ms: before_ms, ..request }, "deleting backups")
+            }
         };
-        self.call_restore(RestoreBackupRequest { validate_only: dry_run, ..request }, what).await
+        self.call_restore(RestoreBackupRequest { validate_only: dry_run, ..request }, what).await.map(report)
     }
 
     /// Returns those of the partitions that do not answer clients right now, for example because they are being restored.
@@ -197,13 +295,13 @@ impl Admin {
     }
 
     /// Asks the controller's leader if it can be reached, so that two operators take turns on one node.
-    async fn call_restore(&self, request: RestoreBackupRequest, what: &str) -> Result<BackupReport> {
+    async fn call_restore(&self, request: RestoreBackupRequest, what: &str) -> Result<RestoreBackupResponse> {
         self.client.metadata(Some(&[])).await?;
         let connection = self.client.controller_connection().await?;
         let version = connection.version(ApiKey::RestoreBackup)?;
         let response = connection.send_with_timeout(&request, version, Some(RESTORE_TIMEOUT))?.await?;
         let result = check_code(response.error_code, || what.to_owned(), response.error_message.as_deref());
-        result.needs(&self.client, Operation::Alter, "").map(|()| report(response))
+        result.needs(&self.client, Operation::Alter, "").map(|()| response)
     }
 }
 
@@ -221,8 +319,28 @@ fn request(operation: RestoreOperation, source: Option<&str>) -> Result<RestoreB
     Ok(request)
 }
 
+fn with_options(request: RestoreBackupRequest, options: RestoreOptions) -> RestoreBackupRequest {
+    RestoreBackupRequest {
+        time_ms: options.at_ms.map_or(-1, |at_ms| at_ms.max(0)),
+        history: options.history.map_or(-1, i64::from),
+        ..request
+    }
+}
+
+/// `topic` is a name or an id.
+fn with_topic(request: RestoreBackupRequest, topic: String) -> RestoreBackupRequest {
+    RestoreBackupRequest { topic_id: Uuid::try_parse(&topic).unwrap_or_default(), topic, ..request }
+}
+
+fn known(number: i64) -> Option<i64> {
+    (number >= 0).then_some(number)
+}
+
+fn left_history(KeptHistory { number, saved_at_ms, topics }: KeptHistory) -> Option<LeftHistory> {
+    Some(LeftHistory { number: number.try_into().ok()?, saved_at_ms: known(saved_at_ms), topics })
+}
+
 fn report(response: RestoreBackupResponse) -> BackupReport {
-    let known = |number: i64| (number >= 0).then_some(number);
     let clusters = response.backups.into_iter().map(|one| ClusterBackup {
         cluster_id: one.cluster_id.to_string(),
         state: one.state,
@@ -230,12 +348,16 @@ fn report(response: RestoreBackupResponse) -> BackupReport {
         taken_over_by: (!one.taken_over_by.is_nil()).then(|| one.taken_over_by.to_string()),
         topics: one.topics,
         groups: one.groups,
+        earliest_ms: known(one.earliest_ms),
+        histories: one.histories.into_iter().filter_map(left_history).collect(),
+        pinned_by: one.pinned_by.iter().map(Uuid::to_string).collect(),
     });
     let topics = response.topics.into_iter().map(|one| TopicBackup {
         name: one.name,
         id: one.topic_id.to_string(),
         partitions: one.partitions,
         bytes: known(one.bytes),
+        earliest_ms: known(one.earliest_ms),
         saved_at_ms: known(one.saved_at_ms),
     });
     let warnings = response.warnings.into_iter();

@@ -10,6 +10,12 @@ message RestoreBackupResponse key=32009 response versions=0-0 flexible=0+
     taken_over_by uuid 0+
     topics i32 0+
     groups i32 0+
+    earliest_ms i64 0+ tag=0 default=-1
+    histories []KeptHistory 0+ tag=1
+      number i64 0+
+      saved_at_ms i64 0+ default=-1
+      topics []string 0+
+    pinned_by []uuid 0+ tag=2
   topics []BackedUpTopic 0+
     cluster_id uuid 0+
     topic_id uuid 0+
@@ -18,6 +24,7 @@ message RestoreBackupResponse key=32009 response versions=0-0 flexible=0+
     partitions i32 0+
     bytes i64 0+ default=-1
     saved_at_ms i64 0+ default=-1
+    earliest_ms i64 0+ tag=0 default=-1
   warnings []RestoreWarning 0+
     kind string 0+
     message string 0+

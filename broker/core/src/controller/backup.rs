@@ -1,12 +1,16 @@
 //! What a backup has of the controller's state. It has no secret, and nothing about nodes or replicas.
 //! Fields may be added, but never changed or removed.
 
+use std::collections::BTreeSet;
+
+use highwater_protocol::acl::{Acl, Permission};
 use prost::Message;
 use uuid::Uuid;
 
 use super::bucket::{Beginning, DeletedTopic};
 use super::change::{Change, Kind};
 use super::image::{Image, ResourceType, Topic, uuid_of};
+use super::registry::Registry;
 use super::security::acls;
 use super::topics::is_internal;
 use crate::config::remote::{ENABLE, is_true};
@@ -108,6 +112,61 @@ impl SavedState {
         self.origins.iter().map(|id| uuid_of(id)).collect()
     }
 
+    /// Returns its schemas.
+    pub fn registry(&self) -> Registry {
+        let mut registry = Registry::default();
+        for change in &self.changes {
+            if let Some(Kind::Registry(change)) = &change.kind {
+                registry.fold(change.clone());
+            }
+        }
+        registry
+    }
+
+    /// Returns the highest ids that its cluster had given out.
+    pub fn used_ids(&self) -> UsedIds {
+        UsedIds { schema: self.registry().last_id(), producer: self.next_producer_id }
+    }
+
+    /// Lets a restore of this state continue above ids that were given out since.
+    pub fn raise_ids(&mut self, used: UsedIds) {
+        self.next_producer_id = self.next_producer_id.max(used.producer);
+        self.changes.push(self.registry().raise_ids(used.schema));
+    }
+
+    /// Takes the users and ACLs of a later state, and keeps only its own DENYs. Returns the ALLOWs that it has lost.
+    pub fn take_rights_of(&mut self, later: &Self) -> Vec<Acl> {
+        let mut kept = later.acls();
+        let mut revoked = Vec::new();
+        for acl in self.acls() {
+            if acl.permission == Permission::Deny {
+                kept.insert(acl);
+            } else if !kept.contains(&acl) {
+                revoked.push(acl);
+            }
+        }
+        // One that cannot be read stays, and stops the restore.
+        self.changes.retain(|change| acl_of(change).is_none());
+        self.changes.splice(..0, kept.iter().map(|acl| Kind::Acl(acls::change(acl)).into()));
+        self.users.clone_from(&later.users);
+        revoked
+    }
+
+    /// Whether it has topics, settings, schemas or anything else that another state lacks, or has other rights.
+    pub fn has_more_than(&self, other: &Self) -> bool {
+        !self.items().is_subset(&other.items()) || self.acls() != other.acls() || self.users != other.users
+    }
+
+    fn items(&self) -> BTreeSet<Vec<u8>> {
+        let is_counter = |change: &Change| matches!(&change.kind, Some(Kind::Registry(change)) if change.is_counter());
+        let changes = self.changes.iter().filter(|change| !is_counter(change)).map(Message::encode_to_vec);
+        changes.chain(self.topics.iter().map(Message::encode_to_vec)).collect()
+    }
+
+    fn acls(&self) -> BTreeSet<Acl> {
+        self.changes.iter().filter_map(acl_of).collect()
+    }
+
     fn add_settings(&mut self, image: &Image, kind: ResourceType, resource: &str) {
         for (name, value) in image.settings(kind, resource) {
             match kind {
@@ -121,6 +180,19 @@ impl SavedState {
                 _ => self.changes.push(Change::set(kind, resource, name, Some(value.clone()))),
             }
         }
+    }
+}
+
+fn acl_of(change: &Change) -> Option<Acl> {
+    let Some(Kind::Acl(acl)) = &change.kind else { return None };
+    acls::read(acl)
+}
+
+impl UsedIds {
+    /// Raises each id to that of another cluster.
+    pub fn include(&mut self, other: Self) {
+        self.schema = self.schema.max(other.schema);
+        self.producer = self.producer.max(other.producer);
     }
 }
 

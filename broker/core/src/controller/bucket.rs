@@ -29,7 +29,20 @@ pub struct BucketState {
     pub origins: Vec<Uuid>,
     /// The deleted topics whose folders have not been emptied, by id.
     pub deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
+    /// Under which number backups are written.
+    pub history: History,
     beginnings: RedBlackTreeMapSync<Uuid, Arc<Vec<Beginning>>>,
+}
+
+/// The present history. A new one begins whenever a log has gone back, so that its backups replace none that have more.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct History {
+    /// Its number. The first is 0.
+    #[prost(uint32, tag = "1")]
+    pub number: u32,
+    /// The sequence number of the last backup of the state. It is committed first, so a controller that lacks it has gone back.
+    #[prost(uint64, tag = "2")]
+    pub saved_state: u64,
 }
 
 /// The tokens that tell this cluster from a copy of its disks.
@@ -132,6 +145,12 @@ pub enum BucketEdit {
     /// Add this token, because a copy of the disks has written to the folder.
     #[prost(fixed64, tag = "6")]
     ShutOut(u64),
+    /// Raise both numbers to these. This and the next need `highwater.version` 11.
+    #[prost(message, tag = "7")]
+    Advance(History),
+    /// Treat the topic with this id as deleted, if only a left history has it.
+    #[prost(bytes, tag = "8")]
+    Abandon(Vec<u8>),
 }
 
 /// The token that `owner` holds, and the next one.
@@ -148,7 +167,7 @@ pub struct Rotation {
 /// A request, as it is forwarded.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct ForwardedBucketEdit {
-    #[prost(oneof = "BucketEdit", tags = "1, 2, 3, 4, 5, 6")]
+    #[prost(oneof = "BucketEdit", tags = "1, 2, 3, 4, 5, 6, 7, 8")]
     pub(super) edit: Option<BucketEdit>,
 }
 
@@ -165,17 +184,26 @@ pub(super) enum BucketChange {
     Emptied(Vec<u8>),
     #[prost(message, tag = "5")]
     Beginnings(Beginnings),
+    #[prost(message, tag = "6")]
+    History(History),
 }
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct StoredBucketChange {
-    #[prost(oneof = "BucketChange", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "BucketChange", tags = "1, 2, 3, 4, 5, 6")]
     pub(super) change: Option<BucketChange>,
 }
 
 impl From<BucketChange> for Change {
     fn from(change: BucketChange) -> Self {
         Kind::Bucket(StoredBucketChange { change: Some(change) }).into()
+    }
+}
+
+impl BucketEdit {
+    /// Returns the request that begins the history with this number, unless a later one has begun.
+    pub fn begin_history(number: u32) -> Self {
+        Self::Advance(History { number, saved_state: 0 })
     }
 }
 
@@ -211,6 +239,7 @@ impl BucketState {
             Some(BucketChange::Beginnings(Beginnings { topic_id, partitions })) => {
                 self.beginnings.insert_mut(uuid_of(&topic_id), Arc::new(partitions));
             }
+            Some(BucketChange::History(history)) => self.history = history,
             None => {}
         }
     }
@@ -230,7 +259,8 @@ impl BucketState {
             })
         });
         let owner = self.owner.clone().map(BucketChange::Owner);
-        owner.into_iter().chain(origins).chain(deleted).chain(beginnings).map(Change::from)
+        let history = (self.history != History::default()).then_some(BucketChange::History(self.history));
+        owner.into_iter().chain(origins).chain(history).chain(deleted).chain(beginnings).map(Change::from)
     }
 }
 
@@ -297,10 +327,27 @@ fn change_of(image: &Image, edit: BucketEdit) -> Result<BucketChange, Rejection>
             })
         }
         BucketEdit::Emptied(id) => BucketChange::Emptied(id),
+        BucketEdit::Advance(wanted) => {
+            image.check_histories()?;
+            let present = image.bucket.history;
+            BucketChange::History(History {
+                number: present.number.max(wanted.number),
+                saved_state: present.saved_state.max(wanted.saved_state),
+            })
+        }
+        BucketEdit::Abandon(id) if image.knows_topic(uuid_of(&id)) => {
+            return Err((ErrorCode::InvalidRequest, format!("the cluster has the topic {}", uuid_of(&id))));
+        }
+        BucketEdit::Abandon(id) => BucketChange::Deleted(DeletedTopic { id, ..DeletedTopic::default() }),
     })
 }
 
 impl Image {
+    /// Whether a topic exists, or was deleted and still has its folder.
+    pub fn knows_topic(&self, id: Uuid) -> bool {
+        self.topic_by_id(id).is_some() || self.bucket.deleted.contains_key(&id)
+    }
+
     /// Whether the cluster may create `owner` in a bucket: it has had none, or another one in which no topic is tiered.
     pub fn may_claim(&self, url: &str) -> bool {
         self.bucket.owner.as_ref().is_none_or(|owner| owner.url != url && self.tiered_topics().next().is_none())

@@ -6,28 +6,29 @@ use std::collections::BTreeSet;
 
 use highwater_core::data::manifest::{Manifest, Row};
 use highwater_core::view::View;
-use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset, Timestamp};
-use highwater_protocol::records::batch::BatchHeader;
-use highwater_storage::reader::Isolation;
+use highwater_protocol::ids::{Monotonic, Offset, Timestamp};
 
-use super::files::{Backup, SavedManifest, manifest_term, seal, unseal};
+use super::continuation::last_crc;
+use super::files::{Backup, SavedManifest, seal};
 use super::job::{Job, JobError};
 use super::led::Leadership;
+use super::lineage::{Lineage, Listing};
+use super::names::BackupName;
 use super::owner::confirm_owner;
-use super::upload::{unless_unreadable, upload};
+use super::upload::upload;
 use crate::base::bucket::BucketError;
 use crate::limits::{MERGED_PIECE_BYTES, STALE_BACKUP_BYTES};
 
 /// What a leader knows about the backup of its partition.
 #[derive(Default)]
 pub(super) struct Backups {
-    /// Whether the folder was listed in this term.
-    is_loaded: bool,
+    /// What was known when the folder was last listed for a backup.
+    loaded: Option<Circumstances>,
     /// Whether it was empty then, and has not been written to since.
     pub(super) is_unused: bool,
     /// The pieces of the last finished round.
     backup: Backup,
-    /// The next round must not continue them: they are of another history, or one is gone.
+    /// The next round must not continue them: the disk has other batches, or one is gone.
     is_broken: bool,
     round: Option<Round>,
     next_round: Option<Monotonic>,
@@ -35,9 +36,30 @@ pub(super) struct Backups {
     finished_at: Option<Timestamp>,
     /// The oldest end of the log that an open transaction has kept the backup from reaching.
     unreached: Option<LogEnd>,
-    /// The log start and `tiered_to` of this term's manifest in the bucket. `None` if the pieces have changed since.
-    saved: Option<(Offset, Offset)>,
+    has_finished_round: bool,
+    /// This leader's last manifest. `None` if the pieces have changed since.
+    saved: Option<Saved>,
     pub(super) backed_up_at: Option<Timestamp>,
+    pub(super) lineage: Lineage,
+    /// The manifests that this leader has written since the last sweep.
+    pub(super) written: Vec<BackupName>,
+    /// Before `highwater.version` 11: the manifests of higher terms, which a restore would prefer to this leader's.
+    usurpers: Vec<String>,
+}
+
+#[derive(Clone, Copy)]
+struct Saved {
+    name: BackupName,
+    log_start: Offset,
+    tiered_to: Offset,
+}
+
+/// When any of these changes, the folders may have manifests that the leader does not know.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Circumstances {
+    intrusions: u32,
+    history: u32,
+    foreign_origins: usize,
 }
 
 /// A backup that is being made.
@@ -59,15 +81,17 @@ impl Backups {
     /// Returns whether a job has something to do. A round without new records needs none.
     pub(super) fn look(&mut self, job: &Job, leader: &Leadership, view: &View) -> bool {
         let manifest = leader.manifest();
-        if !self.is_loaded {
-            return interval_ms(job, leader).is_some() || !manifest.rows().is_empty();
+        if self.loaded != Some(Circumstances::of(job)) {
+            // After a recovery, a tiered partition may lack rows that the bucket has.
+            let is_tiered = !manifest.rows().is_empty() || leader.replica.config().tiering.is_enabled;
+            return interval_ms(job, leader).is_some() || is_tiered || self.saved.is_some();
         }
         if !self.is_round_due(job, leader) {
             return self.needs_manifest(job, leader, &manifest);
         }
 
         let is_complete = self.continuable(leader, &manifest).is_some_and(|to| to >= view.last_stable_offset);
-        if self.round.is_some() || !is_complete || self.needs_manifest(job, leader, &manifest) {
+        if self.round.is_some() || !is_complete || !self.has_saved(job, &manifest) {
             return true;
         }
         let end = LogEnd { offset: view.high_watermark, at: job.clock().wall };
@@ -76,33 +100,36 @@ impl Backups {
         false
     }
 
-    /// Finds what earlier leaders have backed up, once in a term.
+    /// Finds what other writers have backed up.
     pub(super) async fn load(&mut self, job: &Job, leader: &Leadership) -> Result<(), JobError> {
-        if self.is_loaded {
+        let circumstances = Circumstances::of(job);
+        if self.loaded == Some(circumstances) {
             return Ok(());
         }
-        let listed = job.bucket.list(&leader.folder.key()).await?;
-        let saved = match SavedManifest::newest(job.bucket.as_ref(), &listed).await {
-            Err(BucketError::Damaged(_)) => None,
-            saved => saved?,
-        };
-        self.backup = saved.map(|saved| saved.backup).unwrap_or_default();
-        let end = Offset(self.backup.to);
-        self.is_broken =
-            end > leader.view()?.high_watermark || last_crc(job, leader, end).await? != self.backup.last_crc;
-        self.check_pieces(leader, &listed.iter().map(|one| one.key.as_str()).collect());
-        self.is_unused = listed.is_empty();
-
-        // A restore takes the highest term. If this replica still leads, a higher one is of another history.
-        let is_later = |key: &String| manifest_term(key).is_some_and(|term: LeaderEpoch| term > leader.term);
-        let later: Vec<String> = listed.into_iter().map(|one| one.key).filter(is_later).collect();
-        if !later.is_empty() {
-            self.save_manifest(job, leader).await?;
-            confirm_owner(job).await?;
+        let listing = Listing::read(job, leader.folder).await?;
+        self.is_unused = listing.keys().is_empty();
+        if !self.is_unused {
             leader.confirmed_manifest(job).await?;
-            job.bucket.delete(later).await?;
         }
-        self.is_loaded = true;
+
+        // A failed attempt may have settled the manifest whose pieces this leader is to continue.
+        if self.loaded.is_none() {
+            self.lineage = Lineage::default();
+        }
+        // A damaged manifest stops the sweep, but not the backups.
+        let continued = self.lineage.settle(job, leader, &listing).await?.continued;
+        if self.loaded.is_none() {
+            self.backup = continued.map(|saved| saved.backup).unwrap_or_default();
+            self.is_broken = last_crc(job, leader, Offset(self.backup.to)).await? != self.backup.last_crc;
+        }
+        self.check_pieces(leader, &listing.keys());
+
+        if !job.node.image().has_histories() {
+            let later = listing.own().manifests.iter().filter(|name| name.is_reused() && name.term > leader.term.0);
+            self.usurpers = later.map(|name| leader.folder.manifest_key(*name)).collect();
+            self.saved = None;
+        }
+        self.loaded = Some(circumstances);
         Ok(())
     }
 
@@ -119,13 +146,18 @@ impl Backups {
         self.backup.pieces.iter().chain(self.round.iter().flat_map(|round| &round.backup.pieces))
     }
 
-    /// Whether the manifest of this term in the bucket is as new as a committed one, or the folder needs none.
-    pub(super) fn has_saved(&self, manifest: &Manifest) -> bool {
-        self.saved == Some((manifest.log_start, manifest.tiered_to))
+    /// Whether this leader's last manifest is as new as a committed one, and has replaced all others.
+    fn has_saved(&self, job: &Job, manifest: &Manifest) -> bool {
+        self.saved.is_some_and(|saved| {
+            saved.log_start == manifest.log_start
+                && saved.tiered_to == manifest.tiered_to
+                && saved.name.history == self.lineage.history(job)
+                && self.lineage.is_replaced_by(saved.name)
+        })
     }
 
-    /// Reads the manifest of this term back, and has it written again if it is not the last one. An earlier write may have
-    /// arrived late, and name objects that are about to be deleted (tiering rule 6).
+    /// Reads the last manifest back, and has another written if it is gone or differs. Under a reused name, an earlier write may
+    /// have arrived late (tiering rule 6).
     pub(super) async fn check_manifest(
         &mut self,
         job: &Job,
@@ -135,15 +167,15 @@ impl Backups {
         if planted!(ManifestNotReadBack) {
             return Ok(());
         }
-        let key = leader.folder.manifest_key(leader.term);
+        let Some(Saved { name, .. }) = self.saved else { return Ok(()) };
         let is_last = |saved: &SavedManifest| {
             saved.log_start == manifest.log_start.0
                 && saved.rows.iter().eq(manifest.rows())
                 && saved.backup == self.backup
         };
-        match job.bucket.get(&key, None).await.and_then(|bytes| unseal(&key, bytes)) {
-            Ok(saved) if is_last(&saved) => Ok(()),
-            Ok(_) | Err(BucketError::NotFound(_) | BucketError::Damaged(_)) => {
+        match SavedManifest::read(job.bucket.as_ref(), leader.folder, name).await {
+            Ok(Some(saved)) if is_last(&saved) => Ok(()),
+            Ok(_) | Err(BucketError::Damaged(_)) => {
                 self.saved = None;
                 Err(JobError::Interrupted)
             }
@@ -175,16 +207,20 @@ impl Backups {
             self.finished_at = self.time_reached(until, began_at).or(self.finished_at);
             backup.complete_at = self.finished_at.map_or(self.backup.complete_at, |time| time.0);
             (self.backup, self.is_broken, self.saved) = (backup, false, None);
+            self.has_finished_round = true;
         }
         Ok(())
     }
 
-    /// Writes the manifest of this term, if it has changed.
+    /// Writes a manifest, if anything has changed.
     pub(super) async fn save_manifest(&mut self, job: &Job, leader: &Leadership) -> Result<(), JobError> {
         if !self.needs_manifest(job, leader, &leader.manifest()) {
             return Ok(());
         }
         let manifest = leader.confirmed_manifest(job).await?;
+        if !self.is_complete(job, leader, &manifest) {
+            return Ok(());
+        }
         let from = manifest.untiered_from().0;
         let mut backup = self.backup.clone();
         if !backup.cut_below(&manifest) {
@@ -197,19 +233,44 @@ impl Backups {
             saved_at: job.clock().wall.0,
             rows: manifest.rows().iter().cloned().collect(),
             backup,
+            settled: self.lineage.settled_keys(job),
         };
         self.is_unused = false;
-        job.bucket.put(&leader.folder.manifest_key(leader.term), seal(&saved)).await?;
+        let name = self.lineage.next_name(job, leader);
+        job.bucket.put(&leader.folder.manifest_key(name), seal(&saved)).await?;
+        if name.is_reused() && !self.usurpers.is_empty() {
+            confirm_owner(job).await?;
+            leader.confirmed_manifest(job).await?;
+            job.bucket.delete(self.usurpers.clone()).await?;
+            self.usurpers.clear();
+        }
 
-        // Only now may the pieces that it no longer names become garbage.
-        (self.backup, self.saved) = (saved.backup, Some((manifest.log_start, manifest.tiered_to)));
+        // Only now may earlier manifests become garbage, and the pieces that only they name.
+        self.lineage.note_written(leader.folder, name, Offset(saved.next_offset));
+        self.written.push(name);
+        self.backup = saved.backup;
+        self.saved = Some(Saved { name, log_start: manifest.log_start, tiered_to: manifest.tiered_to });
         self.backed_up_at = self.finished_at.take().or(self.backed_up_at);
         Ok(())
     }
 
     fn needs_manifest(&self, job: &Job, leader: &Leadership, manifest: &Manifest) -> bool {
         let is_wanted = !self.is_unused || !manifest.rows().is_empty() || interval_ms(job, leader).is_some();
-        is_wanted && !self.has_saved(manifest)
+        is_wanted && !self.has_saved(job, manifest) && self.is_complete(job, leader, manifest)
+    }
+
+    /// Whether a manifest may be written now. One that is still being uploaded must not hide one that has more (tiering rule 15).
+    fn is_complete(&self, job: &Job, leader: &Leadership, manifest: &Manifest) -> bool {
+        if planted!(UnfinishedBackupCounts) {
+            return true;
+        }
+        let end = if self.backup.follows(manifest) { Offset(self.backup.to) } else { manifest.untiered_from() };
+        let reaches_far_enough = end >= self.lineage.must_reach;
+        if interval_ms(job, leader).is_none() {
+            // No round will come. The manifest has to follow the rows, or their objects would never be deleted.
+            return reaches_far_enough || !self.lineage.needs_plan;
+        }
+        reaches_far_enough && (self.has_finished_round || self.backup.complete_at > 0 || !manifest.rows().is_empty())
     }
 
     fn is_round_due(&self, job: &Job, leader: &Leadership) -> bool {
@@ -265,6 +326,17 @@ impl Backups {
     }
 }
 
+impl Circumstances {
+    fn of(job: &Job) -> Self {
+        let image = job.node.image();
+        Self {
+            intrusions: image.bucket.owner.as_ref().map_or(0, |owner| owner.intrusions),
+            history: image.bucket.history.number,
+            foreign_origins: job.node.remote.bucket.lock().foreign_origins.len(),
+        }
+    }
+}
+
 impl Backup {
     /// Whether the pieces continue the rows, without a hole or an overlap.
     fn follows(&self, manifest: &Manifest) -> bool {
@@ -309,12 +381,4 @@ fn next_piece(leader: &Leadership, backup: &Backup, until: Offset) -> Option<(us
         (offsets.start, kept) = (Offset(piece.base_offset), kept - 1);
     }
     Some((kept, offsets))
-}
-
-/// Returns the CRC of the batch that ends at an offset, if the disk has it.
-async fn last_crc(job: &Job, leader: &Leadership, end: Offset) -> Result<Option<u32>, JobError> {
-    let found = leader.replica.reader().read(Offset(end.0 - 1), end, 0, true, Isolation::ReadUncommitted);
-    let read = found.and_then(|slice| slice.map(|slice| slice.read_verified()).transpose());
-    let header = unless_unreadable(job, leader, read).await?.and_then(|batch| BatchHeader::decode(&batch).ok());
-    Ok(header.filter(|header| header.next_offset() == end).map(|header| header.crc))
 }

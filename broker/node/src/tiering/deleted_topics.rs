@@ -1,14 +1,15 @@
 //! Empties the folders of deleted topics after the delay, on the controller's leader (tiering rule 7).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_protocol::ids::Monotonic;
 use uuid::Uuid;
 
-use super::files::cluster_key;
+use super::contents::{Contents, delete_in_order};
 use super::job::{Job, JobError, back_off_ms};
 use super::owner::owned_clusters;
+use crate::base::bucket::BucketError;
 use crate::limits::SWEEP_MS;
 
 /// The state of that job.
@@ -53,29 +54,41 @@ impl DeletedTopics {
         }
         drop(image);
 
+        // A damaged manifest of one topic must not keep the folders of all others.
+        let mut result = Ok(());
         for (id, (revision, since)) in &self.seen {
             if since.after_ms(job.config().delete_delay_ms) <= now {
-                empty(job, *id, *revision).await?;
+                match empty(job, *id, *revision).await {
+                    damaged @ Err(JobError::Bucket(BucketError::Damaged(_))) => result = damaged,
+                    emptied => emptied?,
+                }
             }
         }
-        Ok(())
+        result
     }
 }
 
 async fn empty(job: &Job, topic_id: Uuid, revision: u32) -> Result<(), JobError> {
-    let (clusters, mut keys) = (owned_clusters(job).await?, Vec::new());
+    let bucket = job.bucket.as_ref();
+    let clusters = owned_clusters(job).await?;
+    let mut keys = Vec::new();
+    let mut held = BTreeSet::new();
     for &cluster_id in &clusters {
-        let listed = job.bucket.list(&cluster_key(cluster_id, &topic_id.to_string())).await?;
-        keys.extend(listed.into_iter().map(|one| one.key));
+        for contents in Contents::list_topic(bucket, cluster_id, topic_id).await? {
+            held.extend(contents.needed_keys(bucket, BTreeSet::new()).await?);
+            keys.extend(contents.keys);
+        }
     }
+    keys.retain(|key| !held.contains(key));
 
     // A restore of the topic may have started the delay again.
     job.call(|node, _, outbox| node.controller().confirm_leadership(outbox)).await.await?;
     if job.node.image().bucket.deleted.get(&topic_id).is_none_or(|topic| topic.revision != revision) {
         return Ok(());
     }
-    if !keys.is_empty() {
-        job.bucket.delete(keys).await?;
+    delete_in_order(bucket, keys).await?;
+    if !held.is_empty() {
+        return job.edit_bucket(BucketEdit::Keep(topic_id.as_bytes().to_vec())).await;
     }
     // The topic may have objects in the folder of a cluster that is yet to be taken over.
     if job.node.image().bucket.origins.iter().any(|origin| !clusters.contains(origin)) {

@@ -2,14 +2,14 @@
 
 use bytes::{BufMut, Bytes};
 use highwater_core::data::manifest::Row;
-use highwater_protocol::ids::LeaderEpoch;
 use prost::Message;
 use uuid::Uuid;
 
-use crate::base::bucket::{Bucket, BucketError, Listed};
+use super::names::BackupName;
+use crate::base::bucket::{Bucket, BucketError};
 
 const VERSION: u8 = 1;
-const MANIFEST: &str = "manifest-";
+pub(super) const MANIFEST: &str = "manifest-";
 
 /// The folder of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -22,7 +22,7 @@ pub struct Folder {
     pub partition: i32,
 }
 
-/// What the bucket has of a partition. Only a restore, and the next leader's backup, read it.
+/// What the bucket has of a partition: all records from its log start to its end.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct SavedManifest {
     /// The log start.
@@ -43,6 +43,9 @@ pub struct SavedManifest {
     /// What follows them.
     #[prost(message, required, tag = "6")]
     pub backup: Backup,
+    /// The keys of other writers' last manifests that this one has replaced, or that are held.
+    #[prost(string, repeated, tag = "7")]
+    pub settled: Vec<String>,
 }
 
 /// The pieces of a backup: objects without a row in the partition's machine.
@@ -81,8 +84,9 @@ impl Folder {
         Self { cluster_id, ..self }
     }
 
-    pub(super) fn manifest_key(&self, term: LeaderEpoch) -> String {
-        format!("{}/{MANIFEST}{:010}", self.key(), term.0)
+    /// Returns the key of a manifest.
+    pub fn manifest_key(&self, name: BackupName) -> String {
+        format!("{}/{MANIFEST}{name}", self.key())
     }
 
     pub(super) fn plan_key(&self) -> String {
@@ -91,11 +95,16 @@ impl Folder {
 }
 
 impl SavedManifest {
-    /// Reads the manifest of the highest term among the objects of a folder.
-    pub async fn newest(bucket: &dyn Bucket, listed: &[Listed]) -> Result<Option<Self>, BucketError> {
-        let newest = listed.iter().filter_map(|one| Some((manifest_term(&one.key)?, &one.key))).max();
-        let Some((_, key)) = newest else { return Ok(None) };
-        unseal(key, bucket.get(key, None).await?).map(Some)
+    /// Reads a manifest, unless it was deleted.
+    pub async fn read(bucket: &dyn Bucket, folder: Folder, name: BackupName) -> Result<Option<Self>, BucketError> {
+        let key = folder.manifest_key(name);
+        match bucket.get(&key, None).await.and_then(|bytes| unseal(&key, bytes)) {
+            Err(BucketError::NotFound(_)) => Ok(None),
+            Err(BucketError::Damaged(why)) => Err(BucketError::Damaged(format!(
+                "{why}. Put a good copy there. Without one, delete it, and the backup before it counts"
+            ))),
+            read => read.map(Some),
+        }
     }
 
     /// Returns all objects that it names, in order.
@@ -104,9 +113,15 @@ impl SavedManifest {
     }
 }
 
-/// Returns the term of a manifest by its key.
-pub(super) fn manifest_term(key: &str) -> Option<LeaderEpoch> {
-    key.rsplit('/').next()?.strip_prefix(MANIFEST)?.parse().ok().map(LeaderEpoch)
+/// Reads what [`Folder::manifest_key`] has made.
+pub(super) fn parse_manifest_key(key: &str) -> Option<(Folder, BackupName)> {
+    let [cluster_id, topic_id, partition, name] = key.split('/').collect::<Vec<_>>()[..] else { return None };
+    let folder = Folder {
+        cluster_id: cluster_id.parse().ok()?,
+        topic_id: topic_id.parse().ok()?,
+        partition: partition.parse().ok()?,
+    };
+    Some((folder, BackupName::parse(name.strip_prefix(MANIFEST)?)?))
 }
 
 /// Returns the key of an object that belongs to a whole cluster.

@@ -32,8 +32,6 @@ pub(super) struct LedPartition {
     sweeps: Sweeps,
     status: JobStatus,
     next_manifest: Monotonic,
-    /// The owner's count of intrusions when the backup was last looked at.
-    intrusions: u32,
     /// The jobs in a row that have failed.
     failures: u32,
     /// The end of the back-off, unless the count of the bucket's recoveries changes.
@@ -91,7 +89,6 @@ impl LedPartition {
             sweeps: Sweeps::new(job),
             status: JobStatus { led_since: Some(job.clock().wall), ..JobStatus::default() },
             next_manifest: Monotonic(0),
-            intrusions: intrusions(job),
             failures: 0,
             retry: (Monotonic(0), 0),
         }
@@ -101,8 +98,8 @@ impl LedPartition {
         self.leader.replica.key().partition_id()
     }
 
-    pub(super) fn is_current(&self, intrusions: u32) -> bool {
-        self.leader.view().is_ok() && self.intrusions == intrusions
+    pub(super) fn is_current(&self) -> bool {
+        self.leader.view().is_ok()
     }
 
     /// Publishes the status. Returns whether a job should run. Asks neither disk nor bucket.
@@ -178,11 +175,6 @@ impl LedPartition {
         }
         Ok(())
     }
-}
-
-/// Returns how often another cluster may have written to the folder (tiering rule 8).
-pub(super) fn intrusions(job: &Job) -> u32 {
-    job.node.image().bucket.owner.as_ref().map_or(0, |owner| owner.intrusions)
 }
 
 /// Whether tiering was switched off, and rows are left.

@@ -6,10 +6,15 @@
 //! Invariant: no failure of the bucket reaches a replica.
 
 mod backup;
+mod contents;
+mod continuation;
 mod deleted_topics;
 mod files;
+mod holds;
 mod job;
 mod led;
+mod lineage;
+mod names;
 mod owner;
 mod plan;
 mod restore;
@@ -24,10 +29,13 @@ use std::task::{Context, Poll, Waker};
 
 use highwater_protocol::ids::Monotonic;
 
+pub use self::contents::Contents;
 use self::deleted_topics::DeletedTopics;
 pub use self::files::{Folder, SavedManifest, cluster_key, seal, unseal};
+pub use self::holds::{Holder, Marker};
 use self::job::{Job, Shared};
 use self::led::LedPartition;
+pub use self::names::{BackupName, RestorePoint};
 use self::owner::OwnerChecks;
 pub use self::owner::{OwnerFile, read_owner};
 pub use self::plan::RestorePlan;
@@ -116,8 +124,7 @@ impl Jobs {
     /// Follows the leaderships of this node, and finds the partitions that have work.
     fn scan(&mut self) {
         let job = &self.job;
-        let intrusions = led::intrusions(job);
-        self.led.retain(|_, led| led.as_ref().is_none_or(|led| led.is_current(intrusions)));
+        self.led.retain(|_, led| led.as_ref().is_none_or(LedPartition::is_current));
         job.node.remote.led.lock().retain(|id, _| self.led.contains_key(id));
         for replica in job.node.hosting.all_data() {
             let Some(serving) = replica.serving() else { continue };

@@ -14,7 +14,7 @@ use crate::base::bucket::{Bucket, BucketError};
 use crate::limits::{OWNER_DOUBT_MS, OWNER_ROTATION_MS};
 use crate::node::remote_status::{BucketStatus, Ownership};
 
-const OWNER: &str = "owner";
+pub(super) const OWNER: &str = "owner";
 
 /// What `owner` holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

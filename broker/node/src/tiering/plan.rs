@@ -9,7 +9,10 @@ use highwater_protocol::ids::{Offset, Timestamp};
 use prost::Message;
 use uuid::Uuid;
 
-use super::files::{Folder, SavedManifest, seal, unseal};
+use super::contents::Contents;
+use super::files::{Folder, SavedManifest, parse_manifest_key, seal, unseal};
+use super::holds::Holder;
+use super::names::RestorePoint;
 use crate::base::bucket::{Bucket, BucketError};
 
 /// How many terms a restored partition skips. The lost cluster may have had more elections after its last manifest, and
@@ -28,30 +31,79 @@ pub struct RestorePlan {
     /// The objects that the bucket should have, and lacks.
     #[prost(message, repeated, tag = "3")]
     missing: Vec<Row>,
+    /// The key of the manifest.
+    #[prost(string, tag = "4")]
+    manifest_key: String,
 }
 
 impl RestorePlan {
-    /// Reads the newest manifest of a partition, and looks which of its objects exist. `None` if it has no manifest.
-    pub async fn find(bucket: &dyn Bucket, source: Folder) -> Result<Option<Self>, BucketError> {
-        let Some(mut manifest) = SavedManifest::newest(bucket, &bucket.list(&source.key()).await?).await? else {
-            return Ok(None);
-        };
-        let mut objects = std::mem::take(&mut manifest.rows);
-        objects.append(&mut manifest.backup.pieces);
-        for object in objects.iter_mut().filter(|object| object.origin.is_empty()) {
-            object.origin = source.cluster_id.as_bytes().to_vec();
+    /// Chooses a backup of a partition. Without one of its own, that is the one from which it was restored. Call
+    /// [`Self::check_objects`] next.
+    pub async fn find(
+        bucket: &dyn Bucket,
+        contents: &Contents,
+        point: RestorePoint,
+    ) -> Result<Option<Self>, BucketError> {
+        let mut plan = Self::of_manifest(bucket, contents, point).await?;
+        if plan.as_ref().is_none_or(Self::is_blank) && contents.keys.contains(&contents.folder.plan_key()) {
+            let end = plan.as_ref().map(Self::next_offset);
+            let restored_from = Self::load(bucket, contents.folder).await?;
+            if point.includes(restored_from.manifest.saved_at) && Some(restored_from.next_offset()) > end {
+                plan = Some(restored_from);
+            }
         }
 
-        // The first listing may be older than the manifest.
-        let mut lengths = BTreeMap::new();
-        for origin in objects.iter().filter_map(Row::origin).collect::<BTreeSet<_>>() {
-            let listed = bucket.list(&source.of_cluster(origin).key()).await?;
-            lengths.extend(listed.into_iter().map(|one| (one.key, one.bytes)));
+        // Clients may have seen the terms of later backups, and of other histories.
+        if let Some(plan) = &mut plan {
+            plan.manifest.term = contents.manifests.iter().map(|name| name.term).fold(plan.manifest.term, i32::max);
         }
-        let exists = |object: &Row| lengths.get(&source.key_of(object)) == Some(&object.bytes());
-        let (rows, missing) = objects.into_iter().partition(exists);
-        let topic_id = source.topic_id.as_bytes().to_vec();
-        Ok(Some(Self { manifest: SavedManifest { rows, ..manifest }, topic_id, missing }))
+        Ok(plan)
+    }
+
+    async fn of_manifest(
+        bucket: &dyn Bucket,
+        contents: &Contents,
+        point: RestorePoint,
+    ) -> Result<Option<Self>, BucketError> {
+        let source = contents.folder;
+        let Some(name) = contents.choose(point) else { return Ok(None) };
+        let manifest_key = source.manifest_key(name);
+        let Some(mut manifest) = SavedManifest::read(bucket, source, name).await? else {
+            return Err(BucketError::Failed(format!("the backup {manifest_key} was just deleted: try again")));
+        };
+        if name.is_reused() && !point.includes(manifest.saved_at) {
+            return Ok(None);
+        }
+
+        manifest.rows.append(&mut manifest.backup.pieces);
+        for object in manifest.rows.iter_mut().filter(|object| object.origin.is_empty()) {
+            object.origin = source.cluster_id.as_bytes().to_vec();
+        }
+        Ok(Some(Self { manifest, topic_id: source.topic_id.as_bytes().to_vec(), missing: Vec::new(), manifest_key }))
+    }
+
+    /// Keeps its objects from being deleted.
+    pub async fn pin(&self, bucket: &dyn Bucket, holder: Holder) -> Result<(), BucketError> {
+        match parse_manifest_key(&self.manifest_key) {
+            Some((folder, name)) if !name.is_reused() && !self.objects().is_empty() => {
+                holder.hold(bucket, folder, name).await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Looks which of its objects exist. That comes after the pin, because any of them may go until then.
+    pub async fn check_objects(&mut self, bucket: &dyn Bucket, target: Folder) -> Result<(), BucketError> {
+        let source = self.source(target);
+        let mut lengths = BTreeMap::new();
+        for origin in self.objects().iter().filter_map(Row::origin).collect::<BTreeSet<_>>() {
+            let listed = bucket.list(&source.of_cluster(origin).key()).await?;
+            lengths.extend(listed.into_iter().map(|object| (object.key, object.bytes)));
+        }
+        let gone = self.manifest.rows.extract_if(.., |row| lengths.get(&source.key_of(row)) != Some(&row.bytes()));
+        self.missing.extend(gone);
+        self.missing.sort_by_key(|row| row.base_offset);
+        Ok(())
     }
 
     /// Stores the plan for the partition that is to carry it out. That comes before the partition is created.
@@ -59,10 +111,50 @@ impl RestorePlan {
         bucket.put(&target.plan_key(), seal(self)).await
     }
 
-    /// Reads the plan of a partition. It is deleted some time after the restore.
+    /// Reads the plan of a partition.
     pub async fn load(bucket: &dyn Bucket, target: Folder) -> Result<Self, BucketError> {
         let key = target.plan_key();
         unseal(&key, bucket.get(&key, None).await?)
+    }
+
+    /// The same for a partition that may have none.
+    pub async fn load_if_any(bucket: &dyn Bucket, target: Folder) -> Result<Option<Self>, BucketError> {
+        match Self::load(bucket, target).await {
+            Err(BucketError::NotFound(_)) => Ok(None),
+            plan => plan.map(Some),
+        }
+    }
+
+    /// Whether no round of the backup had finished, so that it has only the tiered records.
+    pub fn is_unfinished(&self) -> bool {
+        self.manifest.backup.complete_at == 0
+    }
+
+    /// Whether it has not even those. Earlier releases wrote such a manifest during the first upload.
+    pub fn is_blank(&self) -> bool {
+        self.is_unfinished() && self.objects().is_empty() && self.missing.is_empty()
+    }
+
+    /// Whether it comes from a manifest of this folder.
+    pub fn is_from(&self, folder: Folder) -> bool {
+        parse_manifest_key(&self.manifest_key).is_some_and(|(source, _)| source == folder)
+    }
+
+    /// Whether a manifest ends with the same records as the plan.
+    pub fn has_all_of(&self, saved: &SavedManifest) -> bool {
+        let Some(last) = saved.objects().last() else { return true };
+        let has_object = self.objects().iter().chain(&self.missing).any(|row| row.name == last.name);
+        let has_batch = saved.backup.last_crc.is_some() && saved.backup.last_crc == self.manifest.backup.last_crc;
+        saved.next_offset == self.manifest.next_offset && (has_object || has_batch)
+    }
+
+    /// Returns the keys of the manifests that the restored partition need not settle.
+    pub(super) fn settled(&self) -> Vec<String> {
+        let mut keys = self.manifest.settled.clone();
+        if parse_manifest_key(&self.manifest_key).is_some_and(|(_, name)| !name.is_reused()) {
+            keys.push(self.manifest_key.clone());
+        }
+        keys
     }
 
     /// The first offset that comes back.

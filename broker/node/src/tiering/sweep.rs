@@ -1,5 +1,7 @@
 //! Deletes the objects of a partition that nothing names any more: those below the log start, those of failed uploads, replaced
 //! pieces and old manifests. Nothing else deletes an object of a topic that exists (tiering rule 6).
+//!
+//! A replaced manifest is not read. It becomes garbage no later than the objects that it names, and so is deleted no later.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -7,9 +9,13 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use highwater_protocol::ids::Monotonic;
 
 use super::backup::Backups;
+use super::contents::{Contents, delete_in_order};
+use super::files::Folder;
 use super::job::{Job, JobError, back_off_ms};
 use super::led::Leadership;
-use super::owner::{confirm_owner, owned_clusters};
+use super::lineage::Listing;
+use super::names::BackupName;
+use super::owner::confirm_owner;
 use crate::base::bucket::BucketError;
 use crate::limits::SWEEP_MS;
 
@@ -21,6 +27,8 @@ pub(super) struct Sweeps {
     failures: u32,
     /// When each object was first found to be garbage, by a hash of its key: a day of backups leaves thousands.
     garbage: BTreeMap<u64, Monotonic>,
+    /// The manifests that the last sweep has seen, and those that this leader has written since.
+    known: BTreeMap<Folder, BTreeSet<BackupName>>,
     pub(super) failure: Option<String>,
     /// Whether that failure is that objects with rows are gone.
     pub(super) lacks_objects: bool,
@@ -33,6 +41,7 @@ impl Sweeps {
             has_run: false,
             failures: 0,
             garbage: BTreeMap::new(),
+            known: BTreeMap::new(),
             failure: None,
             lacks_objects: false,
         }
@@ -62,36 +71,35 @@ impl Sweeps {
 
     async fn sweep(&mut self, job: &Job, leader: &Leadership, backups: &mut Backups) -> Result<(), JobError> {
         let folder = leader.folder;
-        let is_restored = job.node.image().bucket.beginning(folder.topic_id, folder.partition).is_restored();
-        let clusters = if is_restored { owned_clusters(job).await? } else { vec![folder.cluster_id] };
-        let mut listed = Vec::new();
-        for cluster_id in &clusters {
-            listed.extend(job.bucket.list(&folder.of_cluster(*cluster_id).key()).await?);
-        }
-        if listed.is_empty() && backups.is_unused {
+        let written = std::mem::take(&mut backups.written);
+        self.known.entry(folder).and_modify(|known| known.extend(written));
+        let listing = Listing::read(job, folder).await?;
+        let mut keys = listing.keys();
+        if keys.is_empty() && backups.is_unused {
             return Ok(());
         }
+        backups.is_unused = false;
 
         // The listing comes first. If this replica leads after it, no later leader has uploaded any of these objects.
         let manifest = leader.confirmed_manifest(job).await?;
-        if !backups.has_saved(&manifest) {
-            backups.is_unused = false;
-            return Err(JobError::Interrupted);
+        if let Some(damage) = backups.lineage.settle(job, leader, &listing).await?.damage {
+            return Err(damage.into());
         }
         backups.check_manifest(job, leader, &manifest).await?;
 
-        let mut keys: BTreeSet<&str> = listed.iter().map(|one| one.key.as_str()).collect();
-        let mut needed: Vec<String> = backups.pieces().map(|piece| folder.key_of(piece)).collect();
-        needed.push(folder.manifest_key(leader.term));
+        let mut needed = self.needed_by_backups(job, &listing, backups).await?;
+        needed.extend(manifest.rows().iter().map(|row| folder.key_of(row)));
         backups.check_pieces(leader, &keys);
+        let clusters: Vec<_> = listing.folders.iter().map(|contents| contents.folder.cluster_id).collect();
+        let mut lost = Vec::new();
+        for row in manifest.rows().iter().filter(|row| clusters.contains(&row.origin().unwrap_or(folder.cluster_id))) {
+            lost.extend((!keys.contains(folder.key_of(row).as_str())).then_some(row));
+        }
+
         for key in &needed {
             keys.remove(key.as_str());
         }
-        let mut lost = Vec::new();
-        for row in manifest.rows().iter().filter(|row| clusters.contains(&row.origin().unwrap_or(folder.cluster_id))) {
-            lost.extend((!keys.remove(folder.key_of(row).as_str())).then_some(row));
-        }
-
+        self.known = listing.folders.iter().map(|contents| (contents.folder, contents.manifests.clone())).collect();
         self.delete_due(job, keys).await?;
         let Some((first, last)) = lost.first().zip(lost.last()) else { return Ok(()) };
         // The advice gives up records, so a listing alone is not enough for it.
@@ -114,6 +122,39 @@ impl Sweeps {
         )))
     }
 
+    /// Returns the keys of the backups that are being made, are not replaced yet, or are held.
+    async fn needed_by_backups(
+        &self,
+        job: &Job,
+        listing: &Listing,
+        backups: &Backups,
+    ) -> Result<Vec<String>, JobError> {
+        let folder = listing.own().folder;
+        let mut needed: Vec<String> = backups.pieces().map(|piece| folder.key_of(piece)).collect();
+        // Also while a recovery has only just written it.
+        needed.push(folder.plan_key());
+        if let Some(plan) = listing.plan.as_ref().filter(|_| backups.lineage.needs_plan) {
+            needed.extend(plan.objects().iter().map(|row| plan.source(folder).key_of(row)));
+        }
+
+        for contents in &listing.folders {
+            let mut manifests = backups.lineage.unreplaced(contents.folder);
+            manifests.extend(self.late_manifests(contents));
+            if contents.folder == folder {
+                // Its write may have seemed to fail.
+                manifests.extend(contents.manifests.last());
+            }
+            needed.extend(contents.needed_keys(job.bucket.as_ref(), manifests).await?);
+        }
+        Ok(needed)
+    }
+
+    /// Returns the manifests that have turned up since the last sweep. They may name objects whose delay has already begun.
+    fn late_manifests(&self, contents: &Contents) -> Vec<BackupName> {
+        let Some(known) = self.known.get(&contents.folder) else { return Vec::new() };
+        contents.manifests.difference(known).copied().collect()
+    }
+
     /// Deletes those of the objects that have been garbage for the whole delay, by this leader's monotonic clock.
     async fn delete_due(&mut self, job: &Job, garbage: BTreeSet<&str>) -> Result<(), JobError> {
         let (now, before, mut due) = (job.clock().now, std::mem::take(&mut self.garbage), Vec::new());
@@ -129,7 +170,7 @@ impl Sweeps {
         }
         if !due.is_empty() {
             confirm_owner(job).await?;
-            job.bucket.delete(due).await?;
+            delete_in_order(job.bucket.as_ref(), due).await?;
         }
         Ok(())
     }

@@ -1,7 +1,8 @@
 //! RestoreBackup (key 32009, only Highwater has it), version 0: lists the backups in the cluster's bucket, restores a cluster or a
-//! topic, cancels a restore, or takes the bucket over.
+//! topic, cancels a restore, takes the bucket over, or deletes backups.
 
 use highwater_client::embedded::{RestoreOperation, explain_denial};
+use highwater_node::tiering::RestorePoint;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
@@ -32,7 +33,8 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
     let operation = RestoreOperation::from_number(request.operation).ok_or_else(|| {
         (ErrorCode::InvalidRequest, format!("unknown operation {}: upgrade the nodes", request.operation))
     })?;
-    let restore = Restore::new(&context.shell, &request.bucket, request.validate_only)?;
+    let mut restore = Restore::new(&context.shell, &request.bucket, request.validate_only)?;
+    restore.point = point_of(request)?;
     let mut response = RestoreBackupResponse { bucket: restore.url().to_owned(), ..Default::default() };
     let report = match operation {
         RestoreOperation::List => {
@@ -40,15 +42,30 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
             response.backups = backups;
             report
         }
-        RestoreOperation::Cluster => restore.cluster(request.cluster_id, &context.session).await?,
-        RestoreOperation::Topic => {
+        RestoreOperation::Cluster | RestoreOperation::EarlierCluster => {
+            restore.cluster(request.cluster_id, &context.session).await?
+        }
+        RestoreOperation::Topic | RestoreOperation::EarlierTopic => {
             restore.topic(request.cluster_id, (&request.topic, request.topic_id), &request.new_name).await?
         }
         RestoreOperation::TakeOver => restore.take_over().await?,
         RestoreOperation::Cancel => restore.cancel().await?,
+        RestoreOperation::DeleteHistory => restore.delete_history(request.cluster_id, history_of(request)?).await?,
+        RestoreOperation::Unpin => restore.unpin(request.cluster_id).await?,
+        RestoreOperation::DeleteBackups => restore.erase((&request.topic, request.topic_id), request.time_ms).await?,
     };
     (response.topics, response.warnings) = report.into_fields();
     Ok(response)
+}
+
+fn point_of(request: &RestoreBackupRequest) -> Result<RestorePoint, Rejection> {
+    let history = if request.history == -1 { None } else { Some(history_of(request)?) };
+    Ok(RestorePoint { at_ms: (request.time_ms != -1).then_some(request.time_ms), history })
+}
+
+fn history_of(request: &RestoreBackupRequest) -> Result<u32, Rejection> {
+    let message = || format!("there is no history {}: `highwater restore` lists them", request.history);
+    u32::try_from(request.history).map_err(|_| (ErrorCode::InvalidRequest, message()))
 }
 
 impl ChangeRequest for RestoreBackupRequest {
@@ -56,12 +73,21 @@ impl ChangeRequest for RestoreBackupRequest {
         let source =
             if self.cluster_id.is_nil() { "this cluster".to_owned() } else { format!("cluster {}", self.cluster_id) };
         let (resource, detail) = match RestoreOperation::from_number(self.operation).filter(|_| !self.validate_only) {
-            Some(RestoreOperation::Cluster) => ("cluster".to_owned(), format!("restore {source}")),
-            Some(RestoreOperation::Topic) => {
+            Some(RestoreOperation::Cluster | RestoreOperation::EarlierCluster) => {
+                ("cluster".to_owned(), format!("restore {source}"))
+            }
+            Some(RestoreOperation::Topic | RestoreOperation::EarlierTopic) => {
                 (topic_resource(&self.new_name), format!("restore topic {} of {source}", self.topic))
             }
             Some(RestoreOperation::TakeOver) => ("cluster".to_owned(), "take over the bucket".to_owned()),
             Some(RestoreOperation::Cancel) => ("cluster".to_owned(), "cancel the restore".to_owned()),
+            Some(RestoreOperation::DeleteHistory) => {
+                ("cluster".to_owned(), format!("delete history {} of {source}", self.history))
+            }
+            Some(RestoreOperation::Unpin) => ("cluster".to_owned(), format!("end the pins of {source}")),
+            Some(RestoreOperation::DeleteBackups) => {
+                (topic_resource(&self.topic), format!("delete the backups before {} ms", self.time_ms))
+            }
             Some(RestoreOperation::List) | None => return Vec::new(),
         };
         vec![change(resource, detail, response.map(|response| response.error_code))]

@@ -3,23 +3,33 @@
 mod show;
 mod waiting;
 
-use highwater_client::admin::{BackupReport, Restore};
+use highwater_client::admin::{BackupReport, Restore, RestoreOptions};
+use highwater_common::position::instant;
+use highwater_common::units;
 use highwater_common::wording::count;
 
-use crate::confirm;
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::{confirm, output};
 
 const EXAMPLES: &str = "Examples:
   highwater restore                                 list the backups and the deleted topics
   highwater restore CLUSTER_ID                      restore a whole cluster into this empty one
   highwater restore --take-over                     after that, unless it was a rehearsal
-  highwater restore --topic orders --as orders-2    restore one topic, also a deleted one";
+  highwater restore --topic orders --as orders-2    restore one topic, also a deleted one
+  highwater restore -t orders --as before --at 2h   restore it as it was two hours ago";
+
+/// A time may be this far ahead, because clocks differ.
+const CLOCK_SKEW_MS: i64 = 60_000;
+/// Earlier times, before 2001, are numbers that were meant as something else.
+const EARLIEST_MS: i64 = 1_000_000_000_000;
 
 /// Arguments of `restore`.
 #[derive(clap::Args, Clone, Debug)]
 #[command(after_help = EXAMPLES)]
-#[command(group = clap::ArgGroup::new("change").args(["source", "old", "take_over", "cancel"]).multiple(true))]
+#[command(group = clap::ArgGroup::new("change").args(["source", "old", "take_over", "cancel", "delete_history", "unpin", "delete_backups"]).multiple(true))]
+#[command(group = clap::ArgGroup::new("restored").args(["source", "old"]).multiple(true))]
+#[command(group = clap::ArgGroup::new("other").args(["take_over", "cancel", "delete_history", "unpin", "delete_backups"]).conflicts_with_all(["old", "new", "at", "history"]))]
 pub struct RestoreArguments {
     #[command(flatten)]
     connect: Connect,
@@ -32,12 +42,31 @@ pub struct RestoreArguments {
     /// Give the restored topic this name.
     #[arg(long = "as", value_name = "NEW", requires = "old")]
     new: Option<String>,
+    /// Restore the newest backup at or before this time, such as 2h or 2026-11-24T12:00:00Z (default: the newest).
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true, requires = "restored")]
+    at: Option<i64>,
+    /// Restore this history, which a recovery has left (default: the present one).
+    #[arg(long, value_name = "N", value_parser = units::number::<u32>(0), requires = "restored")]
+    history: Option<u32>,
     /// Own the bucket's objects from now on: the cluster that had them can no longer upload, and those not needed are deleted.
-    #[arg(long, conflicts_with_all = ["source", "old", "cancel"])]
+    #[arg(long, conflicts_with = "source")]
     take_over: bool,
     /// Cancel the restore of a cluster that cannot be finished, and keep what has come back so far.
-    #[arg(long, conflicts_with_all = ["source", "old"])]
+    #[arg(long, conflicts_with = "source")]
     cancel: bool,
+    /// Delete this left history of this cluster, or of CLUSTER.
+    #[arg(long, value_name = "N", value_parser = units::number::<u32>(0))]
+    delete_history: Option<u32>,
+    /// Stop keeping the backup from which the cluster with this id was restored, as after a rehearsal.
+    #[arg(long, value_name = "ID", conflicts_with = "source")]
+    unpin: Option<String>,
+    /// Delete the earlier backups of the topic with this name or id, in all histories.
+    #[arg(long, value_name = "TOPIC", conflicts_with = "source", requires = "before")]
+    delete_backups: Option<String>,
+    /// Delete the backups from before this time, such as 0s or 2026-11-24T12:00:00Z.
+    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true, requires = "delete_backups")]
+    #[arg(conflicts_with_all = ["restored", "take_over", "cancel", "delete_history", "unpin"])]
+    before: Option<i64>,
     /// Print what would come back and what would be missing, and change nothing.
     #[arg(long, requires = "change")]
     dry_run: bool,
@@ -60,23 +89,23 @@ pub(crate) async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
         return show::listing(&admin.list_backups().await?, arguments.json);
     };
 
-    // With --json and --yes, nobody reads a plan, and the result has the same.
-    let mut planned = None;
-    if arguments.dry_run || !(arguments.json && arguments.yes) {
-        let plan = admin.restore(restore.clone(), true).await?;
-        if arguments.dry_run {
-            return if arguments.json { show::object(&plan, "planned") } else { show::plan(&plan, false) };
-        }
-        show::plan(&plan, true)?;
-        confirm::destruction(&question(&restore, &plan), arguments.yes || show::is_done(&plan))?;
-        planned = Some(plan);
-    }
+    let mut options = RestoreOptions::default();
+    options.at_ms = arguments.at;
+    options.history = arguments.history;
 
-    let report = admin.restore(restore.clone(), false).await.map_err(|error| match error.is_retriable() {
-        true => Failure::from(error).about("the restore may be half done, and the same command continues it"),
-        false => error.into(),
-    })?;
-    planned.inspect(|plan| show::further_warnings(plan, &report));
+    let plan = admin.restore_with(restore.clone(), options, true).await?;
+    if arguments.dry_run {
+        return if arguments.json { show::object(&plan, "planned") } else { show::plan(&plan, false) };
+    }
+    show::plan(&plan, true)?;
+    confirm::destruction(&question(&restore, &plan), arguments.yes || show::is_done(&plan))?;
+
+    let report =
+        admin.restore_with(restore.clone(), options, false).await.map_err(|error| match error.is_retriable() {
+            true => Failure::from(error).about("the restore may be half done, and the same command continues it"),
+            false => error.into(),
+        })?;
+    show::further_warnings(&plan, &report);
     if !arguments.no_wait {
         waiting::until_served(&client, &report.topics).await?;
     }
@@ -90,6 +119,15 @@ pub(crate) async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
 
 impl RestoreArguments {
     fn restore(&self) -> Option<Restore> {
+        if let Some(history) = self.delete_history {
+            return Some(Restore::DeleteHistory { cluster: self.source.clone(), history });
+        }
+        if let Some(cluster) = &self.unpin {
+            return Some(Restore::Unpin(cluster.clone()));
+        }
+        if let Some((topic, before_ms)) = self.delete_backups.as_ref().zip(self.before) {
+            return Some(Restore::DeleteBackups { topic: topic.trim().to_owned(), before_ms });
+        }
         match self.old.as_ref().zip(self.new.as_ref()) {
             Some((old, new)) => Some(Restore::Topic {
                 cluster: self.source.clone(),
@@ -103,11 +141,26 @@ impl RestoreArguments {
     }
 }
 
+/// Parses a time in the past: a date, or how long ago.
+fn time(text: &str) -> Result<i64, String> {
+    let text = text.trim();
+    let now_ms = crate::now_ms();
+    let time_ms = instant(&format!("-{text}"), now_ms).or_else(|_| instant(text, now_ms))?;
+    if !(EARLIEST_MS..=now_ms + CLOCK_SKEW_MS).contains(&time_ms) {
+        let advice = "write an age such as 2h, or a time with its zone; without one, it is UTC";
+        return Err(format!("that is {}, and it is {} now: {advice}", output::time(time_ms), output::time(now_ms)));
+    }
+    Ok(time_ms)
+}
+
 fn question(restore: &Restore, plan: &BackupReport) -> String {
     match restore {
         Restore::Topic { topic, new_name, .. } => format!("restore the topic {topic} as {new_name}"),
         Restore::TakeOver => format!("take over the folders in {}", plan.bucket),
         Restore::Cancel => "give up the restore".to_owned(),
+        Restore::DeleteHistory { history, .. } => format!("delete history {history}"),
+        Restore::Unpin(cluster) => format!("end the pins of cluster {cluster}"),
+        Restore::DeleteBackups { topic, .. } => format!("delete these backups of topic {topic}"),
         _ => format!("restore {} into this cluster", count(plan.topics.len(), "topic")),
     }
 }
@@ -117,6 +170,11 @@ fn outcome(restore: &Restore, report: &BackupReport, is_unfinished: bool) -> (&'
     match restore {
         Restore::TakeOver => ("taken_over", format!("this cluster owns its folders in {}", report.bucket)),
         Restore::Cancel => ("cancelled", "cancelled the restore".to_owned()),
+        Restore::DeleteHistory { history, .. } => {
+            ("deleted", format!("deleted history {history}; its objects go after remote.delete.delay.ms"))
+        }
+        Restore::Unpin(cluster) => ("unpinned", format!("ended the pins of cluster {cluster}")),
+        Restore::DeleteBackups { topic, .. } => ("deleted", format!("deleted these backups of topic {topic}")),
         _ if is_unfinished => {
             ("begun", "the partitions are fetching their records; the same command waits for them".to_owned())
         }

@@ -1,6 +1,6 @@
 //! Prints what the bucket has, and what a restore would do.
 
-use highwater_client::admin::{BackupReport, ClusterBackup, RestoreWarning, TopicBackup};
+use highwater_client::admin::{BackupReport, ClusterBackup, LeftHistory, RestoreWarning, TopicBackup};
 use highwater_common::units::human_size;
 use serde_json::{Value, json};
 
@@ -9,16 +9,19 @@ use crate::output;
 
 /// Most subjects of a warning in text. JSON has all that the node names.
 const SHOWN_SUBJECTS: usize = 20;
+/// The same for the topics of a history.
+const SHOWN_CHARACTERS: usize = 200;
 
 pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failure> {
     if is_json {
         let clusters = report.clusters.iter().map(|one| {
             let ClusterBackup { cluster_id, state, saved_at_ms, taken_over_by, topics, groups, .. } = one;
             json!({ "cluster_id": cluster_id, "state": state, "saved_at_ms": saved_at_ms, "taken_over_by": taken_over_by,
-                    "topics": topics, "groups": groups })
+                    "topics": topics, "groups": groups, "earliest_ms": one.earliest_ms, "pinned_by": one.pinned_by,
+                    "histories": one.histories.iter().map(history_object).collect::<Value>() })
         });
-        let deleted = report.topics.iter().map(|TopicBackup { name, id, partitions, saved_at_ms, .. }| {
-            json!({ "topic": name, "id": id, "partitions": partitions, "deleted_at_ms": saved_at_ms })
+        let deleted = report.topics.iter().map(|TopicBackup { name, id, partitions, saved_at_ms, earliest_ms, .. }| {
+            json!({ "topic": name, "id": id, "partitions": partitions, "deleted_at_ms": saved_at_ms, "earliest_ms": earliest_ms })
         });
         let (clusters, deleted): (Value, Value) = (clusters.collect(), deleted.collect());
         let warnings = warning_objects(report);
@@ -29,24 +32,65 @@ pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failur
 
     eprintln!("backups in {}:", output::escaped(&report.bucket));
     let row = |one: &ClusterBackup| {
-        vec![one.cluster_id.clone(), time(one.saved_at_ms), one.topics.to_string(), one.groups.to_string(), state(one)]
+        vec![
+            one.cluster_id.clone(),
+            time(one.saved_at_ms),
+            one.topics.to_string(),
+            one.groups.to_string(),
+            time(one.earliest_ms),
+            state(one),
+        ]
     };
     output::table(
-        &["CLUSTER", "BACKUP", "TOPICS", "GROUPS", "STATE"],
+        &["CLUSTER", "BACKUP", "TOPICS", "GROUPS", "EARLIEST", "STATE"],
         &report.clusters.iter().map(row).collect::<Vec<_>>(),
     )?;
+    kept_backups(report)?;
     if !report.topics.is_empty() {
         let row = |one: &TopicBackup| {
-            vec![one.name.clone(), one.id.clone(), one.partitions.to_string(), time(one.saved_at_ms)]
+            vec![
+                one.name.clone(),
+                one.id.clone(),
+                one.partitions.to_string(),
+                time(one.saved_at_ms),
+                time(one.earliest_ms),
+            ]
         };
         output::line("")?;
         output::table(
-            &["DELETED-TOPIC", "ID", "PARTITIONS", "DELETED"],
+            &["DELETED-TOPIC", "ID", "PARTITIONS", "DELETED", "EARLIEST"],
             &report.topics.iter().map(row).collect::<Vec<_>>(),
         )?;
     }
     report.warnings.iter().for_each(|warning| eprintln!("{}", sentence(warning)));
     Ok(())
+}
+
+/// Prints the left histories and the pins, if there are any.
+fn kept_backups(report: &BackupReport) -> Result<(), Failure> {
+    let mut histories = Vec::new();
+    let mut pins = Vec::new();
+    for cluster in &report.clusters {
+        for LeftHistory { number, saved_at_ms, topics, .. } in &cluster.histories {
+            let topics =
+                if topics.is_empty() { "-".to_owned() } else { output::shortened(&topics.join(","), SHOWN_CHARACTERS) };
+            histories.push(vec![cluster.cluster_id.clone(), number.to_string(), time(*saved_at_ms), topics]);
+        }
+        pins.extend(cluster.pinned_by.iter().map(|other| vec![cluster.cluster_id.clone(), other.clone()]));
+    }
+    if !histories.is_empty() {
+        output::line("")?;
+        output::table(&["CLUSTER", "LEFT-HISTORY", "BACKUP", "HAS-MORE-OF"], &histories)?;
+    }
+    if !pins.is_empty() {
+        output::line("")?;
+        output::table(&["CLUSTER", "PINNED-BY"], &pins)?;
+    }
+    Ok(())
+}
+
+fn history_object(history: &LeftHistory) -> Value {
+    json!({ "history": history.number, "saved_at_ms": history.saved_at_ms, "topics": history.topics })
 }
 
 /// Prints the topics and the warnings. Before a change, they go where the prompt goes.

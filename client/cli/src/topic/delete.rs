@@ -33,5 +33,6 @@ pub(super) async fn run(arguments: DeleteArguments) -> Result<(), Failure> {
         let object = json!({ "topic": name, "result": "deleted" });
         output::changed(arguments.json, &object, &format!("deleted topic {name}"))?;
     }
+    super::remote::say_what_remains(&client.admin()).await;
     Ok(())
 }

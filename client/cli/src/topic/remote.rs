@@ -1,8 +1,9 @@
-//! The part of `topic describe` about the bucket.
+//! What the commands for topics say about the bucket.
 
 use std::time::Duration;
 
-use highwater_client::admin::RemotePartition;
+use highwater_client::admin::{Admin, RemotePartition};
+use highwater_common::silence::PATIENCE;
 use highwater_common::units::{human_duration, human_size};
 use highwater_common::wording;
 use serde_json::{Value, json};
@@ -49,6 +50,22 @@ pub(super) fn print(partitions: &[&RemotePartition]) -> Result<(), Failure> {
         eprintln!("highwater: work in the bucket fails for partitions {failed}: {reason}");
     }
     Ok(())
+}
+
+/// Says that deleted records can still be restored, if the cluster uses a bucket and this client may know that.
+pub(super) async fn say_what_remains(admin: &Admin) {
+    let asking = async {
+        let controller = admin.describe_cluster().await?.controller;
+        admin.describe_remote_storage(controller, Some(&[]), true).await
+    };
+    if let Ok(Ok(storage)) = tokio::time::timeout(PATIENCE, asking).await
+        && storage.bucket.is_some_and(|bucket| bucket.url.is_some())
+    {
+        eprintln!(
+            "what the bucket has of these records can be restored for remote.delete.delay.ms, and longer from a left history or a \
+             pinned backup: see --at and --delete-backups in `highwater restore --help`"
+        );
+    }
 }
 
 fn upload_lag(partition: &RemotePartition) -> String {

@@ -61,6 +61,7 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
         }
         rows.push(vec![partition.to_string(), output::or_dash(start)]);
     }
+    super::remote::say_what_remains(&client.admin()).await;
     if !arguments.json {
         output::table(&["PARTITION", "LOG-START"], &rows)?;
     }

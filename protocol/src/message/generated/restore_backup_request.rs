@@ -13,6 +13,8 @@ pub struct RestoreBackupRequest {
     pub topic: String,
     pub topic_id: Uuid,
     pub new_name: String,
+    pub time_ms: i64,
+    pub history: i64,
 }
 
 impl Default for RestoreBackupRequest {
@@ -25,6 +27,8 @@ impl Default for RestoreBackupRequest {
             topic: Default::default(),
             topic_id: Default::default(),
             new_name: Default::default(),
+            time_ms: -1,
+            history: -1,
         }
     }
 }
@@ -43,8 +47,11 @@ impl RestoreBackupRequest {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.time_ms = inner.i64()?,
+                    1 => value.history = inner.i64()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -62,7 +69,26 @@ impl RestoreBackupRequest {
         writer.uuid(self.topic_id);
         writer.string(&self.new_name, flexible)?;
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.time_ms == -1) {
+                tags.add(0, |inner| {
+                    inner.i64(self.time_ms);
+                    Ok(())
+                })?;
+            }
+            if !(self.history == -1) {
+                tags.add(1, |inner| {
+                    inner.i64(self.history);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.time_ms == -1) {
+            return Err(EncodeError::missing("time_ms", version));
+        }
+        if !flexible && !(self.history == -1) {
+            return Err(EncodeError::missing("history", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -80,6 +106,8 @@ impl RestoreBackupRequest {
         value.topic = chance.string();
         value.topic_id = chance.uuid();
         value.new_name = chance.string();
+        value.time_ms = chance.i64();
+        value.history = chance.i64();
         let _ = (&chance, version);
         value
     }

@@ -111,6 +111,9 @@ pub struct BackedUpCluster {
     pub taken_over_by: Uuid,
     pub topics: i32,
     pub groups: i32,
+    pub earliest_ms: i64,
+    pub histories: Vec<KeptHistory>,
+    pub pinned_by: Vec<Uuid>,
 }
 
 impl Default for BackedUpCluster {
@@ -122,6 +125,9 @@ impl Default for BackedUpCluster {
             taken_over_by: Default::default(),
             topics: Default::default(),
             groups: Default::default(),
+            earliest_ms: -1,
+            histories: Default::default(),
+            pinned_by: Default::default(),
         }
     }
 }
@@ -139,8 +145,12 @@ impl BackedUpCluster {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.earliest_ms = inner.i64()?,
+                    1 => value.histories = inner.array(flexible, 17, |reader| KeptHistory::read(reader, version))?,
+                    2 => value.pinned_by = inner.array(flexible, 16, |reader| reader.uuid())?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -157,7 +167,41 @@ impl BackedUpCluster {
         writer.i32(self.topics);
         writer.i32(self.groups);
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.earliest_ms == -1) {
+                tags.add(0, |inner| {
+                    inner.i64(self.earliest_ms);
+                    Ok(())
+                })?;
+            }
+            if !(self.histories.is_empty()) {
+                tags.add(1, |inner| {
+                    inner.array_length(self.histories.len(), flexible)?;
+                    for element in &self.histories {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
+            if !(self.pinned_by.is_empty()) {
+                tags.add(2, |inner| {
+                    inner.array_length(self.pinned_by.len(), flexible)?;
+                    for element in &self.pinned_by {
+                        inner.uuid(*element);
+                    }
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.earliest_ms == -1) {
+            return Err(EncodeError::missing("earliest_ms", version));
+        }
+        if !flexible && !(self.histories.is_empty()) {
+            return Err(EncodeError::missing("histories", version));
+        }
+        if !flexible && !(self.pinned_by.is_empty()) {
+            return Err(EncodeError::missing("pinned_by", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -174,6 +218,71 @@ impl BackedUpCluster {
         value.taken_over_by = chance.uuid();
         value.topics = chance.i32();
         value.groups = chance.i32();
+        value.earliest_ms = chance.i64();
+        value.histories = chance.array(|chance| KeptHistory::draw(chance, version));
+        value.pinned_by = chance.array(|chance| chance.uuid());
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `KeptHistory`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct KeptHistory {
+    pub number: i64,
+    pub saved_at_ms: i64,
+    pub topics: Vec<String>,
+}
+
+impl Default for KeptHistory {
+    fn default() -> Self {
+        Self { number: Default::default(), saved_at_ms: -1, topics: Default::default() }
+    }
+}
+
+impl KeptHistory {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.number = reader.i64()?;
+        value.saved_at_ms = reader.i64()?;
+        value.topics = reader.array(flexible, 1, |reader| reader.string(flexible))?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.i64(self.number);
+        writer.i64(self.saved_at_ms);
+        writer.array_length(self.topics.len(), flexible)?;
+        for element in &self.topics {
+            writer.string(element, flexible)?;
+        }
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl KeptHistory {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.number = chance.i64();
+        value.saved_at_ms = chance.i64();
+        value.topics = chance.array(|chance| chance.string());
         let _ = (&chance, version);
         value
     }
@@ -190,6 +299,7 @@ pub struct BackedUpTopic {
     pub partitions: i32,
     pub bytes: i64,
     pub saved_at_ms: i64,
+    pub earliest_ms: i64,
 }
 
 impl Default for BackedUpTopic {
@@ -202,6 +312,7 @@ impl Default for BackedUpTopic {
             partitions: Default::default(),
             bytes: -1,
             saved_at_ms: -1,
+            earliest_ms: -1,
         }
     }
 }
@@ -220,8 +331,10 @@ impl BackedUpTopic {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.earliest_ms = inner.i64()?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -239,7 +352,17 @@ impl BackedUpTopic {
         writer.i64(self.bytes);
         writer.i64(self.saved_at_ms);
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.earliest_ms == -1) {
+                tags.add(0, |inner| {
+                    inner.i64(self.earliest_ms);
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.earliest_ms == -1) {
+            return Err(EncodeError::missing("earliest_ms", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -257,6 +380,7 @@ impl BackedUpTopic {
         value.partitions = chance.i32();
         value.bytes = chance.i64();
         value.saved_at_ms = chance.i64();
+        value.earliest_ms = chance.i64();
         let _ = (&chance, version);
         value
     }

@@ -83,6 +83,13 @@ pub(super) struct Counters {
     epoch: u64,
 }
 
+impl RegistryChange {
+    /// Whether it is about no schema and no setting.
+    pub(in crate::controller) fn is_counter(&self) -> bool {
+        matches!(self.step, Some(Step::IdFloor(_) | Step::Counters(_)))
+    }
+}
+
 impl Step {
     pub(super) fn of(self, subject: &SubjectName) -> Change {
         Kind::Registry(RegistryChange { subject: subject.clone(), step: Some(self) }).into()

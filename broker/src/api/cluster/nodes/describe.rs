@@ -40,14 +40,13 @@ pub(crate) fn handle(context: &RequestContext, request: DescribeNodesRequest, _:
         });
     }
     if request.only_warnings {
-        let warnings = crate::api::cluster::warnings::current(&context.shell);
-        let waited = context.shell.metrics.stuck_flush().unwrap_or_default();
-        let stuck_flush_ms = i64::try_from(waited.as_millis()).unwrap_or(i64::MAX);
-        return context.respond(&DescribeNodesResponse {
-            error_message: None,
-            warnings,
-            stuck_flush_ms,
-            ..Default::default()
+        let shell = Arc::clone(&context.shell);
+        return context.respond_later(async move {
+            let mut warnings = crate::api::cluster::warnings::current(&shell);
+            warnings.extend(crate::backup::warnings(&shell).await);
+            let waited = shell.metrics.stuck_flush().unwrap_or_default();
+            let stuck_flush_ms = i64::try_from(waited.as_millis()).unwrap_or(i64::MAX);
+            DescribeNodesResponse { error_message: None, warnings, stuck_flush_ms, ..Default::default() }
         });
     }
     let (shell, include_moves) = (Arc::clone(&context.shell), request.include_moves);

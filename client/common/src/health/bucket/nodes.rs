@@ -15,7 +15,7 @@ use crate::units::human_duration;
 
 /// How long a failed read counts. A consumer that still needs the records fails again within this time.
 const READ_FAILURE_COUNTS: Duration = Duration::from_secs(60);
-const TAKE_OVER: &str = "`highwater restore --take-over` gives up what the other cluster wrote: run it only on the cluster that is to go on";
+const TAKE_OVER: &str = "`highwater restore --take-over` ends the uploads and backups of the other cluster: run it only on the cluster that is to go on";
 
 /// Why a node changes nothing in the bucket.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,7 +85,7 @@ fn describe(remote: &Remote, cluster_id: &str, fault: Fault, nodes: Vec<i32>) ->
         Fault::TakenOver(other) => (
             format!("for {who}, cluster {other} owns the bucket {url}"),
             format!(
-                "It was restored from this one, and has taken over. If that was meant, move the clients there, and stop this cluster. If it was a rehearsal, stop it now, because it deletes this cluster's records after its remote.delete.delay.ms, and take the bucket back here. {TAKE_OVER}"
+                "It was restored from this one, and has taken over. If that was meant, move the clients there, and stop this cluster. If it was a rehearsal, stop it now, because its retention deletes tiered records of this cluster after its remote.delete.delay.ms, and take the bucket back here. {TAKE_OVER}"
             ),
         ),
     };
@@ -167,7 +167,7 @@ pub(super) fn not_taken_over(remote: &Remote) -> Vec<String> {
     let origins: BTreeSet<_> = remote.buckets.values().flat_map(|bucket| &bucket.origins).collect();
     let warning = |origin| {
         format!(
-            "this cluster was restored from cluster {origin}, and has not taken over: it reads objects that the other cluster may delete, and deletes none of them. {TAKE_OVER}"
+            "this cluster was restored from cluster {origin}, and has not taken over: it reads objects of that cluster, and deletes none of them. {TAKE_OVER}"
         )
     };
     origins.into_iter().map(warning).collect()

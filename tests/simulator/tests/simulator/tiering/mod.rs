@@ -11,8 +11,9 @@ use highwater_core::controller::Request;
 use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::restore::Step;
 use highwater_core::planted::Bug as Core;
+use highwater_node::bucket::Bucket;
 use highwater_node::planted::Bug as Node;
-use highwater_node::tiering::RestorePlan;
+use highwater_node::tiering::{Contents, Folder, RestorePlan, RestorePoint};
 use highwater_protocol::ids::Offset;
 use highwater_protocol::message::DeleteTopicsRequest;
 use highwater_simulator::bucket_plan::BucketPlan;
@@ -137,11 +138,18 @@ fn delete_topic(world: &mut World, name: &str) -> Verdict {
     world.control(Request::DeleteTopics(request)).map(drop)
 }
 
+async fn find_plan(bucket: &dyn Bucket, folder: Folder, point: RestorePoint) -> Option<RestorePlan> {
+    let contents = Contents::list(bucket, folder).await.unwrap();
+    let mut plan = RestorePlan::find(bucket, &contents, point).await.unwrap()?;
+    plan.check_objects(bucket, folder).await.unwrap();
+    Some(plan)
+}
+
 /// Begins to restore a partition as the only one of a new topic, which is tiered if it gets settings.
 fn restore(world: &mut World, source: PartitionId, settings: &[(&str, &str)]) -> Result<PartitionId, Violation> {
     let target = (Uuid::from_u128(7), 0);
     let plan = world.use_bucket(async |bucket| {
-        let plan = RestorePlan::find(bucket, world.folder(source)).await.unwrap().expect("there is a manifest");
+        let plan = find_plan(bucket, world.folder(source), RestorePoint::default()).await.expect("there is a manifest");
         plan.save(bucket, world.folder(target)).await.unwrap();
         plan
     });

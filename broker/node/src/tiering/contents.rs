@@ -1,0 +1,109 @@
+//! What the folder of a partition has.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use uuid::Uuid;
+
+use super::files::{Folder, MANIFEST, SavedManifest, cluster_key};
+use super::holds::Holder;
+use super::names::{BackupName, RestorePoint};
+use crate::base::bucket::{Bucket, BucketError};
+
+/// One listing of a folder.
+pub struct Contents {
+    /// The folder.
+    pub folder: Folder,
+    /// Its manifests.
+    pub manifests: BTreeSet<BackupName>,
+    /// The holds on them, whether they count or not.
+    pub holds: Vec<(BackupName, Holder)>,
+    /// The keys of all its objects.
+    pub keys: Vec<String>,
+}
+
+impl Contents {
+    /// Lists a folder.
+    pub async fn list(bucket: &dyn Bucket, folder: Folder) -> Result<Self, BucketError> {
+        let listed = bucket.list(&folder.key()).await?;
+        Ok(Self::of(folder, listed.into_iter().map(|object| object.key).collect()))
+    }
+
+    /// Lists the folders of all partitions of a topic.
+    pub async fn list_topic(bucket: &dyn Bucket, cluster_id: Uuid, topic_id: Uuid) -> Result<Vec<Self>, BucketError> {
+        let mut keys: BTreeMap<i32, Vec<String>> = BTreeMap::new();
+        for object in bucket.list(&cluster_key(cluster_id, &topic_id.to_string())).await? {
+            if let Some(partition) = object.key.split('/').nth(2).and_then(|number| number.parse().ok()) {
+                keys.entry(partition).or_default().push(object.key);
+            }
+        }
+        Ok(keys
+            .into_iter()
+            .map(|(partition, keys)| Self::of(Folder { cluster_id, topic_id, partition }, keys))
+            .collect())
+    }
+
+    /// Sorts the keys of a folder.
+    pub fn of(folder: Folder, keys: Vec<String>) -> Self {
+        let mut manifests = BTreeSet::new();
+        let mut holds = Vec::new();
+        for name in keys.iter().filter_map(|key| key.rsplit('/').next()?.strip_prefix(MANIFEST)) {
+            match name.split_once('.') {
+                None => manifests.extend(BackupName::parse(name)),
+                Some((name, holder)) => holds.extend(BackupName::parse(name).zip(Holder::parse(holder))),
+            }
+        }
+        holds.retain(|(name, _)| manifests.contains(name));
+        Self { folder, manifests, holds, keys }
+    }
+
+    /// Chooses the manifest for a restore.
+    pub fn choose(&self, point: RestorePoint) -> Option<BackupName> {
+        // A history has two writers at once if a copy of the disks ran beside its original. The held one has lost.
+        let held = self.holds.iter().filter(|(_, holder)| Some(*holder) == point.history.map(Holder::History));
+        point.choose(held.map(|(name, _)| *name)).or_else(|| point.choose(self.manifests.iter().copied()))
+    }
+
+    /// Returns the last manifest of each writer, the newest first.
+    pub(super) fn last_of_each_writer(&self) -> Vec<BackupName> {
+        let mut writers = BTreeSet::new();
+        self.manifests.iter().rev().copied().filter(|name| writers.insert(name.writer)).collect()
+    }
+
+    /// Returns the keys of these manifests, of the held ones, and of all objects that they name.
+    pub(super) async fn needed_keys(
+        &self,
+        bucket: &dyn Bucket,
+        mut manifests: BTreeSet<BackupName>,
+    ) -> Result<Vec<String>, BucketError> {
+        let mut keys = Vec::new();
+        for &(name, holder) in &self.holds {
+            if planted!(HoldsIgnored) {
+                continue;
+            }
+            if !holder.counts(bucket, self.folder).await? {
+                continue;
+            }
+            manifests.insert(name);
+            if !matches!(holder, Holder::Topic(_)) {
+                keys.push(holder.key(self.folder, name));
+            }
+        }
+        for name in manifests {
+            let Some(saved) = SavedManifest::read(bucket, self.folder, name).await? else { continue };
+            keys.push(self.folder.manifest_key(name));
+            keys.extend(saved.objects().map(|row| self.folder.key_of(row)));
+        }
+        Ok(keys)
+    }
+}
+
+/// Deletes objects. Manifests go first, so that none is left that names a deleted object.
+pub(super) async fn delete_in_order(bucket: &dyn Bucket, keys: Vec<String>) -> Result<(), BucketError> {
+    let (manifests, others): (Vec<_>, Vec<_>) = keys.into_iter().partition(|key| key.contains(MANIFEST));
+    for keys in [manifests, others] {
+        if !keys.is_empty() {
+            bucket.delete(keys).await?;
+        }
+    }
+    Ok(())
+}

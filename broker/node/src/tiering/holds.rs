@@ -1,0 +1,133 @@
+//! Holds, which keep a manifest and its objects from being deleted (tiering rule 14).
+//!
+//! A hold is an object beside its manifest, so a sweep finds it in the listing that it makes anyway. It counts while its *marker*
+//! exists. The markers of a cluster are in one folder, where operators list and delete them.
+
+use std::fmt;
+
+use uuid::Uuid;
+
+use super::files::{Folder, cluster_key, seal, unseal};
+use super::names::BackupName;
+use super::owner::OWNER;
+use crate::base::bucket::{Bucket, BucketError};
+
+const MARKERS: &str = "holds";
+
+/// For what a manifest is kept.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Holder {
+    /// It is the last one of this left history, and has records that the present one lacks.
+    History(u32),
+    /// This cluster was restored from it, and has not taken over.
+    Cluster(Uuid),
+    /// This topic is being restored from it. Such a hold has no marker, and is deleted like garbage.
+    Topic(Uuid),
+}
+
+/// Says that the holds of one holder in one topic count.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Marker {
+    /// The cluster whose folder has them.
+    pub cluster_id: Uuid,
+    /// The holder.
+    pub holder: Holder,
+    /// The topic, or nil for the state of the cluster.
+    pub topic_id: Uuid,
+}
+
+impl Holder {
+    /// Keeps a manifest.
+    pub async fn hold(self, bucket: &dyn Bucket, folder: Folder, name: BackupName) -> Result<(), BucketError> {
+        if !matches!(self, Self::Topic(_)) {
+            self.marker(folder).create(bucket, name.time_ms).await?;
+        }
+        bucket.put(&self.key(folder, name), seal(&())).await
+    }
+
+    /// Returns the key of its hold on a manifest.
+    pub fn key(self, folder: Folder, name: BackupName) -> String {
+        format!("{}.{self}", folder.manifest_key(name))
+    }
+
+    /// Whether its holds in a folder count.
+    pub async fn counts(self, bucket: &dyn Bucket, folder: Folder) -> Result<bool, BucketError> {
+        match self {
+            Self::Topic(_) => Ok(true),
+            Self::History(_) | Self::Cluster(_) => {
+                Ok(exists(bucket, &self.marker(folder).key()).await? && !self.is_gone(bucket).await?)
+            }
+        }
+    }
+
+    /// Whether it is a cluster whose folder was deleted, as after a rehearsal.
+    pub async fn is_gone(self, bucket: &dyn Bucket) -> Result<bool, BucketError> {
+        let Self::Cluster(cluster_id) = self else { return Ok(false) };
+        Ok(!exists(bucket, &cluster_key(cluster_id, OWNER)).await?)
+    }
+
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        match text.split_once('-')? {
+            ("history", number) => number.parse().ok().map(Self::History),
+            ("cluster", id) => id.parse().ok().map(Self::Cluster),
+            ("topic", id) => id.parse().ok().map(Self::Topic),
+            _ => None,
+        }
+    }
+
+    fn marker(self, folder: Folder) -> Marker {
+        Marker { cluster_id: folder.cluster_id, holder: self, topic_id: folder.topic_id }
+    }
+}
+
+impl fmt::Display for Holder {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::History(number) => write!(to, "history-{number}"),
+            Self::Cluster(id) => write!(to, "cluster-{id}"),
+            Self::Topic(id) => write!(to, "topic-{id}"),
+        }
+    }
+}
+
+impl Marker {
+    /// Returns all markers of a cluster, sorted.
+    pub async fn list(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<Vec<Self>, BucketError> {
+        let listed = bucket.list(&cluster_key(cluster_id, MARKERS)).await?;
+        let mut markers: Vec<Self> = listed.iter().filter_map(|object| Self::parse(cluster_id, &object.key)).collect();
+        markers.sort_unstable();
+        Ok(markers)
+    }
+
+    /// Returns its key.
+    pub fn key(&self) -> String {
+        cluster_key(self.cluster_id, &format!("{MARKERS}/{}.{}", self.holder, self.topic_id))
+    }
+
+    /// Writes it with the time of a held backup, unless it exists: some buckets limit the writes of one object.
+    pub async fn create(&self, bucket: &dyn Bucket, time_ms: i64) -> Result<(), BucketError> {
+        if exists(bucket, &self.key()).await? {
+            return Ok(());
+        }
+        bucket.put(&self.key(), seal(&time_ms)).await
+    }
+
+    /// Reads that time.
+    pub async fn time_ms(self, bucket: &dyn Bucket) -> Result<i64, BucketError> {
+        let key = self.key();
+        unseal(&key, bucket.get(&key, None).await?)
+    }
+
+    fn parse(cluster_id: Uuid, key: &str) -> Option<Self> {
+        let (holder, topic_id) = key.rsplit('/').next()?.split_once('.')?;
+        Some(Self { cluster_id, holder: Holder::parse(holder)?, topic_id: topic_id.parse().ok()? })
+    }
+}
+
+async fn exists(bucket: &dyn Bucket, key: &str) -> Result<bool, BucketError> {
+    match bucket.get(key, None).await {
+        Ok(_) | Err(BucketError::Damaged(_)) => Ok(true),
+        Err(BucketError::NotFound(_)) => Ok(false),
+        Err(error) => Err(error),
+    }
+}

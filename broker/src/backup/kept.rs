@@ -1,0 +1,246 @@
+//! Backups that stay beyond the delay: left histories, and those that restored clusters have pinned. Operators see and end that here.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::stream::{self, StreamExt as _};
+use highwater_common::wording::count;
+use highwater_core::controller::Request;
+use highwater_core::controller::bucket::BucketEdit;
+use highwater_core::controller::image::Image;
+use highwater_node::bucket::{Bucket, BucketError};
+use highwater_node::tiering::{Holder, Marker, Ownership, RestorePoint};
+use highwater_protocol::error_code::ErrorCode;
+use highwater_protocol::message::restore_backup_response::{BackedUpCluster, KeptHistory};
+use tokio::time::{Instant, timeout};
+use uuid::Uuid;
+
+use super::objects::Index;
+use super::report::Report;
+use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
+use crate::base::limits::{KEPT_BACKUPS_PAUSE, KEPT_BACKUPS_WAIT, RESTORE_REQUESTS};
+use crate::shell::Shell;
+
+/// How many topics a warning names.
+const EXAMPLES: usize = 3;
+const STATE: &str = "settings, rights or schemas";
+
+/// What `cluster health` was last told.
+#[derive(Default)]
+pub(super) struct KeptWarnings {
+    asked_at: Option<Instant>,
+    warnings: Vec<String>,
+}
+
+/// Returns the warnings for `cluster health`. Only the controller's leader has any. While the bucket fails, they are the last ones.
+pub(crate) async fn warnings(shell: &Shell) -> Vec<String> {
+    let is_in_charge =
+        shell.node.controller().serving().is_some() && shell.node.bucket_status().ownership == Ownership::Ours;
+    let Some(bucket) = shell.buckets.current().filter(|_| is_in_charge) else { return Vec::new() };
+    let mut kept = shell.backups.kept.lock().await;
+    if kept.asked_at.is_none_or(|at| at.elapsed() >= KEPT_BACKUPS_PAUSE) {
+        if let Ok(Ok(warnings)) = timeout(KEPT_BACKUPS_WAIT, read_warnings(shell, &*bucket)).await {
+            kept.warnings = warnings;
+        }
+        kept.asked_at = Some(Instant::now());
+    }
+    kept.warnings.clone()
+}
+
+async fn read_warnings(shell: &Shell, bucket: &dyn Bucket) -> Result<Vec<String>, BucketError> {
+    let image = shell.image();
+    let mut warnings = Vec::new();
+    for cluster_id in owned_clusters(shell) {
+        for (holder, markers) in holders(bucket, cluster_id).await? {
+            match holder {
+                Holder::History(number) => warnings.push(history_warning(&image, cluster_id, number, &markers)),
+                Holder::Cluster(other) if other != image.cluster_id => warnings.push(format!(
+                    "cluster {other} was restored from a backup of this one, whose objects are therefore kept. If that was a \
+                     rehearsal, and it is over, run `highwater restore --unpin {other}`"
+                )),
+                Holder::Cluster(_) | Holder::Topic(_) => {}
+            }
+        }
+    }
+    Ok(warnings)
+}
+
+fn history_warning(image: &Image, cluster_id: Uuid, number: u32, markers: &[Marker]) -> String {
+    let topic_ids: Vec<Uuid> = markers.iter().map(|marker| marker.topic_id).filter(|id| !id.is_nil()).collect();
+    let names: Vec<&str> =
+        topic_ids.iter().filter_map(|id| Some(image.topic_by_id(*id)?.name.as_str())).take(EXAMPLES).collect();
+    let mut what = Vec::new();
+    if !topic_ids.is_empty() {
+        let examples = if names.is_empty() { String::new() } else { format!(" ({})", names.join(", ")) };
+        what.push(format!("records of {}{examples}", count(topic_ids.len(), "topic")));
+    }
+    if topic_ids.len() < markers.len() {
+        what.push(STATE.to_owned());
+    }
+    format!(
+        "history {number} in the bucket has what this cluster lacks: {}. `highwater restore {cluster_id} --history {number}` brings \
+         it back, into a new cluster or with --topic OLD --as NEW. Once you need none of it, run `highwater restore {cluster_id} \
+         --delete-history {number}`",
+        what.join("; ")
+    )
+}
+
+/// Returns this cluster, and those that it has taken over.
+pub(super) fn owned_clusters(shell: &Shell) -> Vec<Uuid> {
+    let image = shell.image();
+    let foreign = shell.node.bucket_status().foreign_origins;
+    let origins = image.bucket.origins.iter().copied().filter(|origin| !foreign.contains(origin));
+    [image.cluster_id].into_iter().chain(origins).collect()
+}
+
+/// Returns those that hold backups of a cluster, each with its markers.
+async fn holders(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<BTreeMap<Holder, Vec<Marker>>, BucketError> {
+    let mut holders = BTreeMap::new();
+    let markers = Marker::list(bucket, cluster_id).await?;
+    for markers in markers.chunk_by(|one, next| one.holder == next.holder) {
+        if !markers[0].holder.is_gone(bucket).await? {
+            holders.insert(markers[0].holder, markers.to_vec());
+        }
+    }
+    Ok(holders)
+}
+
+impl Restore {
+    /// Adds the left histories and the pins of a cluster to its row in a listing.
+    pub(super) async fn describe_kept(&self, index: &Index, cluster: &mut BackedUpCluster) -> Result<(), BucketError> {
+        for (holder, markers) in holders(&*self.bucket, cluster.cluster_id).await? {
+            match holder {
+                Holder::History(number) => cluster.histories.push(self.describe_history(index, number, markers).await),
+                Holder::Cluster(other) => cluster.pinned_by.push(other),
+                Holder::Topic(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// A name or a time that cannot be read is left out.
+    async fn describe_history(&self, index: &Index, number: u32, markers: Vec<Marker>) -> KeptHistory {
+        let point = RestorePoint { history: Some(number), at_ms: None };
+        let state = index.state(&*self.bucket, point).await.ok().flatten().unwrap_or_default().state;
+        let mut names: BTreeMap<Uuid, String> =
+            state.topics.into_iter().map(|topic| (topic.uuid(), topic.name)).collect();
+        names.extend(self.shell.image().topics().map(|topic| (topic.id, topic.name.clone())));
+        let topic_ids = markers.iter().map(|marker| marker.topic_id).filter(|id| !id.is_nil());
+        let topics = topic_ids.map(|id| names.remove(&id).unwrap_or_else(|| id.to_string())).collect();
+
+        let times = stream::iter(markers).map(|marker| marker.time_ms(&*self.bucket)).buffered(RESTORE_REQUESTS);
+        let last = times.collect::<Vec<_>>().await.into_iter().flatten().filter(|time| *time > 0).max();
+        KeptHistory { number: number.into(), saved_at_ms: last.unwrap_or(-1), topics }
+    }
+
+    /// Checks that a cluster has had the history that is asked for, and otherwise tells of those that have more than the newest.
+    pub(super) async fn check_history(
+        &self,
+        cluster_id: Uuid,
+        topic_id: Option<Uuid>,
+        report: &mut Report,
+    ) -> Result<(), Rejection> {
+        let mut kept = BTreeSet::new();
+        let mut relevant = BTreeSet::new();
+        for marker in Marker::list(&*self.bucket, cluster_id).await.map_err(bucket_failed)? {
+            let Holder::History(number) = marker.holder else { continue };
+            kept.insert(number);
+            if topic_id.is_none_or(|id| id == marker.topic_id) {
+                relevant.insert(number);
+            }
+        }
+        match self.point.history {
+            Some(number) if !kept.contains(&number) => return Err(no_history(cluster_id, number)),
+            Some(_) => {}
+            None => {
+                let message = "These histories were left at a recovery, and have what the newest backup lacks. --history restores one";
+                report.warn_about("histories", message, relevant.iter().map(u32::to_string));
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends the holds of a left history. Its objects are then deleted like other garbage.
+    pub(crate) async fn delete_history(&self, cluster_id: Uuid, number: u32) -> Result<Report, Rejection> {
+        let _turn = self.take_turn().await?;
+        self.wait_for_own_folder().await?;
+        let image = self.shell.image();
+        image.check_histories()?;
+        let cluster_id = if cluster_id.is_nil() { image.cluster_id } else { cluster_id };
+        if !owned_clusters(&self.shell).contains(&cluster_id) {
+            return Err(invalid(format!(
+                "this cluster does not own the folder of {cluster_id}: run this on the one that does"
+            )));
+        }
+        let markers = self.markers_of(cluster_id, Holder::History(number)).await?;
+        if markers.is_empty() {
+            return Err(no_history(cluster_id, number));
+        }
+
+        let index = Index::list(&*self.bucket, cluster_id).await.map_err(bucket_failed)?;
+        let topics = self.describe_history(&index, number, markers.clone()).await.topics;
+        let mut report = Report::default();
+        report.warn_about("deleted", "The records of these topics that only this history has are deleted", topics);
+        if self.is_dry_run {
+            return Ok(report);
+        }
+        for marker in &markers {
+            if !marker.topic_id.is_nil() && !image.knows_topic(marker.topic_id) {
+                let edit = BucketEdit::Abandon(marker.topic_id.as_bytes().to_vec());
+                ask_controller(&self.shell, Request::EditBucket(edit)).await?;
+            }
+        }
+        self.delete_markers(&markers).await.map(|()| report)
+    }
+
+    /// Ends the pins of a cluster that was restored from this one.
+    pub(crate) async fn unpin(&self, other: Uuid) -> Result<Report, Rejection> {
+        let _turn = self.take_turn().await?;
+        self.wait_for_own_folder().await?;
+        let markers = self.pins_of(other).await?;
+        if markers.is_empty() {
+            let message =
+                format!("cluster {other} has pinned no backup of this cluster: `highwater restore` lists the pins");
+            return Err((ErrorCode::ResourceNotFound, message));
+        }
+        let mut report = Report::default();
+        report.warn(
+            "deleted",
+            format!(
+                "Cluster {other} may lose the records of its tiered topics, and of those that it has not backed up yet"
+            ),
+        );
+        if !self.is_dry_run {
+            self.delete_markers(&markers).await?;
+        }
+        Ok(report)
+    }
+
+    /// Returns the markers of a restored cluster in the folders that this one owns.
+    pub(super) async fn pins_of(&self, restored: Uuid) -> Result<Vec<Marker>, Rejection> {
+        let mut markers = Vec::new();
+        for cluster_id in owned_clusters(&self.shell) {
+            markers.extend(self.markers_of(cluster_id, Holder::Cluster(restored)).await?);
+        }
+        Ok(markers)
+    }
+
+    async fn markers_of(&self, cluster_id: Uuid, holder: Holder) -> Result<Vec<Marker>, Rejection> {
+        let mut markers = Marker::list(&*self.bucket, cluster_id).await.map_err(bucket_failed)?;
+        markers.retain(|marker| marker.holder == holder);
+        Ok(markers)
+    }
+
+    pub(super) async fn delete_markers(&self, markers: &[Marker]) -> Result<(), Rejection> {
+        if !markers.is_empty() {
+            self.bucket.delete(markers.iter().map(Marker::key).collect()).await.map_err(bucket_failed)?;
+        }
+        self.shell.backups.kept.lock().await.asked_at = None;
+        Ok(())
+    }
+}
+
+fn no_history(cluster_id: Uuid, number: u32) -> Rejection {
+    let message =
+        format!("the bucket keeps no history {number} of cluster {cluster_id}: `highwater restore` lists those it has");
+    (ErrorCode::ResourceNotFound, message)
+}

@@ -1,0 +1,182 @@
+//! How one leader's backups of state and groups follow those of other writers. Partitions do the same for their manifests.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_core::controller::Request;
+use highwater_core::controller::backup::SavedState;
+use highwater_core::controller::bucket::{BucketEdit, History};
+use highwater_core::controller::restore::Step;
+use highwater_node::bucket::{Bucket, BucketError};
+use highwater_node::tiering::{BackupName, Contents, Holder, Marker};
+use highwater_protocol::ids::LeaderEpoch;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::objects::{Index, StateObject, read, state_key};
+use super::{Rejection, ask_controller, bucket_failed, compute, make_step, silent};
+use crate::base::actions::Actions;
+use crate::base::random;
+use crate::shell::Shell;
+
+/// What the controller's leader knows about the folder `backup`.
+pub(super) struct Lineage {
+    pub(super) term: LeaderEpoch,
+    writer: u64,
+    sequence: u64,
+    /// Whether the bucket has a state of this leader.
+    has_written: bool,
+    /// Since when each replaced backup is known to be that, by its key.
+    replaced: BTreeMap<String, Instant>,
+}
+
+impl Lineage {
+    pub(super) fn new(term: LeaderEpoch) -> Self {
+        Self { term, writer: random(), sequence: 0, has_written: false, replaced: BTreeMap::new() }
+    }
+
+    /// Returns the name of the next backup.
+    pub(super) fn next_name(&mut self, shell: &Shell) -> BackupName {
+        let image = shell.image();
+        if !image.has_histories() {
+            return BackupName::of_term(self.term);
+        }
+        self.sequence = self.sequence.max(image.bucket.history.saved_state) + 1;
+        BackupName {
+            history: image.bucket.history.number,
+            term: self.term.0,
+            sequence: self.sequence,
+            time_ms: shell.clock().wall.0.max(0),
+            writer: self.writer,
+        }
+    }
+
+    /// The same for a state that was just gathered. The controller commits the name first, so any log that has it has that state.
+    pub(super) async fn next_state_name(&mut self, shell: &Arc<Shell>) -> Result<BackupName, Rejection> {
+        let name = self.next_name(shell);
+        if !name.is_reused() {
+            // Another leader would take the command, and then seem to have written this state itself.
+            self.confirm_leadership(shell).await?;
+            let history = History { number: name.history, saved_state: name.sequence };
+            ask_controller(shell, Request::EditBucket(BucketEdit::Advance(history))).await?;
+        }
+        Ok(name)
+    }
+
+    /// Begins a new history if the newest state is one that the controller has never had: the controller has gone back, or a copy
+    /// of its disks has written it.
+    pub(super) async fn compare(
+        &mut self,
+        shell: &Arc<Shell>,
+        bucket: &dyn Bucket,
+        index: &Index,
+    ) -> Result<(), Rejection> {
+        let newest = index.states.last().copied().unwrap_or_default();
+        self.sequence =
+            index.states.iter().chain(&index.groups).map(|name| name.sequence).fold(self.sequence, u64::max);
+        let image = shell.image();
+        let known = image.bucket.history;
+        let has_later_term = newest.term > self.term.0;
+        let is_unknown = newest.sequence > known.saved_state || newest.history > known.number;
+
+        // A copy has higher terms than its original. If this is the copy, the original goes on writing, and has to win.
+        if has_later_term || is_unknown && !self.has_written {
+            // The confirmation comes after the listing, which therefore has nothing of a successor.
+            self.confirm_leadership(shell).await?;
+            if self.has_written {
+                tracing::warn!(
+                    bucket = bucket.url(),
+                    "a cluster on a copy of these disks has written a backup; replacing it. Stop that cluster, or give it another bucket"
+                );
+                ask_controller(shell, Request::EditBucket(BucketEdit::ShutOut(random()))).await?;
+            }
+            if image.has_histories() {
+                leave(shell, bucket, newest).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes that the bucket has a state of this leader.
+    pub(super) fn note_written(&mut self) {
+        self.has_written = true;
+    }
+
+    /// Deletes the backups that were replaced a whole delay ago. The last ones of each history stay.
+    pub(super) async fn sweep(&mut self, shell: &Shell, bucket: &dyn Bucket, index: &Index) -> Result<(), Rejection> {
+        let delay = Duration::from_millis(shell.node.remote_config().delete_delay_ms);
+        let before = std::mem::take(&mut self.replaced);
+        let mut due = Vec::new();
+        for key in index.replaced_keys() {
+            let since = before.get(&key).copied().unwrap_or_else(Instant::now);
+            if since.elapsed() >= delay {
+                due.push(key.clone());
+            }
+            self.replaced.insert(key, since);
+        }
+        if !shell.image().has_histories() {
+            // A restore would prefer them to this leader's.
+            due.extend(index.keys_after(self.term.0));
+        }
+        if due.is_empty() {
+            return Ok(());
+        }
+        self.confirm_leadership(shell).await?;
+        bucket.delete(due).await.map_err(bucket_failed)
+    }
+
+    async fn confirm_leadership(&self, shell: &Shell) -> Result<(), Rejection> {
+        let controller = shell.node.controller();
+        let mut actions = Actions::default();
+        let confirmation = controller.confirm_leadership(&mut actions);
+        actions.run(&shell.notifiers);
+        let leads =
+            confirmation.await.is_ok() && controller.serving().is_some_and(|serving| serving.epoch == self.term);
+        if leads { Ok(()) } else { Err(silent("the controller")) }
+    }
+}
+
+/// Leaves the history of a state. What only that state has is kept, and its ids are not given out again.
+async fn leave(shell: &Arc<Shell>, bucket: &dyn Bucket, name: BackupName) -> Result<(), Rejection> {
+    let left = match read::<StateObject>(bucket, state_key(shell.image().cluster_id, name)).await {
+        Ok(object) => object.state,
+        // That must not end the backups.
+        Err(BucketError::Damaged(_)) => SavedState::default(),
+        Err(error) => return Err(bucket_failed(error)),
+    };
+    let used_ids = left.used_ids();
+    hold_differences(shell, bucket, name, left).await.map_err(bucket_failed)?;
+    ask_controller(shell, Request::EditBucket(BucketEdit::begin_history(name.history.saturating_add(1)))).await?;
+    make_step(shell, Step::skip_ids(used_ids, random())).await
+}
+
+async fn hold_differences(
+    shell: &Shell,
+    bucket: &dyn Bucket,
+    name: BackupName,
+    left: SavedState,
+) -> Result<(), BucketError> {
+    let image = shell.image();
+    let cluster_id = image.cluster_id;
+    let holder = Holder::History(name.history);
+    // These partitions have no leader that would do it.
+    for topic in &left.topics {
+        let known = image.topic_by_id(topic.uuid()).map_or(0, |known| known.partitions.len());
+        if known >= topic.partitions as usize {
+            continue;
+        }
+        for contents in Contents::list_topic(bucket, cluster_id, topic.uuid()).await? {
+            if image.partition(topic.uuid(), contents.folder.partition).is_none()
+                && let Some(last) = contents.manifests.last()
+            {
+                holder.hold(bucket, contents.folder, *last).await?;
+            }
+        }
+    }
+
+    if compute(move || left.has_more_than(&SavedState::of(&image))).await {
+        Marker { cluster_id, holder, topic_id: Uuid::nil() }.create(bucket, name.time_ms).await?;
+    }
+    Ok(())
+}
