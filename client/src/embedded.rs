@@ -139,6 +139,8 @@ pub enum RestoreOperation {
     Unpin = 8,
     /// Delete the backups of a topic from before a time.
     DeleteBackups = 9,
+    /// Tell how far the bucket has the partitions of a topic.
+    Ends = 10,
 }
 
 impl RestoreOperation {
@@ -155,6 +157,7 @@ impl RestoreOperation {
             Self::DeleteHistory,
             Self::Unpin,
             Self::DeleteBackups,
+            Self::Ends,
         ];
         all.into_iter().find(|operation| *operation as i8 == number)
     }

@@ -21,6 +21,8 @@ pub enum NodeOperation {
     RecoverEmpty = 8,
     /// Replace replicas on a node whose committed entries differ from their leaders'.
     ReplaceConflicting = 9,
+    /// Let partitions start again on a node, with the records that the bucket has.
+    RecoverFromBucket = 10,
 }
 
 impl NodeOperation {
@@ -41,6 +43,7 @@ impl NodeOperation {
             Self::Recover,
             Self::RecoverEmpty,
             Self::ReplaceConflicting,
+            Self::RecoverFromBucket,
         ];
         all.into_iter().find(|operation| operation.number() == number)
     }

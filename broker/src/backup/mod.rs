@@ -9,6 +9,7 @@ mod erasure;
 pub(crate) mod groups;
 mod kept;
 mod lineage;
+mod lost_partitions;
 mod objects;
 mod partitions;
 mod report;

@@ -53,7 +53,9 @@ pub use offsets::ListedOffset;
 pub use partitions::Reassignment;
 pub use quotas::{Quota, QuotaEntity};
 pub use remote_storage::{Backup, BucketOwner, NodeBucket, RemotePartition, RemoteStorage};
-pub use restore::{BackupReport, ClusterBackup, LeftHistory, Restore, RestoreOptions, RestoreWarning, TopicBackup};
+pub use restore::{
+    BackupEnd, BackupReport, ClusterBackup, LeftHistory, Restore, RestoreOptions, RestoreWarning, TopicBackup,
+};
 pub use share_groups::ShareGroupOffset;
 pub use subscriptions::{AlteredSubscription, PartitionDelivery, Subscription, SubscriptionSetting};
 pub use topics::NewTopic;

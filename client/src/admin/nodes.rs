@@ -174,6 +174,8 @@ pub enum NodeChange {
     RecoverEmpty(i32, Vec<TopicPartition>),
     /// Replace the replicas on this node that differ from their leaders.
     ReplaceConflicting(i32, Vec<TopicPartition>),
+    /// Let partitions without a leader start again on this node, with the records that the bucket has.
+    RecoverFromBucket(i32, Vec<TopicPartition>),
 }
 
 impl Admin {
@@ -228,6 +230,9 @@ impl Admin {
             NodeChange::RecoverEmpty(id, _) => {
                 (NodeOperation::RecoverEmpty, *id, format!("starting empty partitions on node {id}"))
             }
+            NodeChange::RecoverFromBucket(id, _) => {
+                (NodeOperation::RecoverFromBucket, *id, format!("restoring partitions on node {id}"))
+            }
             NodeChange::ReplaceConflicting(id, _) => {
                 (NodeOperation::ReplaceConflicting, *id, format!("replacing replicas on node {id}"))
             }
@@ -236,7 +241,10 @@ impl Admin {
             AlterNodesRequest { operation: operation.number(), node_id, validate_only: dry_run, ..Default::default() };
         match change {
             NodeChange::Add(_, address) => request.peer_address = address,
-            NodeChange::Recover(_, all) | NodeChange::RecoverEmpty(_, all) | NodeChange::ReplaceConflicting(_, all) => {
+            NodeChange::Recover(_, all)
+            | NodeChange::RecoverEmpty(_, all)
+            | NodeChange::RecoverFromBucket(_, all)
+            | NodeChange::ReplaceConflicting(_, all) => {
                 let named = |TopicPartition { topic, partition }| NamedPartition { topic, partition };
                 request.partitions = all.into_iter().map(named).collect();
             }

@@ -182,6 +182,25 @@ pub struct TopicBackup {
     pub earliest_ms: Option<i64>,
 }
 
+/// How far the bucket has a partition.
+///
+/// ```no_run
+/// # use highwater_client::{admin::*, *};
+/// # async fn example(admin: Admin) -> Result<()> {
+/// let has_holes = admin.backup_ends("orders").await?.iter().any(|end| !end.is_whole);
+/// # Ok(()) }
+/// ```
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct BackupEnd {
+    /// Partition number.
+    pub partition: i32,
+    /// The offset after the last record.
+    pub offset: i64,
+    /// Whether no object is missing.
+    pub is_whole: bool,
+}
+
 /// Something that an operator should know before a restore.
 ///
 /// ```no_run
@@ -270,6 +289,22 @@ impl Admin {
             }
         };
         self.call_restore(RestoreBackupRequest { validate_only: dry_run, ..request }, what).await.map(report)
+    }
+
+    /// Returns the partitions of a topic that could be recovered from the bucket.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// println!("{:?}", admin.backup_ends("orders").await?);
+    /// # Ok(()) }
+    /// ```
+    pub async fn backup_ends(&self, topic: &str) -> Result<Vec<BackupEnd>> {
+        let request = with_topic(request(RestoreOperation::Ends, None)?, topic.to_owned());
+        let ends = self.call_restore(request, "reading backups").await?.ends.into_iter();
+        Ok(ends
+            .map(|end| BackupEnd { partition: end.partition, offset: end.end_offset, is_whole: end.is_whole })
+            .collect())
     }
 
     /// Returns those of the partitions that do not answer clients right now, for example because they are being restored.

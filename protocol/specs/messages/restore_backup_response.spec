@@ -29,3 +29,7 @@ message RestoreBackupResponse key=32009 response versions=0-0 flexible=0+
     kind string 0+
     message string 0+
     subjects []string 0+
+  ends []BackedUpEnd 0+ tag=0
+    partition i32 0+
+    end_offset i64 0+
+    is_whole bool 0+

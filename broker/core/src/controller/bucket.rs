@@ -221,10 +221,15 @@ impl BucketState {
         of_topic.and_then(|(all, place)| all.get(place).copied()).unwrap_or_default()
     }
 
-    /// Returns the change that lets a restored partition begin like a new one from now on.
-    pub(super) fn begin_empty(&self, topic_id: Uuid, partition: i32) -> Option<Change> {
-        let mut partitions = self.beginnings.get(&topic_id)?.to_vec();
-        *partitions.get_mut(usize::try_from(partition).ok()?)? = Beginning::default();
+    /// Returns the change that gives a partition another beginning from now on.
+    pub(super) fn begin_at(&self, topic_id: Uuid, partition: i32, beginning: Beginning) -> Option<Change> {
+        if self.beginning(topic_id, partition) == beginning {
+            return None;
+        }
+        let place = usize::try_from(partition).ok()?;
+        let mut partitions = self.beginnings.get(&topic_id).map(|all| all.to_vec()).unwrap_or_default();
+        partitions.resize(partitions.len().max(place + 1), Beginning::default());
+        partitions[place] = beginning;
         Some(BucketChange::Beginnings(Beginnings { topic_id: topic_id.as_bytes().to_vec(), partitions }).into())
     }
 

@@ -2,13 +2,15 @@
 //! continues as the only voter with the log that it has.
 //!
 //! The logs of all other replicas are ignored from then on, and their Raft ids are never used again. A replica that comes
-//! back later starts empty and copies the log of the chosen one. If no replica is left, an operator lets the partition start empty.
+//! back later starts empty and copies the log of the chosen one. If no replica is left, the partition starts again: from its
+//! backup, or empty.
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::EntryId;
 use prost::Message;
 use uuid::Uuid;
 
+use super::bucket::Beginning;
 use super::change::{Change, Command, Kind};
 use super::image::{Image, LogEnd, Partition, ReplicaId};
 use super::placement::initial_partition;
@@ -31,20 +33,30 @@ pub(super) fn recover(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -
     }
 }
 
-/// Makes a new, empty replica the only voter of a partition, in a term above all earlier ones.
+/// Lets a partition start again without records.
 pub(super) fn recover_empty(image: &Image, topic_id: Uuid, index: i32, raft_id: u64) -> (Vec<Change>, Reply) {
     if !image.has_progress() {
         let message = "this needs highwater.version 5: upgrade all nodes, and run `highwater cluster upgrade finish`";
         return (Vec::new(), Reply::Rejected { code: ErrorCode::UnsupportedVersion, message: message.to_owned() });
     }
     let allowed = image.topic_by_id(topic_id).map_or(Ok(()), |topic| check_may_start_empty(image, &topic.name));
-    let before = match allowed.and_then(|()| chosen(image, topic_id, index, raft_id)) {
-        Ok(partition) => partition,
-        Err((code, message)) => return (Vec::new(), Reply::Rejected { code, message }),
-    };
+    match allowed.and_then(|()| begin_again(image, topic_id, index, raft_id, Beginning::default())) {
+        Ok(changes) => (changes, Reply::Accepted),
+        Err((code, message)) => (Vec::new(), Reply::Rejected { code, message }),
+    }
+}
 
-    let reported =
-        before.log_ends.iter().map(|end| end.known_term).chain([image.bucket.beginning(topic_id, index).term]);
+/// Makes a new replica the only voter of a partition, in a term above all earlier ones.
+pub(super) fn begin_again(
+    image: &Image,
+    topic_id: Uuid,
+    index: i32,
+    raft_id: u64,
+    beginning: Beginning,
+) -> Result<Vec<Change>, Rejection> {
+    let before = chosen(image, topic_id, index, raft_id)?;
+    let of_backups = [image.bucket.beginning(topic_id, index).term, beginning.term];
+    let reported = before.log_ends.iter().map(|end| end.known_term).chain(of_backups);
     let known = reported.chain(before.sole_voter.map(|alone| alone.term)).fold(before.recovered_in_term, u64::max);
     let term = known + SKIPPED_TERMS;
 
@@ -52,8 +64,8 @@ pub(super) fn recover_empty(image: &Image, topic_id: Uuid, index: i32, raft_id: 
     let nothing = LogEnd { raft_id, known_term: known, last: EntryId::default() };
     let partition = Partition { recovered_in_term: term, ..before.with_sole_voter(&nothing, term, &mut next_replica) };
     let mut changes = vec![partition.changed(topic_id), Kind::NextReplica(next_replica).into()];
-    changes.extend(image.bucket.begin_empty(topic_id, index));
-    (changes, Reply::Accepted)
+    changes.extend(image.bucket.begin_at(topic_id, index, beginning));
+    Ok(changes)
 }
 
 /// A replica that is still joining may be chosen, too: it can have the log of an earlier data directory of its node.

@@ -122,14 +122,14 @@ pub(super) fn check_nodes(
     }
 }
 
-/// Rejects that a tiered partition starts empty, after which its objects would be deleted.
+/// Rejects that a tiered partition starts empty while its objects would then be deleted.
 pub(super) fn check_may_start_empty(image: &Image, topic: &str) -> Result<(), Rejection> {
-    if !image.is_tiered(topic) {
+    if !image.is_tiered(topic) || image.has_histories() {
         return Ok(());
     }
     let message = format!(
-        "topic {topic} is tiered, and an empty partition would lose its records in the bucket. Get them back with `highwater \
-         restore --topic {topic} --as NEW`. To give them up, first set {ENABLE}=false and {DELETE_ON_DISABLE}=true"
+        "topic {topic} is tiered, and an empty partition would lose its records in the bucket. After `highwater cluster upgrade \
+         finish`, `highwater partition recover` brings them back"
     );
     Err((ErrorCode::PolicyViolation, message))
 }

@@ -63,7 +63,16 @@ async fn copy_records(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Res
     let mut copies = Copies::starting_at(from);
     for row in &plan.objects()[plan.objects().partition_point(|row| row.next_offset <= from.0)..] {
         let key = plan.source(leader.folder).key_of(row);
-        for info in trailer(job, &key, row).await?.blocks_from(from) {
+        let trailer = match trailer(job, &key, row).await {
+            // Such a restore cannot be given up without the other partitions of its topic.
+            Err(BucketError::NotFound(_)) if plan.is_from(leader.folder) => {
+                let replica = leader.replica.key();
+                tracing::error!(%replica, key, "an object of the backup is gone; the partition is restored without its records");
+                continue;
+            }
+            trailer => trailer?,
+        };
+        for info in trailer.blocks_from(from) {
             let bytes = job.bucket.get(&key, Some(info.range())).await?;
             let block = Block::decode(bytes, info).map_err(|error| damaged(&key, &error))?;
             for batch in block.committed_batches(from) {
@@ -92,6 +101,6 @@ async fn trailer(job: &Job, key: &str, row: &Row) -> Result<Trailer, BucketError
 
 fn damaged(key: &str, error: &ObjectError) -> BucketError {
     BucketError::Damaged(format!(
-        "the object {key} cannot be used: {error}. Put a good copy there. Or delete the object, and restore again: a topic under a new name, a cluster on empty directories"
+        "the object {key} cannot be used: {error}. Put a good copy there. Or delete the object: `partition recover` then continues without its records. Restore a topic again under a new name, and a cluster on empty directories"
     ))
 }

@@ -50,6 +50,10 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
         }
         RestoreOperation::TakeOver => restore.take_over().await?,
         RestoreOperation::Cancel => restore.cancel().await?,
+        RestoreOperation::Ends => {
+            response.ends = restore.ends(&request.topic).await?;
+            return Ok(response);
+        }
         RestoreOperation::DeleteHistory => restore.delete_history(request.cluster_id, history_of(request)?).await?,
         RestoreOperation::Unpin => restore.unpin(request.cluster_id).await?,
         RestoreOperation::DeleteBackups => restore.erase((&request.topic, request.topic_id), request.time_ms).await?,
@@ -88,7 +92,7 @@ impl ChangeRequest for RestoreBackupRequest {
             Some(RestoreOperation::DeleteBackups) => {
                 (topic_resource(&self.topic), format!("delete the backups before {} ms", self.time_ms))
             }
-            Some(RestoreOperation::List) | None => return Vec::new(),
+            Some(RestoreOperation::List | RestoreOperation::Ends) | None => return Vec::new(),
         };
         vec![change(resource, detail, response.map(|response| response.error_code))]
     }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use highwater_client::admin::{Admin, ConfigResource, NodeChange, ReplicaFault};
-use highwater_client::{ErrorCode, Kind, Partition, TopicPartition};
+use highwater_client::admin::{Admin, BackupEnd, NodeChange, ReplicaFault};
+use highwater_client::{ErrorCode, Kind, Partition, Topic, TopicPartition};
 use highwater_common::remote::Remote;
 use highwater_common::silence::PATIENCE;
 use highwater_common::units;
@@ -29,10 +29,10 @@ pub struct RecoverArguments {
     /// Recover only this partition of the topic (default: all without a leader).
     #[arg(value_parser = units::number::<i32>(0))]
     partition: Option<i32>,
-    /// Continue with the replica on this node (default: the replica with the newest records that answers).
+    /// Continue with the replica on this node (default: the replica or the backup with the newest records).
     #[arg(long, value_name = "BROKER", value_parser = units::number::<i32>(0))]
     from: Option<i32>,
-    /// Start partitions empty if no node that answers has their records.
+    /// Start partitions empty if neither a node that answers nor the bucket has their records.
     #[arg(long)]
     empty: bool,
     /// Show what would happen without doing it.
@@ -85,7 +85,6 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
             _ => eprintln!("{}", plan.description()),
         }
     }
-    warn_of_bucket(&admin, &plans).await;
     if arguments.dry_run {
         return result;
     }
@@ -102,17 +101,6 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
     result
 }
 
-/// A partition that continues with an old replica replaces its backup.
-async fn warn_of_bucket(admin: &Admin, plans: &[RecoveryPlan]) {
-    let Some(plan) = plans.iter().find(|plan| plan.action == Action::Continue) else { return };
-    if Remote::ask(admin, [plan.chosen], Some(&[]), true).await.buckets.values().any(|bucket| bucket.is_needed) {
-        eprintln!(
-            "The bucket may have newer records, and a recovery deletes those. Save them first, for each topic: `highwater restore --topic {} --as NEW`",
-            plan.remains.partition.topic
-        );
-    }
-}
-
 /// Carries out plans that differ only in their partitions.
 async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure> {
     let [first, ..] = plans else { return Ok(()) };
@@ -120,6 +108,7 @@ async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure>
     let changes = match first.action {
         Action::Continue => vec![NodeChange::Recover(first.chosen, partitions())],
         Action::StartEmpty => vec![NodeChange::RecoverEmpty(first.chosen, partitions())],
+        Action::Restore => vec![NodeChange::RecoverFromBucket(first.chosen, partitions())],
         Action::KeepLeader => {
             let replace = |broker| NodeChange::ReplaceConflicting(broker, partitions());
             first.remains.conflicting().into_iter().map(replace).collect()
@@ -176,7 +165,7 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
         {
             return Err(Failure::NotFound(format!("{} has no partition {wanted}", topic.name)));
         }
-        let is_tiered = topic.partitions.iter().any(|one| one.leader < 0) && is_tiered(admin, &topic.name).await;
+        let backups = backup_ends(admin, &topic, arguments).await?;
         for partition in
             topic.partitions.iter().filter(|one| arguments.partition.is_none_or(|index| index == one.index))
         {
@@ -184,22 +173,48 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
             let differs = |broker: &i32| faults.get(&(id.clone(), *broker)) == Some(&ReplicaFault::Conflict);
             if partition.leader < 0 || partition.replicas.iter().any(differs) {
                 let replicas = replicas(admin, &id, partition, &faults, &mut silent).await;
-                found.push(Remains { partition: id, has_leader: partition.leader >= 0, is_tiered, replicas });
+                let backup = backups.get(&partition.index).copied();
+                found.push(Remains { partition: id, has_leader: partition.leader >= 0, backup, replicas });
             }
         }
     }
     Ok(found)
 }
 
-/// A client that may not see the settings learns it from the node, which rejects an empty start.
-async fn is_tiered(admin: &Admin, topic: &str) -> bool {
-    let (topic, names) = (ConfigResource::Topic(topic.to_owned()), ["remote.storage.enable".to_owned()]);
-    let settings = tokio::time::timeout(PATIENCE, admin.describe_configs(&topic, Some(&names), false)).await;
-    settings
-        .into_iter()
-        .flatten()
-        .flatten()
-        .any(|one| one.value.is_some_and(|value| value.eq_ignore_ascii_case("true")))
+/// Returns how far the bucket has each partition, if any of them lacks a leader. Without an answer, the operator has to choose.
+async fn backup_ends(
+    admin: &Admin,
+    topic: &Topic,
+    arguments: &RecoverArguments,
+) -> Result<BTreeMap<i32, BackupEnd>, Failure> {
+    if topic.is_internal || topic.partitions.iter().all(|partition| partition.leader >= 0) || !has_bucket(admin).await {
+        return Ok(BTreeMap::new());
+    }
+    let name = &topic.name;
+    match admin.backup_ends(name).await {
+        Ok(ends) => return Ok(ends.into_iter().map(|end| (end.partition, end)).collect()),
+        Err(error) if error.code() != Some(ErrorCode::KafkaStorageError) => eprintln!(
+            "The bucket is not compared ({error}). It may have newer records, and before highwater.version 11 a recovery deletes \
+             those. Save them first: `highwater restore --topic {name} --as NEW`"
+        ),
+        Err(error) if arguments.from.is_some() => {
+            eprintln!(
+                "The bucket is not compared ({error}). If it has newer records of {name}, they are kept as a history"
+            );
+        }
+        Err(error) => {
+            return Err(Failure::error(format!(
+                "the bucket may have newer records of {name} than its replicas ({error}): try again, or choose a node with --from"
+            )));
+        }
+    }
+    Ok(BTreeMap::new())
+}
+
+async fn has_bucket(admin: &Admin) -> bool {
+    let Ok(cluster) = admin.describe_cluster().await else { return false };
+    let remote = Remote::ask(admin, [cluster.controller], Some(&[]), true).await;
+    remote.buckets.values().any(|bucket| bucket.url.is_some())
 }
 
 /// Asks each replica where its log ends. `silent` has the brokers that did not answer in time before, and are not asked again.

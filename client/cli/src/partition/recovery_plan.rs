@@ -1,7 +1,7 @@
 //! How `partition recover` brings one partition back, and what that costs.
 
 use highwater_client::TopicPartition;
-use highwater_client::admin::ReplicaFault;
+use highwater_client::admin::{BackupEnd, ReplicaFault};
 use serde_json::{Value, json};
 
 use crate::failure::Failure;
@@ -11,7 +11,7 @@ use crate::output;
 pub(super) struct Remains {
     pub(super) partition: TopicPartition,
     pub(super) has_leader: bool,
-    pub(super) is_tiered: bool,
+    pub(super) backup: Option<BackupEnd>,
     /// Its assigned replicas, the preferred leader first.
     pub(super) replicas: Vec<Replica>,
 }
@@ -31,6 +31,8 @@ pub(super) enum Action {
     Continue,
     /// The partition starts again without records.
     StartEmpty,
+    /// It starts again with the records that the bucket has.
+    Restore,
     /// The leader continues, and the replicas that differ from it copy it.
     KeepLeader,
 }
@@ -58,7 +60,8 @@ impl Remains {
         let (survivors, conflicting) = (self.survivors(), self.conflicting());
         let with_records: Vec<i32> = survivors.iter().map(|(broker, ..)| *broker).collect();
         let (action, chosen) = match (from, with_records.first()) {
-            (_, None) => (Action::StartEmpty, self.broker_to_start_empty(from, may_empty)?),
+            (_, None) if self.backup.is_some() => (Action::Restore, self.broker_to_start_on(from, true)?),
+            (_, None) => (Action::StartEmpty, self.broker_to_start_on(from, may_empty)?),
             (None, _) if !conflicting.is_empty() => {
                 let ends: String = survivors.iter().map(describe_end).collect();
                 return Err(Failure::error(format!(
@@ -66,6 +69,7 @@ impl Remains {
                     brokers(&conflicting)
                 )));
             }
+            (None, Some(longest)) if self.is_backup_longer(survivors[0].1) => (Action::Restore, *longest),
             (None, Some(longest)) => (Action::Continue, *longest),
             (Some(from), _) if !with_records.contains(&from) => {
                 return Err(Failure::NotFound(format!(
@@ -84,7 +88,11 @@ impl Remains {
         self.brokers(|replica| replica.fault == Some(ReplicaFault::Conflict))
     }
 
-    fn broker_to_start_empty(&self, from: Option<i32>, may_empty: bool) -> Result<i32, Failure> {
+    fn is_backup_longer(&self, end: i64) -> bool {
+        self.backup.is_some_and(|backup| backup.is_whole && backup.offset > end)
+    }
+
+    fn broker_to_start_on(&self, from: Option<i32>, may_start: bool) -> Result<i32, Failure> {
         let name = &self.partition;
         let answering = self.brokers(|replica| replica.end.is_ok() && from.is_none_or(|from| from == replica.broker));
         let reason = |replica: &Replica| match (&replica.end, replica.fault) {
@@ -94,11 +102,7 @@ impl Remains {
         };
         let reasons = self.replicas.iter().map(reason).collect::<Vec<_>>().join("; ");
         match answering.first() {
-            _ if self.is_tiered => Err(Failure::error(format!(
-                "no node that answers has records of {name} ({reasons}). If a data directory with them still exists, start its node with it. --empty is refused for a tiered topic, because it would use the offsets of the records in the bucket again. `highwater restore --topic {} --as NEW` brings back what the bucket has",
-                name.topic
-            ))),
-            Some(broker) if may_empty => Ok(*broker),
+            Some(broker) if may_start => Ok(*broker),
             Some(_) => Err(Failure::error(format!(
                 "no node that answers has records of {name} ({reasons}). If a data directory with them still exists, start its node with it. If all are lost for good, add --empty"
             ))),
@@ -136,11 +140,13 @@ impl RecoveryPlan {
         let action = match self.action {
             Action::Continue => "continue",
             Action::StartEmpty => "start_empty",
+            Action::Restore => "restore",
             Action::KeepLeader => "keep_leader",
         };
         json!({
             "topic": topic, "partition": partition, "from": self.chosen, "action": action,
             "copies": survivors.into_iter().map(copy).collect::<Vec<_>>(), "result": result,
+            "backup_end": self.remains.backup.map(|backup| backup.offset),
         })
     }
 
@@ -150,6 +156,9 @@ impl RecoveryPlan {
         match self.action {
             Action::Continue => format!("recovered {name} with the replica on node {chosen}"),
             Action::StartEmpty => format!("started {name} empty on node {chosen}"),
+            Action::Restore => format!(
+                "node {chosen} restores {name} from the bucket; `highwater cluster health --wait 60` waits for it"
+            ),
             Action::KeepLeader => format!("replaced the replica of {name} on {}", brokers(&self.remains.conflicting())),
         }
     }
@@ -159,6 +168,7 @@ impl RecoveryPlan {
         let (name, chosen) = (&self.remains.partition, self.chosen);
         match self.action {
             Action::Continue => self.describe_continuation(),
+            Action::Restore => self.describe_restore(),
             Action::StartEmpty => format!(
                 "{name}: node {chosen} starts it empty, at offset 0. All its records are lost. A log of it that is damaged or comes back moves to the folder `kept` of its data directory."
             ),
@@ -167,6 +177,19 @@ impl RecoveryPlan {
                 brokers(&self.remains.conflicting())
             ),
         }
+    }
+
+    fn describe_restore(&self) -> String {
+        let backup = self.remains.backup.expect("a plan to restore has a backup");
+        let mut text = format!(
+            "{}: node {} restores it from the bucket, up to offset {}.",
+            self.remains.partition, self.chosen, backup.offset
+        );
+        text.extend(self.remains.survivors().iter().map(describe_end));
+        if !backup.is_whole {
+            text += " Some objects are gone, and their records with them.";
+        }
+        text + " Later records are lost: if a data directory with them still exists, start its node with it instead."
     }
 
     fn describe_continuation(&self) -> String {
@@ -179,6 +202,13 @@ impl RecoveryPlan {
         }
         for (broker, end, epoch) in &others {
             text += &format!(" The log of node {broker} ends at offset {end} (leader epoch {epoch}) and is replaced.");
+        }
+        if let Some(backup) = remains.backup {
+            let holes = if backup.is_whole { "" } else { ", and lacks some objects" };
+            text += &format!(
+                " The backup ends at offset {}{holes}; records that only it has are kept as a history.",
+                backup.offset
+            );
         }
 
         let is_replaced = remains.brokers(|replica| replica.fault == Some(ReplicaFault::Replaced)).contains(&chosen);
@@ -223,7 +253,7 @@ mod tests {
         Remains {
             partition: TopicPartition::new("t", 0),
             has_leader,
-            is_tiered: false,
+            backup: None,
             replicas: (1..).zip(replicas).map(replica).collect(),
         }
     }
@@ -259,10 +289,29 @@ mod tests {
         let lost = || remains(false, &[(SILENT, None), (EMPTY, Some(ReplicaFault::Replaced))]);
         check(lost(), None, false, "If all are lost for good, add --empty");
         check(lost(), None, true, "node 2 starts it empty");
-        check(Remains { is_tiered: true, ..lost() }, None, true, "`highwater restore --topic t --as NEW`");
         check(remains(false, &[(50, Some(ReplicaFault::Offline))]), None, true, "node 1 starts it empty");
         check(remains(false, &[(SILENT, None)]), None, true, "Start one of its nodes");
         check(remains(false, &[(EMPTY, None), (50, None)]), None, true, "node 2 continues alone");
+    }
+
+    #[test]
+    fn a_backup_is_taken_if_it_reaches_further_than_the_replicas() {
+        let with_backup = |end, is_whole| {
+            let mut backup = BackupEnd::default();
+            backup.offset = 70;
+            backup.is_whole = is_whole;
+            Remains { backup: Some(backup), ..remains(false, &[(SILENT, None), (SILENT, None), (end, None)]) }
+        };
+        check(with_backup(50, true), None, false, "up to offset 70. The log of node 3 ends at offset 50");
+        check(
+            with_backup(50, true),
+            Some(3),
+            false,
+            "continues alone from offset 50 (leader epoch 4). The backup ends at offset 70",
+        );
+        check(with_backup(70, true), None, false, "continues alone");
+        check(with_backup(50, false), None, false, "and lacks some objects");
+        check(with_backup(EMPTY, false), None, true, "Some objects are gone");
     }
 
     #[test]

@@ -13,6 +13,7 @@ pub struct RestoreBackupResponse {
     pub backups: Vec<BackedUpCluster>,
     pub topics: Vec<BackedUpTopic>,
     pub warnings: Vec<RestoreWarning>,
+    pub ends: Vec<BackedUpEnd>,
 }
 
 impl Default for RestoreBackupResponse {
@@ -25,6 +26,7 @@ impl Default for RestoreBackupResponse {
             backups: Default::default(),
             topics: Default::default(),
             warnings: Default::default(),
+            ends: Default::default(),
         }
     }
 }
@@ -43,8 +45,10 @@ impl RestoreBackupResponse {
         if flexible {
             let mut tags = reader.tags()?;
             while let Some((tag, mut inner)) = tags.next(reader)? {
-                let _ = tag;
-                inner.skip_rest();
+                match tag {
+                    0 => value.ends = inner.array(flexible, 13, |reader| BackedUpEnd::read(reader, version))?,
+                    _ => inner.skip_rest(),
+                }
                 tags.done(reader, inner)?;
             }
         }
@@ -78,7 +82,20 @@ impl RestoreBackupResponse {
             element.write(writer, version)?;
         }
         if flexible {
-            writer.uvarint(0);
+            let mut tags = Tags::default();
+            if !(self.ends.is_empty()) {
+                tags.add(0, |inner| {
+                    inner.array_length(self.ends.len(), flexible)?;
+                    for element in &self.ends {
+                        element.write(inner, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
+            tags.write(writer);
+        }
+        if !flexible && !(self.ends.is_empty()) {
+            return Err(EncodeError::missing("ends", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -96,6 +113,7 @@ impl RestoreBackupResponse {
         value.backups = chance.array(|chance| BackedUpCluster::draw(chance, version));
         value.topics = chance.array(|chance| BackedUpTopic::draw(chance, version));
         value.warnings = chance.array(|chance| RestoreWarning::draw(chance, version));
+        value.ends = chance.array(|chance| BackedUpEnd::draw(chance, version));
         let _ = (&chance, version);
         value
     }
@@ -443,6 +461,65 @@ impl RestoreWarning {
         value.kind = chance.string();
         value.message = chance.string();
         value.subjects = chance.array(|chance| chance.string());
+        let _ = (&chance, version);
+        value
+    }
+}
+
+/// `BackedUpEnd`, fields as in the spec.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(missing_docs, reason = "the names are Kafka's")]
+pub struct BackedUpEnd {
+    pub partition: i32,
+    pub end_offset: i64,
+    pub is_whole: bool,
+}
+
+impl Default for BackedUpEnd {
+    fn default() -> Self {
+        Self { partition: Default::default(), end_offset: Default::default(), is_whole: Default::default() }
+    }
+}
+
+impl BackedUpEnd {
+    pub(crate) fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        let flexible = true;
+        let mut value = Self::default();
+        value.partition = reader.i32()?;
+        value.end_offset = reader.i64()?;
+        value.is_whole = reader.bool()?;
+        if flexible {
+            let mut tags = reader.tags()?;
+            while let Some((tag, mut inner)) = tags.next(reader)? {
+                let _ = tag;
+                inner.skip_rest();
+                tags.done(reader, inner)?;
+            }
+        }
+        let _ = (flexible, version);
+        Ok(value)
+    }
+
+    pub(crate) fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = true;
+        writer.i32(self.partition);
+        writer.i64(self.end_offset);
+        writer.bool(self.is_whole);
+        if flexible {
+            writer.uvarint(0);
+        }
+        let _ = (flexible, version);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+impl BackedUpEnd {
+    pub(crate) fn draw(chance: &mut crate::testing::Chance, version: i16) -> Self {
+        let mut value = Self::default();
+        value.partition = chance.i32();
+        value.end_offset = chance.i64();
+        value.is_whole = chance.bool();
         let _ = (&chance, version);
         value
     }

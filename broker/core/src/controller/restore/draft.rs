@@ -6,7 +6,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
-use super::steps::{Action, Begin, SkipIds, Step};
+use super::steps::{Action, Begin, LostPartition, SkipIds, Step};
 use super::{Phase, RestoreState};
 use crate::config::Settings;
 use crate::config::remote::BUCKET;
@@ -18,7 +18,7 @@ use crate::controller::placement::Placement;
 use crate::controller::security::{acls, quotas};
 use crate::controller::subscriptions::{self, Subscription};
 use crate::controller::topics::{check_name, is_internal};
-use crate::controller::{Rejection, configs, creation, tiering};
+use crate::controller::{Rejection, configs, creation, recovery, tiering};
 
 /// The old cluster may have given out this many producer ids after its last backup.
 const SKIPPED_PRODUCER_IDS: i64 = 1 << 32;
@@ -46,6 +46,7 @@ impl<'a> Draft<'a> {
         let phase = match action.ok_or_else(newer_release)? {
             Action::Topic(topic) => return self.add_single_topic(topic),
             Action::SkipIds(skip) => return self.skip_ids(skip),
+            Action::Partition(lost) => return self.restore_partition(lost),
             Action::Begin(begin) if state.phase() == Phase::None => return self.begin(run, begin),
             _ if state.run != run => return Err(invalid("another restore has begun at the same time")),
             Action::Cancel(()) if state.phase() == Phase::Running => Phase::Cancelled,
@@ -153,6 +154,15 @@ impl<'a> Draft<'a> {
         self.push(self.image.registry.skip_ids(random));
         let producer_id = used.producer.max(self.image.next_producer_id);
         self.push(Change::next_producer_id(producer_id.saturating_add(SKIPPED_PRODUCER_IDS)));
+        Ok(())
+    }
+
+    fn restore_partition(&mut self, lost: LostPartition) -> Result<(), Rejection> {
+        self.image.check_histories()?;
+        let LostPartition { topic_id, partition, raft_id, beginning } = lost;
+        for change in recovery::begin_again(&self.image, uuid_of(&topic_id), partition, raft_id, beginning)? {
+            self.push(change);
+        }
         Ok(())
     }
 

@@ -4,7 +4,7 @@ use prost::{Message, Oneof};
 use uuid::Uuid;
 
 use crate::controller::backup::{SavedState, SavedTopic, UsedIds};
-use crate::controller::bucket::BucketChange;
+use crate::controller::bucket::{Beginning, BucketChange};
 use crate::controller::change::{Change, Command, Kind};
 use crate::controller::subscriptions::Subscription;
 
@@ -18,7 +18,7 @@ pub struct Step {
     pub(super) run: u64,
     #[prost(uint32, tag = "2")]
     pub(super) number: u32,
-    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9")]
+    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9, 10")]
     pub(super) action: Option<Action>,
 }
 
@@ -40,6 +40,8 @@ pub(super) enum Action {
     /// This and all below belong to no run either, and need `highwater.version` 11.
     #[prost(message, tag = "9")]
     SkipIds(SkipIds),
+    #[prost(message, tag = "10")]
+    Partition(LostPartition),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -69,6 +71,18 @@ pub(super) struct SkipIds {
     pub(super) used: UsedIds,
     #[prost(fixed64, tag = "2")]
     pub(super) random: u64,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct LostPartition {
+    #[prost(bytes = "vec", tag = "1")]
+    pub(super) topic_id: Vec<u8>,
+    #[prost(int32, tag = "2")]
+    pub(super) partition: i32,
+    #[prost(uint64, tag = "3")]
+    pub(super) raft_id: u64,
+    #[prost(message, required, tag = "4")]
+    pub(super) beginning: Beginning,
 }
 
 impl Step {
@@ -117,6 +131,12 @@ impl Step {
     /// Returns the request that lets schema ids and producer ids continue far above these, and above the cluster's own.
     pub fn skip_ids(used: UsedIds, random: u64) -> Self {
         Self::single(Action::SkipIds(SkipIds { used, random }))
+    }
+
+    /// Returns the request that restores a partition in its place, on the node of this replica. Its folder must have the plan.
+    pub fn partition((topic_id, partition): (Uuid, i32), raft_id: u64, beginning: Beginning) -> Self {
+        let topic_id = topic_id.as_bytes().to_vec();
+        Self::single(Action::Partition(LostPartition { topic_id, partition, raft_id, beginning }))
     }
 
     fn single(action: Action) -> Self {

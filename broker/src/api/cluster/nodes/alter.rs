@@ -56,7 +56,12 @@ async fn operate(shell: &Arc<Shell>, request: &AlterNodesRequest) -> Result<Vec<
         Some(NodeOperation::Remove) => plan(shell, Some(node_id)).await?,
         Some(NodeOperation::Balance) => plan(shell, None).await?,
         Some(NodeOperation::Cancel) => Operation::Cancel(()),
-        Some(how @ (NodeOperation::Recover | NodeOperation::RecoverEmpty | NodeOperation::ReplaceConflicting)) => {
+        Some(
+            how @ (NodeOperation::Recover
+            | NodeOperation::RecoverEmpty
+            | NodeOperation::RecoverFromBucket
+            | NodeOperation::ReplaceConflicting),
+        ) => {
             return recover(shell, how, request).await.map(|()| Vec::new());
         }
         None => return Err(invalid(format!("unknown operation {}: upgrade the nodes", request.operation))),
@@ -116,6 +121,7 @@ impl ChangeRequest for AlterNodesRequest {
         vec![match NodeOperation::from_number(self.operation).filter(|_| !self.validate_only) {
             Some(NodeOperation::Recover) => return of_partitions("recover"),
             Some(NodeOperation::RecoverEmpty) => return of_partitions("start empty"),
+            Some(NodeOperation::RecoverFromBucket) => return of_partitions("restore"),
             Some(NodeOperation::ReplaceConflicting) => return of_partitions("replace the replica of"),
             Some(NodeOperation::Add) => change(broker, format!("add at {}", self.peer_address), code),
             Some(NodeOperation::Drain) => change(broker, "drain", code),

@@ -1,4 +1,4 @@
-//! The operations of AlterNodes that give up records: partitions continue with one replica or with none, or lose a replica that
+//! The operations of AlterNodes that give up records: partitions continue with one replica, their backup or nothing, or lose a replica that
 //! differs from their leader.
 
 use std::collections::BTreeMap;
@@ -20,6 +20,7 @@ use uuid::Uuid;
 use crate::api::cluster::operations::usage;
 use crate::api::leaders::current::PartitionLeader;
 use crate::api::request::errors::controller_code;
+use crate::backup::Restore;
 use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
 use crate::shell::Shell;
@@ -57,16 +58,20 @@ pub(super) async fn recover(
         return Ok(());
     }
 
-    let mut actions = Actions::default();
-    let ask = |(&(topic_id, partition), &raft_id): (&PartitionId, &u64)| {
-        let request = match operation {
+    let mut requests = Vec::new();
+    for (&(topic_id, partition), &raft_id) in &chosen {
+        requests.push(match operation {
             NodeOperation::RecoverEmpty => Request::RecoverEmpty { topic_id, partition, raft_id },
+            NodeOperation::RecoverFromBucket => {
+                Restore::new(shell, "", false)?.prepare_partition((topic_id, partition), raft_id).await?
+            }
             NodeOperation::ReplaceConflicting => Request::ReplaceReplica { topic_id, partition, raft_id },
             _ => Request::RecoverPartition { topic_id, partition, raft_id },
-        };
-        shell.ask_controller(request, CONTROLLER_WAIT, &mut actions)
-    };
-    let replies: Vec<_> = chosen.iter().map(ask).collect();
+        });
+    }
+    let mut actions = Actions::default();
+    let replies: Vec<_> =
+        requests.into_iter().map(|request| shell.ask_controller(request, CONTROLLER_WAIT, &mut actions)).collect();
     actions.run(&shell.notifiers);
     for reply in join_all(replies).await {
         match reply {
@@ -123,11 +128,10 @@ fn check(
         _ if partition.has_majority(can_vote) && !has_unknown_voters(partition) => {
             "a majority of the replicas is available, and will elect a leader without losing records".to_owned()
         }
-        (NodeOperation::RecoverEmpty, _) if has_backup(shell, image, &topic.name) => format!(
-            "an empty partition would replace its backup. First get the records back with `highwater restore --topic {0} --as NEW`. \
-             Then set remote.log.copy.disable=true on {0}, run this again, and unset it",
-            topic.name
-        ),
+        (NodeOperation::RecoverEmpty, _) if !image.has_histories() && has_backup(shell, image, &topic.name) => {
+            "an empty partition would replace its backup. Run `highwater cluster upgrade finish`, and then this again"
+                .to_owned()
+        }
         _ => return Ok((id, raft_id)),
     };
     Err(refused(reason))
