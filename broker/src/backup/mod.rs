@@ -74,6 +74,8 @@ pub(crate) struct Restore {
     is_dry_run: bool,
     /// Which backup it takes.
     pub(crate) point: RestorePoint,
+    /// Whether a topic comes without its schemas.
+    pub(crate) skips_schemas: bool,
 }
 
 impl Restore {
@@ -90,7 +92,7 @@ impl Restore {
         if !url.is_empty() && url != bucket.url().trim_end_matches('/') {
             return Err(invalid(format!("a restore reads only the cluster's own bucket, {}: {advice}", bucket.url())));
         }
-        Ok(Self { shell: Arc::clone(shell), bucket, is_dry_run, point: RestorePoint::default() })
+        Ok(Self { shell: Arc::clone(shell), bucket, is_dry_run, point: RestorePoint::default(), skips_schemas: false })
     }
 
     /// Waits for earlier restores on this node, and for an image that has all that any node has done so far.

@@ -13,7 +13,7 @@ use super::catalog::Candidate;
 use super::objects::Index;
 use super::partitions::Source;
 use super::report::{Report, ReportedTopic, time};
-use super::{Rejection, Restore, ask_controller, bucket_failed, invalid, make_step};
+use super::{Rejection, Restore, ask_controller, bucket_failed, compute, invalid, make_step};
 use crate::base::random;
 
 /// Most topics of the same name that an error lists.
@@ -42,6 +42,11 @@ impl Restore {
             return Ok(report);
         }
 
+        let has_other_registry = cluster_id != image.cluster_id || self.point.history.is_some();
+        let mut steps = match state {
+            Some(state) if has_other_registry => self.schema_steps(state, &topic.name, new_name, &mut report).await?,
+            _ => Vec::new(),
+        };
         topic.id = Uuid::from_u64_pair(random(), mark).as_bytes().to_vec();
         new_name.clone_into(&mut topic.name);
         topic.settings.extend(["retention.ms", "retention.bytes"].map(|name| (name.to_owned(), "-1".to_owned())));
@@ -78,9 +83,43 @@ impl Restore {
         report_replicas(topics, &after, &mut report);
         if !self.is_dry_run {
             topic.beginnings = survey.beginnings(topic.uuid());
-            make_step(&self.shell, Step::topic(topic)).await?;
+            // Schemas come before the records that name them.
+            steps.push(Step::topic(topic));
+            for step in steps {
+                make_step(&self.shell, step).await?;
+            }
         }
         Ok(report)
+    }
+
+    /// Returns the steps that bring the schemas of a topic along. Fails if its records would be decoded with other schemas.
+    async fn schema_steps(
+        &self,
+        state: SavedState,
+        old: &str,
+        new: &str,
+        report: &mut Report,
+    ) -> Result<Vec<Step>, Rejection> {
+        let theirs = compute(move || state.registry()).await;
+        if theirs.schema_count() == 0 {
+            return Ok(Vec::new());
+        }
+        let image = self.shell.image();
+        if self.skips_schemas || !image.has_histories() {
+            let message = "The topic comes without its schemas. Records that name one are decoded with whichever has that id here";
+            report.warn("schemas", message);
+            return Ok(Vec::new());
+        }
+
+        let mut adoption = image.registry.adoption(&theirs, old, new);
+        let message = "The schemas of these subjects do not come along. Records that name one are decoded with another schema, or not at all";
+        report.warn_about("schemas", message, std::mem::take(&mut adoption.other_subjects));
+        let steps = Step::schemas(adoption, theirs.last_id());
+        if let Err((code, why)) = image.rehearse(&steps, self.shell.node.static_config()) {
+            let advice = "restore it into a cluster without schemas, or add --no-schemas if its readers do not use this registry";
+            return Err((code, format!("the schemas of topic {old} cannot come along, because {why}: {advice}")));
+        }
+        Ok(steps)
     }
 
     /// Returns the state in which to look for a topic. This cluster needs none for the topics that it knows.

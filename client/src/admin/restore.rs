@@ -79,6 +79,8 @@ pub struct RestoreOptions {
     pub at_ms: Option<i64>,
     /// Take the backups of this left history.
     pub history: Option<u32>,
+    /// Restore a topic of another cluster or history without its schemas, even if their ids mean others here.
+    pub skips_schemas: bool,
 }
 
 /// What the bucket has, or what a restore brings back.
@@ -358,6 +360,7 @@ fn with_options(request: RestoreBackupRequest, options: RestoreOptions) -> Resto
     RestoreBackupRequest {
         time_ms: options.at_ms.map_or(-1, |at_ms| at_ms.max(0)),
         history: options.history.map_or(-1, i64::from),
+        skips_schemas: options.skips_schemas,
         ..request
     }
 }

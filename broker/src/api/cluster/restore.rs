@@ -35,6 +35,7 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
     })?;
     let mut restore = Restore::new(&context.shell, &request.bucket, request.validate_only)?;
     restore.point = point_of(request)?;
+    restore.skips_schemas = request.skips_schemas;
     let mut response = RestoreBackupResponse { bucket: restore.url().to_owned(), ..Default::default() };
     let report = match operation {
         RestoreOperation::List => {

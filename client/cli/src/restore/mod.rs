@@ -48,6 +48,9 @@ pub struct RestoreArguments {
     /// Restore this history, which a recovery has left (default: the present one).
     #[arg(long, value_name = "N", value_parser = units::number::<u32>(0), requires = "restored")]
     history: Option<u32>,
+    /// Restore the topic without its schemas, even if their ids mean other schemas here.
+    #[arg(long, requires = "old")]
+    no_schemas: bool,
     /// Own the bucket's objects from now on: the cluster that had them can no longer upload, and those not needed are deleted.
     #[arg(long, conflicts_with = "source")]
     take_over: bool,
@@ -92,6 +95,7 @@ pub(crate) async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
     let mut options = RestoreOptions::default();
     options.at_ms = arguments.at;
     options.history = arguments.history;
+    options.skips_schemas = arguments.no_schemas;
 
     let plan = admin.restore_with(restore.clone(), options, true).await?;
     if arguments.dry_run {

@@ -15,6 +15,7 @@ pub struct RestoreBackupRequest {
     pub new_name: String,
     pub time_ms: i64,
     pub history: i64,
+    pub skips_schemas: bool,
 }
 
 impl Default for RestoreBackupRequest {
@@ -29,6 +30,7 @@ impl Default for RestoreBackupRequest {
             new_name: Default::default(),
             time_ms: -1,
             history: -1,
+            skips_schemas: Default::default(),
         }
     }
 }
@@ -50,6 +52,7 @@ impl RestoreBackupRequest {
                 match tag {
                     0 => value.time_ms = inner.i64()?,
                     1 => value.history = inner.i64()?,
+                    2 => value.skips_schemas = inner.bool()?,
                     _ => inner.skip_rest(),
                 }
                 tags.done(reader, inner)?;
@@ -82,6 +85,12 @@ impl RestoreBackupRequest {
                     Ok(())
                 })?;
             }
+            if !(!self.skips_schemas) {
+                tags.add(2, |inner| {
+                    inner.bool(self.skips_schemas);
+                    Ok(())
+                })?;
+            }
             tags.write(writer);
         }
         if !flexible && !(self.time_ms == -1) {
@@ -89,6 +98,9 @@ impl RestoreBackupRequest {
         }
         if !flexible && !(self.history == -1) {
             return Err(EncodeError::missing("history", version));
+        }
+        if !flexible && !(!self.skips_schemas) {
+            return Err(EncodeError::missing("skips_schemas", version));
         }
         let _ = (flexible, version);
         Ok(())
@@ -108,6 +120,7 @@ impl RestoreBackupRequest {
         value.new_name = chance.string();
         value.time_ms = chance.i64();
         value.history = chance.i64();
+        value.skips_schemas = chance.bool();
         let _ = (&chance, version);
         value
     }

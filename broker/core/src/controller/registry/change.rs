@@ -51,7 +51,7 @@ pub(super) struct NewVersion {
     /// If the id is new.
     #[prost(message, optional, tag = "4")]
     pub(super) definition: Option<Definition>,
-    /// In snapshots only.
+    /// In snapshots and restores only.
     #[prost(bool, tag = "5")]
     pub(super) is_deleted: bool,
 }

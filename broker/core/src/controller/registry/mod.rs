@@ -6,6 +6,7 @@
 //!
 //! Invariant: while a version is stored, so are its schema and all versions that the schema references.
 
+mod adoption;
 mod change;
 mod deletion;
 mod edit;
@@ -21,6 +22,8 @@ use std::sync::Arc;
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use uuid::Uuid;
 
+pub(super) use self::adoption::AdoptedVersion;
+pub use self::adoption::Adoption;
 pub(super) use self::change::RegistryChange;
 pub use self::deletion::Deletion;
 pub(super) use self::edit::decide;

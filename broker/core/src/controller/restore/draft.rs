@@ -6,7 +6,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Timestamp;
 use highwater_protocol::message::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
-use super::steps::{Action, Begin, LostPartition, SkipIds, Step};
+use super::steps::{Action, Begin, LostPartition, Schemas, SkipIds, Step};
 use super::{Phase, RestoreState};
 use crate::config::Settings;
 use crate::config::remote::BUCKET;
@@ -47,6 +47,7 @@ impl<'a> Draft<'a> {
             Action::Topic(topic) => return self.add_single_topic(topic),
             Action::SkipIds(skip) => return self.skip_ids(skip),
             Action::Partition(lost) => return self.restore_partition(lost),
+            Action::Schemas(schemas) => return self.add_schemas(schemas),
             Action::Begin(begin) if state.phase() == Phase::None => return self.begin(run, begin),
             _ if state.run != run => return Err(invalid("another restore has begun at the same time")),
             Action::Cancel(()) if state.phase() == Phase::Running => Phase::Cancelled,
@@ -162,6 +163,21 @@ impl<'a> Draft<'a> {
         let LostPartition { topic_id, partition, raft_id, beginning } = lost;
         for change in recovery::begin_again(&self.image, uuid_of(&topic_id), partition, raft_id, beginning)? {
             self.push(change);
+        }
+        Ok(())
+    }
+
+    fn add_schemas(&mut self, Schemas { versions, last_id }: Schemas) -> Result<(), Rejection> {
+        self.image.check_histories()?;
+        self.image.check_not_restoring()?;
+        // A standby gives out none of these ids, and has to skip further before its first one.
+        if self.image.mirrors.iter().all(|mirror| mirror.is_promoted) {
+            self.push(self.image.registry.raise_ids(last_id));
+        }
+        for version in versions {
+            if let Some(change) = self.image.registry.adopt(version).map_err(|why| invalid(&why))? {
+                self.push(change);
+            }
         }
         Ok(())
     }

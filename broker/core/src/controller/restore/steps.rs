@@ -6,6 +6,7 @@ use uuid::Uuid;
 use crate::controller::backup::{SavedState, SavedTopic, UsedIds};
 use crate::controller::bucket::{Beginning, BucketChange};
 use crate::controller::change::{Change, Command, Kind};
+use crate::controller::registry::{AdoptedVersion, Adoption};
 use crate::controller::subscriptions::Subscription;
 
 /// A step ends with the item that makes it this long. The replicas of its partitions make its command a few times longer.
@@ -18,7 +19,7 @@ pub struct Step {
     pub(super) run: u64,
     #[prost(uint32, tag = "2")]
     pub(super) number: u32,
-    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9, 10")]
+    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11")]
     pub(super) action: Option<Action>,
 }
 
@@ -42,6 +43,8 @@ pub(super) enum Action {
     SkipIds(SkipIds),
     #[prost(message, tag = "10")]
     Partition(LostPartition),
+    #[prost(message, tag = "11")]
+    Schemas(Schemas),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -83,6 +86,15 @@ pub(super) struct LostPartition {
     pub(super) raft_id: u64,
     #[prost(message, required, tag = "4")]
     pub(super) beginning: Beginning,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Schemas {
+    #[prost(message, repeated, tag = "1")]
+    pub(super) versions: Vec<AdoptedVersion>,
+    /// The highest id of the other registry.
+    #[prost(int32, tag = "2")]
+    pub(super) last_id: i32,
 }
 
 impl Step {
@@ -137,6 +149,12 @@ impl Step {
     pub fn partition((topic_id, partition): (Uuid, i32), raft_id: u64, beginning: Beginning) -> Self {
         let topic_id = topic_id.as_bytes().to_vec();
         Self::single(Action::Partition(LostPartition { topic_id, partition, raft_id, beginning }))
+    }
+
+    /// Returns the requests that add the schemas of a restored topic. No new schema gets an id up to `last_id` afterwards.
+    pub fn schemas(adoption: Adoption, last_id: i32) -> Vec<Self> {
+        let chunks = [Vec::new()].into_iter().chain(chunks(adoption.versions, Message::encoded_len));
+        chunks.map(|versions| Self::single(Action::Schemas(Schemas { versions, last_id }))).collect()
     }
 
     fn single(action: Action) -> Self {
