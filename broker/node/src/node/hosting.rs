@@ -33,7 +33,7 @@ use crate::error::{COPY_CONTROLLER_LOG, NodeError, Rejection};
 use crate::limits::{EARLY_MESSAGES, EARLY_PARTITIONS, REPLICA_RETRY_MS};
 use crate::node::Node;
 use crate::node::changed_topics::ChangedTopics;
-use crate::node::kept_logs::{has_records, may_be_last_copy};
+use crate::node::kept_logs::{has_records, may_be_last_copy, was_replaced_with_records};
 use crate::peer::frame::Hibernate;
 use crate::replica::open::{
     Environment, StartState, build_replica, catch_panic, first_snapshot, first_snapshot_at, new_log,
@@ -583,7 +583,8 @@ impl Hosting {
         for (partition_id, replica) in gone {
             let goes_on = named(partition_id).is_some() && replica.has_withdrawn(&node.context);
             let assigned = image.partition(partition_id.0, partition_id.1);
-            let is_kept = assigned.is_some_and(|assigned| may_be_last_copy(node, &replica, assigned));
+            let is_kept = assigned.is_some_and(|assigned| may_be_last_copy(node, &replica, assigned))
+                || was_replaced_with_records(&replica, image);
             Replica::close(&replica, Rejection::Closing, outbox);
             node.context.progress.set_conflict(replica.raft_id(), false);
             node.context.forget(replica.log_id());

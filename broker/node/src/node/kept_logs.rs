@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use highwater_core::controller::image::Partition;
+use highwater_core::controller::image::{Image, Partition};
 use highwater_core::machine::Machine;
 use highwater_protocol::ids::Offset;
 use highwater_storage::error::StorageError;
@@ -35,4 +35,10 @@ pub(crate) fn may_be_last_copy<M: Machine>(node: &Node, replica: &Arc<Replica<M>
     let is_left_out = status.term < partition.sole_voter.map_or(0, |alone| alone.term).max(partition.recovered_in_term);
     let has_records = status.is_offline || replica.reader().next_offset() > Offset(0);
     node.context.progress.has_conflict(status.raft_id) || is_left_out && has_records
+}
+
+/// Whether a restore has replaced a replica's topic, which it had found empty, and a client has written to it just before.
+pub(crate) fn was_replaced_with_records<M: Machine>(replica: &Replica<M>, image: &Image) -> bool {
+    let is_replaced = image.bucket.deleted.get(&replica.key().topic_id).is_some_and(|topic| topic.name.is_empty());
+    is_replaced && replica.reader().next_offset() > Offset(0)
 }
