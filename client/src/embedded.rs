@@ -141,6 +141,8 @@ pub enum RestoreOperation {
     DeleteBackups = 9,
     /// Tell how far the bucket has the partitions of a topic.
     Ends = 10,
+    /// Remove the findings of restores and promotions from health. It needs no bucket.
+    Dismiss = 11,
 }
 
 impl RestoreOperation {
@@ -158,6 +160,7 @@ impl RestoreOperation {
             Self::Unpin,
             Self::DeleteBackups,
             Self::Ends,
+            Self::Dismiss,
         ];
         all.into_iter().find(|operation| *operation as i8 == number)
     }

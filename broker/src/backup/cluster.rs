@@ -148,14 +148,17 @@ impl Restore {
             make_step(&self.shell, step).await?;
         }
         taken.extend(self.set_groups(shares).await?);
+        let message =
+            "These groups did not get their offsets, because this cluster has a group of another type with that id";
+        report.keep("groups_taken", message, taken);
+        if !report.findings.is_empty() && self.shell.image().has_histories() {
+            make_step(&self.shell, Step::keep_findings(report.findings.clone())).await?;
+        }
         if let Some(last) = last {
             make_step(&self.shell, last).await?;
         }
 
         tracing::info!("restored the state and the groups of a cluster; its partitions are fetching their records");
-        let message =
-            "These groups did not get their offsets, because this cluster has a group of another type with that id";
-        report.warn_about("groups_taken", message, taken);
         Ok(report)
     }
 
@@ -179,7 +182,7 @@ impl Restore {
         let revoked = backup.state.take_rights_of(&newest.state);
         let message =
             "The newest backup lacks these rights, so they do not come back. `highwater acl allow` grants them again";
-        report.warn_about("revoked", message, revoked.iter().map(describe_right));
+        report.keep("revoked", message, revoked.iter().map(describe_right));
         Ok(backup)
     }
 
@@ -294,19 +297,8 @@ impl Restore {
         report.warn_about("replaced_topics", message, replaced.map(|topic| topic.name.clone()));
         super::topic::report_replicas(&state.topics, after, report);
 
-        let users = state.users.iter().filter(|user| after.security.credentials.of_user(user).is_none());
-        let message = "A backup has no passwords. Create these users again with `highwater user create`";
-        report.warn_about("users", message, users.cloned());
-        let paused = after.subscriptions().filter(|subscription| !subscription.missing.is_empty());
-        let paused =
-            paused.map(|one| format!("{} ({})", one.name, Vec::from_iter(one.missing.iter().cloned()).join(", ")));
-        let message = "These subscriptions come back paused. Set what they lack with `highwater subscription alter`, and resume them";
-        report.warn_about("subscriptions", message, paused);
-        report.warn_about(
-            "not_applied",
-            "These are not applied",
-            state.omitted_settings.iter().cloned().chain(skipped),
-        );
+        report.keep("not_applied", "These are not applied", state.omitted_settings.iter().cloned().chain(skipped));
+        super::left_out::of_cluster(state, after, report);
 
         if self.shell.authorizer.decide(after, session, Operation::Alter, ResourceType::Cluster, CLUSTER)
             != Access::Allowed

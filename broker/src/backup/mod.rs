@@ -8,6 +8,7 @@ mod cluster;
 mod erasure;
 pub(crate) mod groups;
 mod kept;
+mod left_out;
 mod lineage;
 mod lost_partitions;
 mod objects;

@@ -166,18 +166,18 @@ impl Survey {
         let completeness = |found: Option<&Found>| found.map_or(Completeness::Nothing, |found| found.completeness);
         let without =
             topics.iter().filter_map(|topic| self.name(topic, |found| completeness(found) == Completeness::Nothing));
-        report.warn_about("no_backup", "These have no backup, and come back empty", without);
+        report.keep("no_backup", "These have no backup, and come back empty", without);
         let partly =
             topics.iter().filter_map(|topic| self.name(topic, |found| completeness(found) == Completeness::Part));
         let message =
             "No backup of these had finished. They come back with their tiered records, or as they were last restored";
-        report.warn_about("unfinished_backup", message, partly);
+        report.keep("unfinished_backup", message, partly);
         let unpinned =
             topics.iter().filter_map(|topic| self.name(topic, |found| found.is_some_and(|found| found.lacks_pin)));
         let message = "The bucket does not let this cluster pin the backups of these, so their own cluster may delete their objects";
         report.warn_about("not_pinned", message, unpinned);
         let missing = topics.iter().flat_map(|topic| self.missing(topic));
-        report.warn_about("missing_objects", "The objects with these offsets are gone from the bucket", missing);
+        report.keep("missing_objects", "The objects with these offsets are gone from the bucket", missing);
         let expiring =
             topics.iter().filter_map(|topic| self.name(topic, |found| found.is_some_and(|found| found.expires)));
         let message = "Retention deletes the oldest records of these at once. If that is the default of the new nodes, raise it first. \
@@ -195,7 +195,7 @@ impl Survey {
                 time(self.0[&topic.uuid()].iter().flatten().map(|found| found.saved_at).min()?)
             ))
         });
-        report.warn_about("old_backup", "The backups of these were overdue, and lack the records since that time", old);
+        report.keep("old_backup", "The backups of these were overdue, and lack the records since that time", old);
     }
 
     /// Names the partitions of a topic that something is true of, if there are any.

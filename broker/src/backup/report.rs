@@ -1,5 +1,7 @@
 //! What a restore tells its operator. It is kept with the script, so fields may be added, but never changed or removed.
 
+use highwater_core::controller::findings::KeptFinding;
+use highwater_core::controller::holdings::Holding;
 use highwater_protocol::message::restore_backup_response::{BackedUpTopic, RestoreWarning};
 use prost::Message;
 use uuid::Uuid;
@@ -13,6 +15,9 @@ pub(crate) struct Report {
     pub(super) topics: Vec<ReportedTopic>,
     #[prost(message, repeated, tag = "2")]
     warnings: Vec<Warning>,
+    /// The warnings about what clients will miss, which health keeps after the restore of a cluster.
+    #[prost(message, repeated, tag = "3")]
+    pub(super) findings: Vec<KeptFinding>,
 }
 
 /// A topic that comes back, under the name that it gets.
@@ -67,6 +72,31 @@ impl Report {
         }
     }
 
+    /// Adds a warning that health keeps until it is dismissed, if it is about anything.
+    pub(super) fn keep(&mut self, kind: &str, message: &str, subjects: impl IntoIterator<Item = String>) {
+        let subjects: Vec<String> = subjects.into_iter().collect();
+        if !subjects.is_empty() {
+            self.findings.push(KeptFinding::new(&finding(message, &subjects.join(", ")), None));
+        }
+        self.warn_about(kind, message, subjects);
+    }
+
+    /// Adds a warning that health keeps until the cluster has these things again. Each has its name, and how it is shown.
+    pub(super) fn miss(
+        &mut self,
+        kind: &str,
+        message: &str,
+        holding: Holding,
+        things: impl Iterator<Item = (String, String)>,
+    ) {
+        let mut subjects = Vec::new();
+        for (name, subject) in things {
+            self.findings.push(KeptFinding::new(&finding(message, &subject), Some((holding, &name))));
+            subjects.push(subject);
+        }
+        self.warn_about(kind, message, subjects);
+    }
+
     /// Returns the fields of a response.
     pub(crate) fn into_fields(self) -> (Vec<BackedUpTopic>, Vec<RestoreWarning>) {
         let topics = self.topics.into_iter().map(|topic| BackedUpTopic {
@@ -82,6 +112,10 @@ impl Report {
         let warning = |Warning { kind, message, subjects }| RestoreWarning { kind, message, subjects };
         (topics.collect(), self.warnings.into_iter().map(warning).collect())
     }
+}
+
+fn finding(message: &str, subjects: &str) -> String {
+    format!("the restore of this cluster has reported: {message}: {subjects}")
 }
 
 /// Formats milliseconds since the epoch as a time in UTC, to the second.

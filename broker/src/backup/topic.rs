@@ -81,6 +81,7 @@ impl Restore {
             );
         }
         report_replicas(topics, &after, &mut report);
+        super::left_out::of_topic(&mut report);
         if !self.is_dry_run {
             topic.beginnings = survey.beginnings(topic.uuid());
             // Schemas come before the records that name them.

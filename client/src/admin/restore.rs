@@ -309,6 +309,18 @@ impl Admin {
             .collect())
     }
 
+    /// Removes the findings of restores and promotions from the warnings of the cluster.
+    ///
+    /// ```no_run
+    /// # use highwater_client::{admin::*, *};
+    /// # async fn example(admin: Admin) -> Result<()> {
+    /// admin.dismiss_findings().await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn dismiss_findings(&self) -> Result<()> {
+        self.call_restore(request(RestoreOperation::Dismiss, None)?, "dismissing findings").await.map(drop)
+    }
+
     /// Returns those of the partitions that do not answer clients right now, for example because they are being restored.
     ///
     /// ```no_run

@@ -9,6 +9,7 @@ use uuid::Uuid;
 
 use super::bucket::{Beginning, DeletedTopic};
 use super::change::{Change, Kind};
+use super::holdings::Holding;
 use super::image::{Image, ResourceType, Topic, uuid_of};
 use super::registry::Registry;
 use super::security::acls;
@@ -43,6 +44,9 @@ pub struct SavedState {
     /// Whether it is in the middle of a restore from its first origin, so that all the rest is incomplete.
     #[prost(bool, tag = "8")]
     pub is_restoring: bool,
+    /// The names of the mirrors that are not promoted. Their settings have secrets.
+    #[prost(string, repeated, tag = "9")]
+    pub mirrors: Vec<String>,
 }
 
 /// A topic.
@@ -85,25 +89,15 @@ pub struct UsedIds {
 impl SavedState {
     /// Returns what a backup has of an image.
     pub fn of(image: &Image) -> Self {
-        let topics = image.topics().filter(|topic| !is_internal(&topic.name));
         let mut state = Self {
-            topics: topics.map(|topic| SavedTopic::of(image, topic)).collect(),
-            deleted: image.bucket.deleted.values().map(|topic| DeletedTopic::clone(topic)).collect(),
-            users: image.security.credentials.users().map(|(name, _)| name.to_owned()).collect(),
             origins: image.bucket.origins.iter().map(|id| id.as_bytes().to_vec()).collect(),
             next_producer_id: image.next_producer_id,
             is_restoring: image.is_restoring(),
             ..Self::default()
         };
-
-        state.changes.extend(image.security.acls.iter().map(|acl| Kind::Acl(acls::change(&acl)).into()));
-        state.changes.extend(image.security.quotas.as_changes());
-        for kind in [ResourceType::Broker, ResourceType::Group, ResourceType::ClientMetrics] {
-            image.configured_resources(kind).for_each(|resource| state.add_settings(image, kind, resource));
+        for holding in Holding::all() {
+            state.add(image, holding);
         }
-        state.changes.extend(image.registry.as_changes());
-        let subscriptions = image.subscriptions().map(|subscription| Box::new(subscription.without_secrets()));
-        state.changes.extend(subscriptions.map(|change| Kind::Subscription(change).into()));
         state
     }
 
@@ -167,7 +161,46 @@ impl SavedState {
         self.changes.iter().filter_map(acl_of).collect()
     }
 
-    fn add_settings(&mut self, image: &Image, kind: ResourceType, resource: &str) {
+    fn add(&mut self, image: &Image, holding: Holding) {
+        match holding {
+            Holding::Acls => {
+                self.changes.extend(image.security.acls.iter().map(|acl| Kind::Acl(acls::change(&acl)).into()))
+            }
+            Holding::Quotas => self.changes.extend(image.security.quotas.as_changes()),
+            Holding::Users => {
+                self.users = image.security.credentials.users().map(|(name, _)| name.to_owned()).collect()
+            }
+            Holding::ClusterSettings => {
+                self.add_settings(image, ResourceType::Broker);
+                self.add_settings(image, ResourceType::ClientMetrics);
+            }
+            Holding::GroupSettings => self.add_settings(image, ResourceType::Group),
+            Holding::Schemas => self.changes.extend(image.registry.as_changes()),
+            Holding::Topics => {
+                let topics = image.topics().filter(|topic| !is_internal(&topic.name));
+                self.topics = topics.map(|topic| SavedTopic::of(image, topic)).collect();
+                self.deleted = image.bucket.deleted.values().map(|topic| DeletedTopic::clone(topic)).collect();
+            }
+            Holding::Subscriptions => {
+                let subscriptions = image.subscriptions().map(|subscription| Box::new(subscription.without_secrets()));
+                self.changes.extend(subscriptions.map(|change| Kind::Subscription(change).into()));
+            }
+            // The coordinators have them, and they have a backup of their own.
+            Holding::Offsets => {}
+            Holding::Mirrors => {
+                let running = image.mirrors.iter().filter(|mirror| !mirror.is_promoted);
+                self.mirrors = running.map(|mirror| mirror.name.clone()).collect();
+            }
+        }
+    }
+
+    fn add_settings(&mut self, image: &Image, kind: ResourceType) {
+        for resource in image.configured_resources(kind) {
+            self.add_settings_of(image, kind, resource);
+        }
+    }
+
+    fn add_settings_of(&mut self, image: &Image, kind: ResourceType, resource: &str) {
         for (name, value) in image.settings(kind, resource) {
             match kind {
                 ResourceType::Broker if !resource.is_empty() => {

@@ -6,6 +6,7 @@ use std::fmt;
 use prost::{Message, Oneof};
 
 use super::bucket::StoredBucketChange;
+use super::findings::KeptFindings;
 use super::image::ResourceType;
 use super::mirrors::{MirrorChange, StoredMirrorChange};
 use super::operations::{Move, NodeEntry};
@@ -45,7 +46,7 @@ pub(super) struct Snapshot {
 pub(super) struct Change {
     #[prost(
         oneof = "Kind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32"
     )]
     pub(super) kind: Option<Kind>,
 }
@@ -126,6 +127,9 @@ pub(super) enum Kind {
     /// This needs `highwater.version` 9.
     #[prost(message, tag = "31")]
     Mirror(StoredMirrorChange),
+    /// Replaces all findings. This needs `highwater.version` 11.
+    #[prost(message, tag = "32")]
+    Findings(KeptFindings),
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -13,6 +13,7 @@ use super::change::{
     PartitionChange, SoleVoterChange, TopicChange,
 };
 use super::features::{FORMATS, OPERATIONS_LEVEL, SECURITY_LEVEL, Supported, TRANSACTIONS_LEVEL};
+use super::findings::KeptFindings;
 use super::mirrors::Mirrors;
 use super::operations::{Mode, Operations};
 use super::registry::Registry;
@@ -207,6 +208,7 @@ pub struct Image {
     pub restore: RestoreState,
     /// The mirrors of other clusters.
     pub mirrors: Mirrors,
+    pub(super) findings: Arc<KeptFindings>,
 }
 
 impl ResourceType {
@@ -474,6 +476,7 @@ impl Image {
             Some(Kind::Registry(change)) => self.registry.fold(change),
             Some(Kind::Bucket(change)) => self.bucket.fold(change),
             Some(Kind::Restore(state)) => self.restore = state,
+            Some(Kind::Findings(findings)) => self.findings = Arc::new(findings),
             Some(Kind::Mirror(change)) => {
                 self.mirrors.fold(change);
                 self.registry.is_mirrored = self.mirrors.iter().any(|mirror| mirror.copies_schemas());
@@ -517,6 +520,9 @@ impl Image {
         changes.extend(self.bucket.as_changes());
         changes.extend((self.restore.phase() != Phase::None).then(|| Kind::Restore(self.restore.clone()).into()));
         changes.extend(self.mirrors.as_changes());
+        if !self.findings.list.is_empty() {
+            changes.push(Kind::Findings(KeptFindings::clone(&self.findings)).into());
+        }
         changes
     }
 

@@ -2,6 +2,7 @@
 //! topic, cancels a restore, takes the bucket over, or deletes backups.
 
 use highwater_client::embedded::{RestoreOperation, explain_denial};
+use highwater_core::controller::restore::Step;
 use highwater_node::tiering::RestorePoint;
 use highwater_protocol::acl::Operation;
 use highwater_protocol::error_code::ErrorCode;
@@ -9,7 +10,7 @@ use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
 
 use crate::api::request::changes::{Change, ChangeRequest, change, topic_resource};
 use crate::api::request::{Answer, RequestContext};
-use crate::backup::{Rejection, Restore};
+use crate::backup::{Rejection, Restore, make_step};
 use crate::base::actions::Actions;
 use crate::security::access::Resource;
 
@@ -33,6 +34,13 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
     let operation = RestoreOperation::from_number(request.operation).ok_or_else(|| {
         (ErrorCode::InvalidRequest, format!("unknown operation {}: upgrade the nodes", request.operation))
     })?;
+    if operation == RestoreOperation::Dismiss {
+        context.shell.image().check_histories()?;
+        if !request.validate_only {
+            make_step(&context.shell, Step::dismiss_findings()).await?;
+        }
+        return Ok(RestoreBackupResponse::default());
+    }
     let mut restore = Restore::new(&context.shell, &request.bucket, request.validate_only)?;
     restore.point = point_of(request)?;
     restore.skips_schemas = request.skips_schemas;
@@ -51,6 +59,7 @@ async fn operate(context: &RequestContext, request: &RestoreBackupRequest) -> Re
         }
         RestoreOperation::TakeOver => restore.take_over().await?,
         RestoreOperation::Cancel => restore.cancel().await?,
+        RestoreOperation::Dismiss => unreachable!("it was answered above"),
         RestoreOperation::Ends => {
             response.ends = restore.ends(&request.topic).await?;
             return Ok(response);
@@ -93,6 +102,7 @@ impl ChangeRequest for RestoreBackupRequest {
             Some(RestoreOperation::DeleteBackups) => {
                 (topic_resource(&self.topic), format!("delete the backups before {} ms", self.time_ms))
             }
+            Some(RestoreOperation::Dismiss) => ("cluster".to_owned(), "dismiss the findings".to_owned()),
             Some(RestoreOperation::List | RestoreOperation::Ends) | None => return Vec::new(),
         };
         vec![change(resource, detail, response.map(|response| response.error_code))]

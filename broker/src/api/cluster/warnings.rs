@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use highwater_text::terminal::escaped;
+
 use crate::shell::Shell;
 
 /// Most groups that the warnings of one kind name.
@@ -37,7 +39,20 @@ pub(crate) fn current(shell: &Shell) -> Vec<String> {
         );
     }
     warnings.extend(unwritten_letters(shell));
-    warnings.iter().map(|warning| format!("node {} {warning}", config.node_id)).collect()
+    warnings.iter().map(|warning| format!("node {} {warning}", config.node_id)).chain(findings(shell)).collect()
+}
+
+/// Returns what a restore or a promotion has left behind, if this node leads the controller.
+fn findings(shell: &Shell) -> Vec<String> {
+    if shell.node.controller().serving().is_none() {
+        return Vec::new();
+    }
+    let image = shell.image();
+    let mut findings: Vec<String> = image.open_findings().map(|finding| escaped(&finding.message)).collect();
+    if let Some(last) = findings.last_mut() {
+        last.push_str(". Once you have dealt with all such findings, run `highwater cluster dismiss`");
+    }
+    findings
 }
 
 /// Returns a warning for each of the first groups whose dead letters cannot be written.

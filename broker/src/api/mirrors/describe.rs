@@ -57,6 +57,6 @@ fn described(shell: &Shell, image: &Image, mirror: &Mirror, has_partitions: bool
     }
 }
 
-fn finding(Finding { severity, kind, name, message }: Finding) -> MirrorFinding {
+fn finding(Finding { severity, kind, name, message, .. }: Finding) -> MirrorFinding {
     MirrorFinding { severity: severity.number(), kind: kind.to_owned(), name, message }
 }

@@ -39,7 +39,7 @@ pub(super) async fn create(
 
 fn add_report(report: Report, response: &mut AlterMirrorsResponse) {
     let count = |count: Option<usize>| count.map_or(-1, |count| count as i32);
-    let finding = |Finding { severity, kind, name, message }| AlterFinding {
+    let finding = |Finding { severity, kind, name, message, .. }| AlterFinding {
         severity: severity.number(),
         kind: kind.to_owned(),
         name,

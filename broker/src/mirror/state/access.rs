@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use highwater_client::admin::{Acl, AclFilter, Permission, Quota, QuotaEntity};
 use highwater_client::{Client, Kind};
+use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::{Action, check_quota};
 use highwater_core::controller::security::credentials::ScramMechanism;
@@ -11,6 +12,7 @@ use highwater_core::controller::security::quotas::{Entity, Name, QuotaKey, addre
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::mirror::Severity;
 
+use super::findings::Finding;
 use super::pass::{Pass, is_unsupported};
 
 const WITHOUT_ACLS: &str = "use --no-acls and write the ACLs here yourself";
@@ -142,8 +144,7 @@ impl Pass<'_> {
     pub(super) async fn copy_clients(&self) -> Result<(), String> {
         self.copy_quotas().await?;
         let client = self.source.client().await?;
-        self.check_users(&client).await?;
-        self.check_features(&client).await
+        self.check_left_out(&client).await
     }
 
     pub(super) async fn copy_quotas(&self) -> Result<(), String> {
@@ -231,7 +232,7 @@ impl Pass<'_> {
                     user.name,
                     missing.join(" and ")
                 );
-                self.note(severity, "user", &user.name, &message);
+                self.note_left_out(Holding::Users, Finding::new(severity, "user", &user.name, &message));
             }
         }
         Ok(())

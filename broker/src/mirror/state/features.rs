@@ -4,10 +4,12 @@ use highwater_client::Client;
 use highwater_client::admin::{ConfigEntry, ConfigResource};
 use highwater_client::embedded::{self, Target, call};
 use highwater_core::config::{find, table};
+use highwater_core::controller::holdings::Holding;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::message::ApiVersionsRequest;
 use highwater_protocol::mirror::Severity;
 
+use super::findings::Finding;
 use super::groups::subscriptions;
 use super::pass::Pass;
 
@@ -40,26 +42,55 @@ const NOTICED: [&str; 13] = [
 ];
 
 impl Pass<'_> {
-    pub(super) async fn check_features(&self, client: &Client) -> Result<(), String> {
-        let subscriptions = subscriptions(client).await.map_err(|error| error.to_string())?;
-        if subscriptions.is_some() {
-            self.check_registry_is_copied(Severity::Info, "each node of the source is a schema registry");
+    /// Notes what the source holds, and no mirror copies.
+    pub(super) async fn check_left_out(&self, client: &Client) -> Result<(), String> {
+        for holding in Holding::all() {
+            match holding {
+                Holding::Users => self.check_users(client).await?,
+                Holding::GroupSettings => self.check_group_settings(client).await,
+                Holding::Subscriptions => self.check_source_subscriptions(client).await?,
+                Holding::Mirrors => self.check_source_mirrors(client).await,
+                // They belong to each cluster. A dry run names those that clients would notice.
+                Holding::ClusterSettings => {}
+                // These are carried. The pass that does so names each one that it cannot.
+                Holding::Acls | Holding::Quotas | Holding::Schemas | Holding::Topics | Holding::Offsets => {}
+            }
         }
-        for name in subscriptions.unwrap_or_default() {
+        Ok(())
+    }
+
+    async fn check_source_subscriptions(&self, client: &Client) -> Result<(), String> {
+        let Some(names) = subscriptions(client).await.map_err(|error| error.to_string())? else { return Ok(()) };
+        self.check_registry_is_copied(Severity::Info, "each node of the source is a schema registry");
+        for name in names {
             let message = format!(
                 "subscription {name} is not copied, or each record would be pushed twice: create it here when you stop it on the source, \
                  with a --start before its oldest unfinished record"
             );
-            self.note(Severity::Info, "subscription", &name, &message);
+            self.note_left_out(Holding::Subscriptions, Finding::new(Severity::Info, "subscription", &name, &message));
         }
+        Ok(())
+    }
+
+    async fn check_group_settings(&self, client: &Client) {
         // Most sources do not have this request.
         let configured = client.admin().list_configured_groups().await.unwrap_or_default();
         for id in configured.iter().filter(|id| self.source.settings.wants_group(id)) {
             let message =
                 format!("group {id} has settings, which are not copied: set them here with `highwater group alter`");
-            self.note(Severity::Info, "group", id, &message);
+            self.note_left_out(Holding::GroupSettings, Finding::new(Severity::Info, "group", id, &message));
         }
-        Ok(())
+    }
+
+    async fn check_source_mirrors(&self, client: &Client) {
+        // Only Highwater has this request.
+        let mirrors = client.admin().describe_mirrors().await.unwrap_or_default();
+        for mirror in mirrors.iter().filter(|mirror| !mirror.is_promoted) {
+            let name = &mirror.name;
+            let message =
+                format!("mirror {name} of the source is not copied: after a promotion, its topics get no more records");
+            self.note_left_out(Holding::Mirrors, Finding::new(Severity::Info, "feature", name, &message));
+        }
     }
 
     /// Looks at the versions and the settings of one broker.

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use highwater_core::controller::holdings::Holding;
 use highwater_protocol::mirror::Severity;
 
 use crate::base::limits::{MIRROR_FINDING_BYTES, MIRROR_FINDINGS};
@@ -17,6 +18,15 @@ pub(crate) struct Finding {
     pub(crate) name: String,
     /// A whole statement, which needs neither kind nor name beside it.
     pub(crate) message: String,
+    /// If it says that the thing of this name is not copied: its kind.
+    pub(super) left_out: Option<Holding>,
+}
+
+impl Finding {
+    pub(super) fn new(severity: Severity, kind: &'static str, name: &str, message: &str) -> Self {
+        let cut = |text: &str| text[..text.floor_char_boundary(MIRROR_FINDING_BYTES)].to_owned();
+        Self { severity, kind, name: cut(name), message: cut(message), left_out: None }
+    }
 }
 
 impl Ord for Finding {
@@ -42,10 +52,9 @@ pub(crate) fn concerns(name: &str, kind: &str, topics: &[String]) -> bool {
 pub(super) struct Findings(BTreeMap<(Severity, &'static str), (BTreeSet<Finding>, usize)>);
 
 impl Findings {
-    pub(super) fn add(&mut self, severity: Severity, kind: &'static str, name: &str, message: &str) {
-        let cut = |text: &str| text[..text.floor_char_boundary(MIRROR_FINDING_BYTES)].to_owned();
-        let (kept, left_out) = self.0.entry((severity, kind)).or_default();
-        kept.insert(Finding { severity, kind, name: cut(name), message: cut(message) });
+    pub(super) fn add(&mut self, finding: Finding) {
+        let (kept, left_out) = self.0.entry((finding.severity, finding.kind)).or_default();
+        kept.insert(finding);
         if kept.len() > MIRROR_FINDINGS {
             kept.pop_last();
             *left_out += 1;
@@ -58,7 +67,7 @@ impl Findings {
             list.extend(kept.iter().cloned());
             if *left_out > 0 {
                 let message = format!("{left_out} more findings of the kind {kind} are not listed");
-                list.push(Finding { severity, kind, name: String::new(), message });
+                list.push(Finding::new(severity, kind, "", &message));
             }
         }
         list.sort();
@@ -74,9 +83,14 @@ mod tests {
     fn many_warnings_hide_no_blocking_finding() {
         let mut findings = Findings::default();
         for number in 0..MIRROR_FINDINGS + 7 {
-            findings.add(Severity::Warning, "topic", &number.to_string(), &"é".repeat(MIRROR_FINDING_BYTES));
+            findings.add(Finding::new(
+                Severity::Warning,
+                "topic",
+                &number.to_string(),
+                &"é".repeat(MIRROR_FINDING_BYTES),
+            ));
         }
-        findings.add(Severity::Blocking, "topic", "z", "conflict");
+        findings.add(Finding::new(Severity::Blocking, "topic", "z", "conflict"));
 
         let list = findings.list();
         assert_eq!((list.len(), list[0].name.as_str()), (MIRROR_FINDINGS + 2, "z"));

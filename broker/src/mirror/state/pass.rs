@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures_util::stream::{self, StreamExt as _};
 use highwater_client::{Error, Kind};
 use highwater_core::controller::Reply;
+use highwater_core::controller::holdings::Holding;
 use highwater_core::controller::mirrors::{Action, Mirror};
 use highwater_protocol::mirror::Severity;
 use parking_lot::Mutex;
@@ -31,7 +32,12 @@ impl<'a> Pass<'a> {
     }
 
     pub(super) fn note(&self, severity: Severity, kind: &'static str, name: &str, message: &str) {
-        self.findings.lock().add(severity, kind, name, message);
+        self.findings.lock().add(Finding::new(severity, kind, name, message));
+    }
+
+    /// Notes a thing that is not copied. Health shows that after the promotion, until this cluster has one of that name.
+    pub(super) fn note_left_out(&self, holding: Holding, finding: Finding) {
+        self.findings.lock().add(Finding { left_out: Some(holding), ..finding });
     }
 
     /// Notes a right that the mirror's login lacks, as in `READ on topic orders`.

@@ -47,8 +47,7 @@ pub(crate) async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source
     report.schemas = pass.needed("schemas", pass.check_schemas().await).flatten();
 
     report.quotas = pass.optional("quotas", pass.read_quotas(&client).await).flatten().map(|quotas| quotas.len());
-    pass.optional("users", pass.check_users(&client).await);
-    pass.optional("subscriptions", pass.check_features(&client).await);
+    pass.optional("users, subscriptions or mirrors", pass.check_left_out(&client).await);
     pass.optional("the settings of brokers", pass.check_broker(&client).await.map_err(|error| error.to_string()));
     report.topics = pass.measure(&client, &topics).await;
     report.free_bytes = pass.optional("the free space of this cluster", sizes::free_bytes(shell).await);

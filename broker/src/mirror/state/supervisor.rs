@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_core::controller::findings::KeptFinding;
 use highwater_core::controller::image::Image;
 use highwater_core::controller::mirrors::Mirror;
+use highwater_core::controller::restore::Step;
 use highwater_protocol::mirror::Severity;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -14,6 +16,7 @@ use uuid::Uuid;
 use super::findings::Finding;
 use super::offsets::LocalRanges;
 use super::pass::Pass;
+use crate::backup::make_step;
 use crate::base::limits::{
     MIRROR_ITEM_INTERVAL, MIRROR_LONGEST_INTERVAL, MIRROR_OFFSETS_INTERVAL, MIRROR_STATE_CHECK, MIRROR_STATE_INTERVAL,
     MIRROR_STATE_RETRY,
@@ -23,6 +26,8 @@ use crate::shell::Shell;
 
 /// A slow pass is followed by a longer pause, of up to this many intervals, so that a large source is not asked all the time.
 const LONGEST_PAUSE: u32 = 6;
+/// The kinds of findings that end with the copying.
+const ABOUT_COPYING: [&str; 3] = ["source", "retention", "pattern"];
 
 /// What is copied at its own pace, so that a slow registry does not hold up offsets.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -75,6 +80,10 @@ pub(crate) async fn run(shell: Arc<Shell>) {
         let is_current = |mirror: &Arc<Mirror>| leads && image.mirrors.get(&mirror.name) == Some(mirror);
         for (id, (old, mut tasks)) in running.extract_if(.., |_, (mirror, _)| !is_current(mirror)).collect::<Vec<_>>() {
             tasks.shutdown().await;
+            let is_promoted = image.mirrors.get(&old.name).is_some_and(|new| new.uuid() == id && new.is_promoted);
+            if is_promoted && !old.is_promoted && image.has_histories() {
+                keep_findings(&shell, &old).await;
+            }
             // A pause cures nothing, and a paused mirror has no pass that would find it again.
             let is_paused = image.mirrors.get(&old.name).is_some_and(|new| new.uuid() == id && new.is_paused);
             if !(leads && is_paused) {
@@ -84,6 +93,23 @@ pub(crate) async fn run(shell: Arc<Shell>) {
         for mirror in image.mirrors.iter().filter(|_| leads) {
             running.entry(mirror.uuid()).or_insert_with(|| (Arc::clone(mirror), start(&shell, mirror)));
         }
+    }
+}
+
+/// Hands the findings that clients will notice to the controller, because no pass looks for them after the promotion.
+async fn keep_findings(shell: &Arc<Shell>, mirror: &Mirror) {
+    let mut kept = Vec::new();
+    for finding in super::findings(shell, mirror.uuid()) {
+        let is_noticed = finding.severity >= Severity::Warning && !ABOUT_COPYING.contains(&finding.kind);
+        if is_noticed || finding.left_out.is_some() {
+            let message = format!("mirror {} was promoted with this finding: {}", mirror.name, finding.message);
+            kept.push(KeptFinding::new(&message, finding.left_out.map(|holding| (holding, finding.name.as_str()))));
+        }
+    }
+    if !kept.is_empty()
+        && let Err((_, reason)) = make_step(shell, Step::keep_findings(kept)).await
+    {
+        tracing::warn!(mirror = mirror.name, reason, "failed to keep the findings of a promoted mirror");
     }
 }
 
@@ -137,7 +163,7 @@ async fn repeat(shell: Arc<Shell>, mirror: Arc<Mirror>, source: Arc<Source>, par
 
 fn failure(part: Part, why: &str) -> Finding {
     let message = format!("failed to copy {}, and will try again: {why:.2000}", part.name());
-    Finding { severity: Severity::Warning, kind: "source", name: String::new(), message }
+    Finding::new(Severity::Warning, "source", "", &message)
 }
 
 fn publish(shell: &Shell, mirror: &Mirror, part: Part, findings: Vec<Finding>) {

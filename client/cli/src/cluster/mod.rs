@@ -1,6 +1,7 @@
 //! `highwater cluster`: brokers, controller, settings and health of a cluster.
 
 mod config;
+mod dismiss;
 mod events;
 mod health;
 mod info;
@@ -22,6 +23,8 @@ pub enum Cluster {
     Info(ClusterArguments),
     /// Check the cluster's health; the exit status is 4 if there are problems.
     Health(health::HealthArguments),
+    /// Remove the findings of restores and promotions from the warnings of health.
+    Dismiss(ClusterArguments),
     /// Show the settings of nodes, or change them without a restart.
     Config(config::ConfigArguments),
     /// Show what happened: elections, nodes that joined or were silent, and changes with their authors.
@@ -64,6 +67,7 @@ pub(crate) async fn run(cluster: Cluster) -> Result<(), Failure> {
     match cluster {
         Cluster::Info(arguments) => info::run(arguments).await,
         Cluster::Health(arguments) => health::run(arguments).await,
+        Cluster::Dismiss(arguments) => dismiss::run(arguments).await,
         Cluster::Config(arguments) => config::run(arguments).await,
         Cluster::Events(arguments) => events::run(arguments).await,
         Cluster::Nodes(arguments) => nodes::run(arguments).await,

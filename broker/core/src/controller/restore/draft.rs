@@ -13,6 +13,7 @@ use crate::config::remote::BUCKET;
 use crate::controller::backup::SavedTopic;
 use crate::controller::bucket::{Beginnings, BucketChange, Origins, remember_deleted};
 use crate::controller::change::{Change, ConfigChange, Kind};
+use crate::controller::findings::KeptFindings;
 use crate::controller::image::{Image, ResourceType, Topic, uuid_of};
 use crate::controller::placement::Placement;
 use crate::controller::security::{acls, quotas};
@@ -48,6 +49,10 @@ impl<'a> Draft<'a> {
             Action::SkipIds(skip) => return self.skip_ids(skip),
             Action::Partition(lost) => return self.restore_partition(lost),
             Action::Schemas(schemas) => return self.add_schemas(schemas),
+            Action::KeepFindings(new) => {
+                return self.set_findings(KeptFindings::of(self.image.open_findings().cloned().chain(new.list)));
+            }
+            Action::DismissFindings(()) => return self.set_findings(KeptFindings::default()),
             Action::Begin(begin) if state.phase() == Phase::None => return self.begin(run, begin),
             _ if state.run != run => return Err(invalid("another restore has begun at the same time")),
             Action::Cancel(()) if state.phase() == Phase::Running => Phase::Cancelled,
@@ -179,6 +184,12 @@ impl<'a> Draft<'a> {
                 self.push(change);
             }
         }
+        Ok(())
+    }
+
+    fn set_findings(&mut self, findings: KeptFindings) -> Result<(), Rejection> {
+        self.image.check_histories()?;
+        self.push(Kind::Findings(findings));
         Ok(())
     }
 

@@ -6,6 +6,7 @@ use uuid::Uuid;
 use crate::controller::backup::{SavedState, SavedTopic, UsedIds};
 use crate::controller::bucket::{Beginning, BucketChange};
 use crate::controller::change::{Change, Command, Kind};
+use crate::controller::findings::{KeptFinding, KeptFindings};
 use crate::controller::registry::{AdoptedVersion, Adoption};
 use crate::controller::subscriptions::Subscription;
 
@@ -19,7 +20,7 @@ pub struct Step {
     pub(super) run: u64,
     #[prost(uint32, tag = "2")]
     pub(super) number: u32,
-    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11")]
+    #[prost(oneof = "Action", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13")]
     pub(super) action: Option<Action>,
 }
 
@@ -45,6 +46,10 @@ pub(super) enum Action {
     Partition(LostPartition),
     #[prost(message, tag = "11")]
     Schemas(Schemas),
+    #[prost(message, tag = "12")]
+    KeepFindings(KeptFindings),
+    #[prost(message, tag = "13")]
+    DismissFindings(()),
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -155,6 +160,16 @@ impl Step {
     pub fn schemas(adoption: Adoption, last_id: i32) -> Vec<Self> {
         let chunks = [Vec::new()].into_iter().chain(chunks(adoption.versions, Message::encoded_len));
         chunks.map(|versions| Self::single(Action::Schemas(Schemas { versions, last_id }))).collect()
+    }
+
+    /// Returns the request that adds findings.
+    pub fn keep_findings(findings: Vec<KeptFinding>) -> Self {
+        Self::single(Action::KeepFindings(KeptFindings::of(findings)))
+    }
+
+    /// Returns the request that removes all findings.
+    pub fn dismiss_findings() -> Self {
+        Self::single(Action::DismissFindings(()))
     }
 
     fn single(action: Action) -> Self {

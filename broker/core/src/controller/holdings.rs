@@ -1,0 +1,35 @@
+//! The one list of what a cluster holds. Backups, restores and mirrors match on it, so a new kind has to be carried or reported by each.
+
+use prost::Enumeration;
+
+/// A kind of thing that clients miss if a move leaves it behind. The numbers are stored.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Enumeration)]
+pub enum Holding {
+    /// ACLs.
+    Acls = 0,
+    /// Quotas.
+    Quotas = 1,
+    /// Users and their passwords.
+    Users = 2,
+    /// The settings of the cluster, of nodes and of client metrics.
+    ClusterSettings = 3,
+    /// The settings of groups and queues.
+    GroupSettings = 4,
+    /// Schemas with their configs and modes.
+    Schemas = 5,
+    /// Topics with their settings and records.
+    Topics = 6,
+    /// Push subscriptions with their positions.
+    Subscriptions = 7,
+    /// The offsets of groups, and the positions and origins of queues.
+    Offsets = 8,
+    /// Mirrors of other clusters.
+    Mirrors = 9,
+}
+
+impl Holding {
+    /// Returns all kinds, each after those that it needs or that protect it.
+    pub fn all() -> impl Iterator<Item = Self> {
+        (0..).map_while(|number: i32| Self::try_from(number).ok())
+    }
+}
