@@ -1,5 +1,6 @@
 //! What a new subscription, or a new topic of one, needs from other nodes: that no group has the name, and where to begin.
 
+use std::collections::HashMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
@@ -18,10 +19,13 @@ use tokio::time::{Instant, sleep, timeout};
 use super::Rejection;
 use crate::api::groups::coordinator::create_topic;
 use crate::base::limits::{CONTROLLER_WAIT, GROUP_REMOVAL_CHECK, GROUP_REMOVAL_WAIT};
+use crate::mirror::state::position_group;
 use crate::shell::Shell;
 
 /// The first version of ListGroups with the types of groups.
 const WITH_TYPES: i16 = 5;
+/// The start that stands for the position of the subscription of the same name on a mirror's source.
+const MIRRORED: &str = "mirrored";
 /// How far a client's clock may be ahead.
 const CLOCK_SKEW_MS: i64 = 60_000;
 /// Smaller numbers would be times before 2001, and are meant as offsets, years or dates.
@@ -42,6 +46,10 @@ pub(super) async fn prepare(
     }
     let start = parse_start(new.setting(START).expect("it has a default"), shell.clock().wall.0)?;
     let client = shell.own_client().await.map_err(unavailable)?;
+    let mut mirrored = HashMap::new();
+    if old.is_none() && new.setting(START) == Some(MIRRORED) {
+        mirrored = in_time("the coordinator of its position", mirrored_position(&client, &new.name)).await?;
+    }
 
     if old.is_none() {
         in_time("the coordinator of its group", check_group(shell, &client, &new.name)).await?;
@@ -53,7 +61,10 @@ pub(super) async fn prepare(
     let mut offsets =
         in_time("a leader of its topics", offsets(&client, &added, start, reads_committed)).await?.into_iter();
     for topic in added {
-        new.starts.insert(topic.id, offsets.by_ref().take(topic.partitions.len()).collect());
+        let starts = topic.partitions.iter().zip(offsets.by_ref());
+        let starts =
+            starts.map(|(partition, start)| mirrored.remove(&(topic.name.clone(), partition.index)).unwrap_or(start));
+        new.starts.insert(topic.id, starts.collect());
     }
     if image.topic(OFFSETS_TOPIC).is_none() {
         create_topic(shell, OFFSETS_TOPIC).await;
@@ -66,7 +77,7 @@ fn parse_start(text: &str, now_ms: i64) -> Result<StartFrom, Rejection> {
     let time = text.strip_prefix('@').unwrap_or(text);
     let time_ms = match text {
         "latest" => return Ok(StartFrom::Latest),
-        "earliest" => return Ok(StartFrom::Earliest),
+        "earliest" | MIRRORED => return Ok(StartFrom::Earliest),
         _ if time.parse::<u64>().is_ok_and(|number| number < EARLIEST_TIME_NUMBER) => {
             return Err(wrong(
                 "this is read as seconds since 1970, not as an offset: write earliest, or a date as 2026-11-24",
@@ -82,6 +93,23 @@ fn parse_start(text: &str, now_ms: i64) -> Result<StartFrom, Rejection> {
         Ok(time_ms) => Ok(StartFrom::Timestamp(time_ms)),
         Err(_) => Err(wrong("write latest, earliest, an age such as 2h, or a time such as 2026-11-24T12:00:00Z")),
     }
+}
+
+/// Returns the offsets that a mirror has copied for a subscription, by topic and partition.
+async fn mirrored_position(client: &Client, name: &str) -> Result<HashMap<(String, i32), i64>, Rejection> {
+    let group = position_group(name);
+    let offsets = match client.admin().group_offsets(&group).await {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Vec::new(),
+        offsets => offsets.map_err(unavailable)?,
+    };
+    if offsets.is_empty() {
+        let message = format!(
+            "{START}={MIRRORED}: no mirror has copied the position of a subscription {name} into the group {group}: use the name \
+             that it has on the source, or write earliest or a time"
+        );
+        return Err((ErrorCode::InvalidConfig, message));
+    }
+    Ok(offsets.into_iter().map(|copied| ((copied.topic, copied.partition), copied.offset)).collect())
 }
 
 /// Returns the start of each partition of the topics, in their order.

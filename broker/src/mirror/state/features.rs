@@ -65,7 +65,7 @@ impl Pass<'_> {
         for name in names {
             let message = format!(
                 "subscription {name} is not copied, or each record would be pushed twice: create it here when you stop it on the source, \
-                 with a --start before its oldest unfinished record"
+                 with --start mirrored"
             );
             self.note_left_out(Holding::Subscriptions, Finding::new(Severity::Info, "subscription", &name, &message));
         }
@@ -85,7 +85,7 @@ impl Pass<'_> {
     async fn check_source_mirrors(&self, client: &Client) {
         // Only Highwater has this request.
         let mirrors = client.admin().describe_mirrors().await.unwrap_or_default();
-        for mirror in mirrors.iter().filter(|mirror| !mirror.is_promoted) {
+        for mirror in mirrors.iter().filter(|mirror| mirror.topics.iter().any(|topic| !topic.is_promoted())) {
             let name = &mirror.name;
             let message =
                 format!("mirror {name} of the source is not copied: after a promotion, its topics get no more records");

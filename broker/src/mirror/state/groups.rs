@@ -144,9 +144,8 @@ impl Pass<'_> {
         Ok((groups, takes_several))
     }
 
-    async fn read_queues(&self, client: &Client, broker: i32, mut ids: Vec<String>) -> Result<Vec<SourceGroup>, Error> {
+    async fn read_queues(&self, client: &Client, broker: i32, ids: Vec<String>) -> Result<Vec<SourceGroup>, Error> {
         let subscriptions = subscriptions(client).await?;
-        ids.retain(|id| subscriptions.as_ref().is_none_or(|names| !names.contains(id)));
 
         let mut groups = Vec::new();
         for ids in ids.chunks(MIRROR_FETCHED_GROUPS) {
@@ -169,7 +168,13 @@ impl Pass<'_> {
                         offsets.push(SourceOffset { topic: key.0, partition: key.1, offset, metadata: String::new() });
                     }
                 }
-                groups.push(SourceGroup { id, origin: Some(after.origin), offsets });
+                // A subscription here needs its name, and no group may have that.
+                groups.push(match &subscriptions {
+                    Some(names) if names.contains(&id) => {
+                        SourceGroup { id: position_group(&id), origin: None, offsets }
+                    }
+                    _ => SourceGroup { id, origin: Some(after.origin), offsets },
+                });
             }
         }
         Ok(groups)
@@ -250,6 +255,11 @@ async fn starts_in_kafka(client: &Client, broker: i32, ids: &[String]) -> Result
         }
     }
     Ok(groups)
+}
+
+/// Returns the consumer group that has the position of one of the source's subscriptions.
+pub(crate) fn position_group(subscription: &str) -> String {
+    format!("{subscription}.mirrored-position")
 }
 
 /// Returns the names of the source's push subscriptions, or nothing if it is no Highwater.

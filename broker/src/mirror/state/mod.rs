@@ -28,6 +28,7 @@ use tokio::sync::Semaphore;
 use uuid::Uuid;
 
 pub(crate) use self::findings::{Finding, concerns};
+pub(crate) use self::groups::position_group;
 use self::pass::Pass;
 pub(crate) use self::report::{Report, dry_run};
 use self::schemas::Compared;
