@@ -21,7 +21,7 @@ use crate::base::limits::{
 use crate::shell::Shell;
 
 /// Returns the groups of each coordinator, or nothing for one that does not answer.
-pub(super) async fn gather(shell: &Shell, image: &Image) -> Vec<Option<Vec<SavedGroup>>> {
+pub(crate) async fn gather(shell: &Shell, image: &Image) -> Vec<Option<Vec<SavedGroup>>> {
     let partitions = image.topic(OFFSETS_TOPIC).into_iter().flat_map(|topic| &topic.partitions);
     let partitions: Vec<i32> = partitions.map(|partition| partition.index).collect();
     let ask = |partition| async move {

@@ -144,7 +144,8 @@ impl Pass<'_> {
     pub(super) async fn copy_clients(&self) -> Result<(), String> {
         self.copy_quotas().await?;
         let client = self.source.client().await?;
-        self.check_left_out(&client).await
+        self.check_left_out(&client).await?;
+        self.check_deleted_offsets(&client).await
     }
 
     pub(super) async fn copy_quotas(&self) -> Result<(), String> {

@@ -4,16 +4,18 @@ use std::collections::{BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 
 use highwater_client::{Client, StartFrom, embedded};
+use highwater_core::controller::holdings::Holding;
 use highwater_core::group::{SavedGroup, SavedOffset};
 use highwater_node::GroupsRequest;
 use highwater_protocol::mirror::Severity;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use super::findings::Finding;
 use super::groups::{SourceGroup, SourceOffset};
 use super::pass::{Pass, concurrently};
 use super::topics::is_same_topic;
-use crate::backup::groups::{ask, batches};
+use crate::backup::groups::{ask, batches, gather};
 use crate::base::limits::MIRROR_STATE_INTERVAL;
 use crate::shell::Shell;
 
@@ -53,6 +55,44 @@ impl Pass<'_> {
 
         let batches = batches(self.shell, groups).await.map_err(|(_, why)| why)?;
         concurrently(batches.into_iter().map(|(partition, copied)| self.store(partition, copied)).collect()).await;
+        Ok(())
+    }
+
+    /// Notes the groups with offsets that the source lacks. Those stay, because a source also hides groups and lets them expire.
+    pub(super) async fn check_deleted_offsets(&self, client: &Client) -> Result<(), String> {
+        // These are read first, so that an offset that is copied in between does not seem deleted.
+        let image = self.shell.image();
+        let own: Vec<SavedGroup> = gather(self.shell, &image).await.into_iter().flatten().flatten().collect();
+        if own.is_empty() {
+            return Ok(());
+        }
+        // The pass that copies offsets has the findings of this reading.
+        let reading = Pass::new(self.shell, self.mirror, self.source);
+        let theirs = reading.read_groups(client).await?;
+        if let Some(why) = reading.take_failure() {
+            return Err(why);
+        }
+
+        let mut known = BTreeSet::new();
+        for group in &theirs {
+            known.extend(group.offsets.iter().map(|offset| (&group.id, &offset.topic)));
+        }
+        let copied: BTreeSet<&String> = image
+            .mirrors
+            .topics_of(&self.mirror.name)
+            .filter(|topic| topic.is_copied())
+            .map(|topic| &topic.name)
+            .collect();
+        for SavedGroup { id, offsets, .. } in own.iter().filter(|group| self.source.settings.wants_group(&group.id)) {
+            let mut topics = offsets.iter().map(|offset| &offset.topic);
+            if let Some(topic) = topics.find(|topic| copied.contains(topic) && !known.contains(&(id, topic))) {
+                let message = format!(
+                    "group {id} continues at its offsets in {topic} here, and the source has none. If they were deleted there so that \
+                     it starts again, delete them here, too"
+                );
+                self.note_left_out(Holding::Offsets, Finding::new(Severity::Info, "group", id, &message));
+            }
+        }
         Ok(())
     }
 
