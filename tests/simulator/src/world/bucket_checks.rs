@@ -5,10 +5,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use highwater_core::data::manifest::{Manifest, Row};
-use highwater_node::tiering::{Ownership, SavedManifest, unseal};
+use highwater_node::tiering::{Ownership, SavedManifest};
 use highwater_protocol::ids::{Index, Offset};
 use uuid::Uuid;
 
+use super::backup_checks::Arrivals;
 use super::polls::Values;
 use super::reads::blocks;
 use super::{SECOND, World};
@@ -30,6 +31,7 @@ pub(super) struct BucketWatch {
     compared: BTreeSet<String>,
     /// The partitions that have lost committed entries. The bucket may have objects of the earlier history.
     pub(super) rewritten: BTreeSet<PartitionId>,
+    pub(super) arrivals: Arrivals,
 }
 
 impl World {
@@ -76,6 +78,7 @@ impl World {
         match operation {
             Operation::Put(key, _) if is_manifest(key) => {
                 self.bucket_counts.manifests += 1;
+                self.note_arrival(key);
                 self.check_saved_manifest(key)
             }
             Operation::Put(key, _) => {
@@ -93,6 +96,9 @@ impl World {
                         return Err(Violation(format!("host {host} deletes {key}, which had a row {ago_us} µs ago")));
                     }
                 }
+                if let Some(place) = keys.first().and_then(|key| place_of(key)) {
+                    self.check_backups(place, keys)?;
+                }
                 keys.first().map_or(Ok(()), |key| self.check_saved_manifest(key))
             }
             _ => Ok(()),
@@ -101,9 +107,8 @@ impl World {
 
     /// Returns the key and the contents of the manifest that a restore would take.
     pub fn saved_manifest(&self, place: PartitionId) -> Option<(String, SavedManifest)> {
-        let objects = self.bucket.objects.borrow();
         let key = self.objects_of(place).into_iter().rfind(|key| is_manifest(key))?;
-        let saved = unseal(&key, objects.0[&key].clone()).expect("the bucket keeps what it gets");
+        let saved = self.read_manifest(&key)?;
         Some((key, saved))
     }
 
@@ -162,7 +167,7 @@ impl World {
     }
 
     /// Returns the values from an offset on that a restore would get out of objects.
-    fn values_of<'a>(
+    pub(super) fn values_of<'a>(
         &self,
         place: PartitionId,
         rows: impl Iterator<Item = &'a Row>,
@@ -236,6 +241,8 @@ impl World {
 
         let is_backed_up = self.bucket_plan.as_ref().is_some_and(|plan| plan.backup_ms.is_some());
         let mut garbage = self.objects_of(place);
+        let held = self.held_keys(place)?;
+        garbage.retain(|key| !held.contains(key));
         match self.saved_manifest(place) {
             Some((key, saved)) => {
                 let end = replica.committed().filter(|_| is_backed_up).map(|view| view.high_watermark.0);
@@ -260,7 +267,7 @@ pub(super) fn is_owner(key: &str) -> bool {
 }
 
 pub(super) fn is_manifest(key: &str) -> bool {
-    key.contains("/manifest-")
+    key.contains("/manifest-") && !key.contains('.')
 }
 
 /// Returns the partition in whose folder a key is.

@@ -1,5 +1,6 @@
 //! The simulated world: the cluster, its clients and its faults, one event after the other.
 
+mod backup_checks;
 mod bucket;
 mod bucket_checks;
 mod bucket_script;

@@ -6,23 +6,17 @@ use highwater_simulator::session::{Call, Protocol, Session};
 
 use super::*;
 
-fn backed_up(nodes: i32) -> World {
-    World::new(1, nodes).with_bucket(BucketPlan { backup_ms: Some(1000), ..plan() })
-}
-
-/// A write of a manifest arrived once more, after the next one. The leader did not know, and deleted the piece that the old one
-/// names. A partition without further records had no backup from then on.
+/// A lifecycle rule deletes the newest manifest. A partition without further records would have only an older backup from then on.
 #[test]
-fn a_manifest_that_arrives_late_is_replaced() {
-    check_run(&[(Node::ManifestNotReadBack.into(), "is missing")], || {
+fn a_manifest_that_is_gone_is_replaced() {
+    check_run(&[(Node::ManifestNotReadBack.into(), "an old manifest")], || {
         let (mut world, x) = begin(backed_up(3))?;
         world.append(x, "a")?;
         world.live(5000)?;
-        let (key, _) = world.saved_manifest(x).unwrap();
-        let old = world.use_bucket(async |bucket| bucket.get(&key, None).await).unwrap();
         world.append(x, "b")?;
         world.live(3000)?;
-        world.use_bucket(async |bucket| bucket.put(&key, old).await).unwrap();
+        let (key, _) = world.saved_manifest(x).unwrap();
+        world.use_bucket(async |bucket| bucket.delete(vec![key]).await).unwrap();
         ends_with(&mut world, x, &["a", "b"])
     });
 }

@@ -2,6 +2,7 @@
 
 mod backups;
 mod deleting;
+mod histories;
 mod owners;
 mod reading;
 mod trimming;
@@ -57,6 +58,10 @@ fn check_run(mistakes: &[(Bug, &str)], run: impl Fn() -> Verdict) {
 
 fn plan() -> BucketPlan {
     BucketPlan { delete_delay_ms: DELAY_MS, ..BucketPlan::default() }
+}
+
+fn backed_up(nodes: i32) -> World {
+    World::new(1, nodes).with_bucket(BucketPlan { backup_ms: Some(1000), ..plan() })
 }
 
 /// Starts a cluster. If it has three nodes or more, partition x is on the first three.
@@ -145,7 +150,7 @@ async fn find_plan(bucket: &dyn Bucket, folder: Folder, point: RestorePoint) -> 
     Some(plan)
 }
 
-/// Begins to restore a partition as the only one of a new topic, which is tiered if it gets settings.
+/// Begins to restore a partition as the only one of a new topic with these settings.
 fn restore(world: &mut World, source: PartitionId, settings: &[(&str, &str)]) -> Result<PartitionId, Violation> {
     let target = (Uuid::from_u128(7), 0);
     let plan = world.use_bucket(async |bucket| {
@@ -159,7 +164,7 @@ fn restore(world: &mut World, source: PartitionId, settings: &[(&str, &str)]) ->
         partitions: 1,
         replicas: 3,
         settings: settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
-        beginnings: vec![plan.beginning(!settings.is_empty())],
+        beginnings: vec![plan.beginning(settings == TIERED)],
         ..SavedTopic::default()
     };
     let fixed = world.node(0).static_config().clone();
