@@ -5,6 +5,7 @@ mod archive;
 mod bucket_health;
 mod control_characters;
 mod doctor;
+mod earlier_backups;
 mod generate;
 mod groups;
 mod health;

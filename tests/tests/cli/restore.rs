@@ -14,13 +14,13 @@ use tempfile::TempDir;
 
 use crate::test_broker::{CommandOutput, DEADLINE, ERROR, KillOnDrop, NOT_FOUND, TestBroker, USAGE};
 
-const TIERED: &str = "-c remote.storage.enable=true -c local.retention.ms=100";
+pub(crate) const TIERED: &str = "-c remote.storage.enable=true -c local.retention.ms=100";
 
 /// A folder that is the bucket of several clusters.
-struct Bucket(TempDir);
+pub(crate) struct Bucket(TempDir);
 
 impl Bucket {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self(tempfile::tempdir().expect("a directory"))
     }
 
@@ -29,11 +29,11 @@ impl Bucket {
     }
 
     /// Starts a cluster of one node that backs up each second.
-    fn cluster(&self, settings: &[(&str, &str)]) -> TestBroker {
+    pub(crate) fn cluster(&self, settings: &[(&str, &str)]) -> TestBroker {
         self.cluster_in(tempfile::tempdir().expect("a directory"), settings)
     }
 
-    fn cluster_in(&self, dir: TempDir, settings: &[(&str, &str)]) -> TestBroker {
+    pub(crate) fn cluster_in(&self, dir: TempDir, settings: &[(&str, &str)]) -> TestBroker {
         let url = self.url();
         let common = [
             ("remote.bucket", url.as_str()),
@@ -48,7 +48,7 @@ impl Bucket {
     }
 
     /// Returns the files below a folder.
-    fn files(&self, folder: &str) -> Vec<PathBuf> {
+    pub(crate) fn files(&self, folder: &str) -> Vec<PathBuf> {
         fn walk(path: &Path) -> Vec<PathBuf> {
             match std::fs::read_dir(path) {
                 Ok(entries) => entries.flatten().flat_map(|entry| walk(&entry.path())).collect(),
@@ -61,46 +61,46 @@ impl Bucket {
 
 /// Runs a command whose arguments have no spaces.
 #[track_caller]
-fn run(broker: &TestBroker, command: &str, input: &str) -> CommandOutput {
+pub(crate) fn run(broker: &TestBroker, command: &str, input: &str) -> CommandOutput {
     broker.ok(&command.split(' ').collect::<Vec<_>>(), input)
 }
 
 #[track_caller]
-fn fails(broker: &TestBroker, code: i32, command: &str, text: &str) {
+pub(crate) fn fails(broker: &TestBroker, code: i32, command: &str, text: &str) {
     let stderr = broker.fails(code, &command.split(' ').collect::<Vec<_>>());
     assert!(stderr.contains(text), "{command}: {stderr}");
 }
 
-fn object(broker: &TestBroker, command: &str) -> Value {
+pub(crate) fn object(broker: &TestBroker, command: &str) -> Value {
     run(broker, &format!("{command} --json"), "").objects().remove(0)
 }
 
-fn id_of(broker: &TestBroker) -> String {
+pub(crate) fn id_of(broker: &TestBroker) -> String {
     object(broker, "cluster info")["cluster_id"].as_str().expect("an id").to_owned()
 }
 
-fn topic_id(broker: &TestBroker, topic: &str) -> String {
+pub(crate) fn topic_id(broker: &TestBroker, topic: &str) -> String {
     let mut wire = Wire::connect(broker.process.kafka()).expect("connects");
     calls::metadata(&mut wire, Some(&[topic])).expect("answers")[0].topic_id.to_string()
 }
 
 /// Returns the committed records of a topic, each after its offset.
-fn records(broker: &TestBroker, topic: &str) -> String {
+pub(crate) fn records(broker: &TestBroker, topic: &str) -> String {
     run(broker, &format!("consume {topic} -e --committed -f %o:%v,"), "").text().to_owned()
 }
 
-fn subjects(report: &Value, kind: &str) -> Value {
+pub(crate) fn subjects(report: &Value, kind: &str) -> Value {
     let warnings = report["warnings"].as_array().expect("warnings");
     warnings.iter().find(|warning| warning["kind"] == kind).map_or(Value::Null, |warning| warning["subjects"].clone())
 }
 
-fn now_ms() -> i64 {
+pub(crate) fn now_ms() -> i64 {
     let since = std::time::UNIX_EPOCH.elapsed().expect("after 1970");
     since.as_millis().try_into().expect("fits")
 }
 
 /// Waits until the bucket has all that a cluster has now.
-fn wait_for_backup(broker: &TestBroker) {
+pub(crate) fn wait_for_backup(broker: &TestBroker) {
     let since = now_ms();
     let mut wire = Wire::connect(broker.process.kafka()).expect("connects");
     let request = highwater_protocol::message::DescribeRemoteStorageRequest { topics: None, include_bucket: true };
@@ -111,6 +111,13 @@ fn wait_for_backup(broker: &TestBroker) {
         let ages = topics.flat_map(|topic| &topic.partitions).map(|partition| partition.backup_age_ms);
         ages.chain([response.bucket.expect("a bucket").backup_age_ms]).all(|age_ms| (0..passed_ms).contains(&age_ms))
     });
+}
+
+pub(crate) fn copy_of(dir: &Path) -> TempDir {
+    let copy = tempfile::tempdir().expect("a directory");
+    let copied = std::process::Command::new("cp").arg("-a").arg(dir.join(".")).arg(copy.path()).status();
+    assert!(copied.expect("cp runs").success());
+    copy
 }
 
 /// Writes a committed and an aborted transaction, and then a record outside of any.
@@ -310,25 +317,24 @@ fn a_cluster_replaces_the_backup_that_a_copy_of_its_disk_has_left() {
     run(&live, "produce orders", "one\n");
     wait_for_backup(&live);
 
-    let (id, dir) = (id_of(&live), tempfile::tempdir().expect("a directory"));
+    let id = id_of(&live);
     live.process.pause();
-    let copied = std::process::Command::new("cp").arg("-a").arg(live.dir.path().join(".")).arg(dir.path()).status();
-    assert!(copied.expect("cp runs").success());
-    let copy = bucket.cluster_in(dir, &[]);
+    let copy = bucket.cluster_in(copy_of(live.dir.path()), &[]);
     run(&copy, "produce orders", "of the copy\n");
     wait_for_backup(&copy);
     drop(copy);
 
     live.process.resume();
     run(&live, "produce orders", "two\n");
-    let folder = format!("{id}/{}", topic_id(&live, "orders"));
-    wait::until("the manifest of the copy is gone", DEADLINE, || {
-        bucket.files(&folder).iter().filter(|file| file.to_string_lossy().contains("manifest-")).count() == 1
+    wait::until("the history of the copy is kept", DEADLINE, || {
+        object(&live, "restore")["clusters"][0]["histories"][0]["topics"] == json!(["orders"])
     });
     wait_for_backup(&live);
     let new = bucket.cluster(&[]);
     run(&new, &format!("restore {id} --yes"), "");
     assert_eq!(records(&new, "orders"), "0:one,1:two,");
+    run(&live, "restore --topic orders --as theirs --history 0 --yes", "");
+    assert_eq!(records(&live, "theirs"), "0:one,1:of the copy,");
 }
 
 /// The backup stopped at the transaction, and said that it was of just now.

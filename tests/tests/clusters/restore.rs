@@ -35,24 +35,29 @@ fn start(bucket: &Path) -> Cluster {
 fn fill_and_lose(cluster: &mut Cluster, partitions: i32) -> String {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime.block_on(fill(&cluster.bootstrap(), partitions));
-    let filled = Instant::now();
-    for node in 0..NODES {
-        let mut wire = Wire::connect(cluster.process(node).kafka()).expect("connects");
-        wait::until("all is backed up", WITHIN, || {
-            let passed_ms = i64::try_from(filled.elapsed().as_millis()).expect("fits");
-            let response = wire.call(&DescribeRemoteStorageRequest { topics: None, include_bucket: true }, 0);
-            let response = response.expect("answers");
-            let topics = response.topics.iter().filter(|topic| TOPICS.contains(&topic.name.as_str()));
-            let partitions = topics.flat_map(|topic| &topic.partitions).map(|one| (one.led_ms, one.backup_age_ms));
-            let mut ages = partitions.chain(response.bucket.map(|bucket| (bucket.led_ms, bucket.backup_age_ms)));
-            ages.all(|(led_ms, age_ms)| led_ms < 0 || (0..passed_ms).contains(&age_ms))
-        });
-    }
+    wait_for_backup(cluster);
 
     let info: Value = serde_json::from_str(&cluster.operate(&["cluster", "info", "--json"])).expect("JSON");
     cluster.kill(&[0, 1, 2]);
     (0..NODES).for_each(|node| cluster.lose_disk(node));
     info["cluster_id"].as_str().expect("an id").to_owned()
+}
+
+/// Waits until the bucket has all that the cluster has now.
+pub(crate) fn wait_for_backup(cluster: &Cluster) {
+    let called = Instant::now();
+    for node in 0..NODES {
+        let mut wire = Wire::connect(cluster.process(node).kafka()).expect("connects");
+        wait::until("all is backed up", WITHIN, || {
+            let passed_ms = i64::try_from(called.elapsed().as_millis()).expect("fits");
+            let response = wire.call(&DescribeRemoteStorageRequest { topics: None, include_bucket: true }, 0);
+            let response = response.expect("answers");
+            let topics = response.topics.iter().filter(|topic| !topic.name.starts_with("__"));
+            let partitions = topics.flat_map(|topic| &topic.partitions).map(|one| (one.led_ms, one.backup_age_ms));
+            let mut ages = partitions.chain(response.bucket.map(|bucket| (bucket.led_ms, bucket.backup_age_ms)));
+            ages.all(|(led_ms, age_ms)| led_ms < 0 || (0..passed_ms).contains(&age_ms))
+        });
+    }
 }
 
 async fn fill(bootstrap: &str, partitions: i32) {
@@ -139,4 +144,34 @@ fn three_nodes_finish_a_restore_that_a_kill_has_interrupted() {
     let second_run = cluster.operate(&["restore", &id, "--yes"]);
     assert!(second_run.contains("This continues a restore"), "{second_run}");
     check_groups(&cluster, 2);
+}
+
+/// The only way to give it a leader was to switch tiering off, which cost the records of the topic's other partitions.
+#[test]
+fn a_partition_without_any_replica_comes_back_in_its_place() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
+    let bucket = tempfile::tempdir().expect("a directory");
+    let mut cluster = start(bucket.path());
+    tokio::runtime::Runtime::new().expect("a runtime").block_on(fill(&cluster.bootstrap(), 2));
+    for topic in ["plain-1", "tiered-1"] {
+        cluster.operate(&["partition", "move", topic, "0", "--to", "2", "--wait"]);
+    }
+    wait_for_backup(&cluster);
+    cluster.kill(&[1]);
+    cluster.lose_disk(1);
+    cluster.start_missing();
+
+    for topic in ["plain-1", "tiered-1"] {
+        let plan = cluster.operate(&["partition", "recover", topic, "0", "--dry-run"]);
+        assert!(plan.contains("restores it from the bucket, up to offset 200"), "{plan}");
+        cluster.operate(&["partition", "recover", topic, "0", "--yes"]);
+        cluster.operate(&["partition", "move", topic, "0", "--to", "1,3", "--wait"]);
+    }
+    cluster.wait_until_healthy(WITHIN);
+    check_groups(&cluster, 2);
+    wait_for_backup(&cluster);
+    let listing = cluster.operate(&["restore"]);
+    assert!(!listing.contains("LEFT-HISTORY"), "{listing}");
 }

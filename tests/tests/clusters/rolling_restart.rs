@@ -41,7 +41,7 @@ fn a_stopping_node_hands_over_its_partitions() {
 }
 
 /// Prints the longest wait of a client. That is a figure for the benchmarks, and depends on the host.
-pub(crate) fn restart_each_node_under_load(mut cluster: Cluster) {
+fn restart_each_node_under_load(mut cluster: Cluster) {
     let records = scaled(300, 1000);
     let workload = Workload::start(&cluster.bootstrap());
     workload.recorder().writes(records, WITHIN);

@@ -11,7 +11,8 @@ use highwater_tests::size::{Size, skips};
 use highwater_tests::workload::Workload;
 use tokio::runtime::Runtime;
 
-use crate::rolling_restart::{NODES, SETUP, WITHIN, restart_each_node_under_load};
+use crate::restore::wait_for_backup;
+use crate::rolling_restart::{NODES, SETUP, WITHIN};
 
 /// The load around each upgrade, in acknowledged records of our own client.
 const LOAD: usize = 500;
@@ -68,13 +69,38 @@ fn a_cluster_without_tiered_storage_is_upgraded() {
 }
 
 #[test]
-fn a_cluster_with_the_newest_level_is_upgraded() {
+fn a_cluster_that_overwrites_its_backups_is_upgraded() {
     let Some(previous) = released::program("d7336341") else { return };
-    let mut cluster = Cluster::start_program(SETUP, &previous);
+    let bucket = tempfile::tempdir().expect("a folder");
+    let with_bucket = format!("remote.bucket=file://{}", bucket.path().display());
+    let settings = &[("remote.backup.ms", "1000"), ("remote.delete.delay.ms", "10000")];
+    let mut cluster = Cluster::prepare(Setup { settings, ..SETUP });
     for node in 0..NODES {
-        cluster.set_program(node, &binary());
+        cluster.set_program(node, &previous);
+        cluster.set_arguments(node, &["-D", &with_bucket]);
     }
-    restart_each_node_under_load(cluster);
+    cluster.start_missing();
+    cluster.wait_until_healthy(WITHIN);
+    commit_a_transaction(&cluster).expect("commits");
+    let workload = Workload::start(&cluster.bootstrap());
+
+    for node in 0..NODES {
+        workload.recorder().writes(LOAD, WITHIN);
+        wait_for_backup(&cluster);
+        cluster.set_program(node, &binary());
+        cluster.restart(node);
+        cluster.wait_until_healthy(WITHIN);
+    }
+    finish_upgrade(&cluster);
+    workload.recorder().writes(LOAD, WITHIN);
+    check_clients(workload);
+
+    wait_for_backup(&cluster);
+    cluster.operate(&["restore", "--topic", "transactions", "--as", "back", "--yes"]);
+    let restored = cluster.operate(&["consume", "back", "-e", "-f", "%v,"]);
+    assert!(restored.starts_with("v,v,"), "{restored}");
+    let listing = cluster.operate(&["restore"]);
+    assert!(!listing.contains("LEFT-HISTORY"), "{listing}");
 }
 
 /// The part of an upgrade that needs no old program: three nodes run on the data of a release with level 2, and finish under load.
@@ -97,7 +123,7 @@ fn the_level_of_old_data_is_raised_under_load() {
         workload.recorder().writes(LOAD / NODES, WITHIN);
     }
     let status = cluster.operate(&["cluster", "upgrade", "status", "--json"]);
-    assert!(status.contains(r#""highest":10,"level":2"#), "{status}");
+    assert!(status.contains(r#""highest":11,"level":2"#), "{status}");
     let error = commit_a_transaction(&cluster).expect_err("an old node could still return");
     assert!(error.to_string().contains("cluster upgrade finish"), "{error}");
 
@@ -164,7 +190,7 @@ fn upgrade(commit: &str, level: i16) {
         }
     }
     let (_, text) = run(&cluster, &["cluster", "upgrade", "status", "--json"]);
-    assert!(text.contains(&format!(r#""highest":10,"level":{level}"#)), "{text}");
+    assert!(text.contains(&format!(r#""highest":11,"level":{level}"#)), "{text}");
     finish_upgrade(&cluster);
     for change in CHANGES {
         let (is_made, text) = run(&cluster, change);

@@ -431,6 +431,12 @@ fn write_archive_of_level_8() {
     wait_for_remote(&process, "gone", |remote| remote["local_start_offset"] == 1);
     run(&process, &["topic", "delete", "gone", "--yes"]);
 
+    wait_for_backup(&process);
+    process.kill();
+    pack(dir.path(), "level-8");
+}
+
+fn wait_for_backup(process: &Process) {
     let written = Instant::now();
     wait::until("the backup has everything", Duration::from_secs(60), || {
         let elapsed = written.elapsed().as_secs();
@@ -438,8 +444,45 @@ fn write_archive_of_level_8() {
         let age = page.lines().find_map(|line| line.strip_prefix("highwater_backup_age_seconds ")?.parse::<u64>().ok());
         age.is_some_and(|age| age + 2 < elapsed)
     });
+}
+
+/// The archive has a node that was started from an old copy, and its bucket with both histories of the topic `t`.
+#[test]
+fn the_histories_of_level_11_are_complete() {
+    if !archive("level-11").exists() && std::env::var_os("REWRITE").is_some() {
+        write_archive_of_level_11();
+    }
+    let dir = unpacked("level-11");
+    let process = start_with_bucket(dir.path(), "data");
+    run(&process, &["restore", "--topic", "t", "--as", "left", "--history", "0", "--yes"]);
+    assert_eq!([values(&process, "t"), values(&process, "left")], ["0 a, 1 new", "0 a, 1 lost"]);
+    let info: Value = run(&process, &["cluster", "info", "--json"]).parse().expect("JSON");
+
+    let dir = unpacked("level-11");
+    let restored = start_with_bucket(dir.path(), "new");
+    run(&restored, &["restore", info["cluster_id"].as_str().expect("an id"), "--yes"]);
+    assert_eq!(values(&restored, "t"), "0 a, 1 new");
+    assert!(table(&run(&restored, &["group", "lag", "billing"])).contains("t 0 1 2 1"));
+}
+
+fn write_archive_of_level_11() {
+    let dir = tempfile::tempdir().expect("a directory");
+    std::fs::create_dir(dir.path().join("bucket")).expect("creates");
+    let mut process = start_with_bucket(dir.path(), "data");
+    run(&process, &["topic", "create", "t", "-c", "retention.ms=-1"]);
+    produce_lines(&process, "t", "a\n");
+    run(&process, &["group", "reset", "billing", "-t", "t", "--to", "1", "--yes"]);
+    wait_for_backup(&process);
     process.kill();
-    pack(dir.path(), "level-8");
+    assert!(Command::new("cp").args(["-a", "data", "other"]).current_dir(&dir).status().expect("cp runs").success());
+
+    for (data, line) in [("other", "lost\n"), ("data", "new\n")] {
+        let mut process = start_with_bucket(dir.path(), data);
+        produce_lines(&process, "t", line);
+        wait_for_backup(&process);
+        process.kill();
+    }
+    pack(dir.path(), "level-11");
 }
 
 /// The archive has the mirror `old`, whose source is gone, with the topic `t`, a copied group, and the promoted topic `done`.

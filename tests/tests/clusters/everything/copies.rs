@@ -9,15 +9,15 @@ use serde_json::Value;
 use super::sites::{DEADLINE, NODES, PASSWORD, Site, Sites, USER};
 use super::topics::Topic;
 
-pub(super) fn start_standby(sites: &mut Sites) {
-    sites.standby.start();
-    sites.standby.create_user();
+pub(super) fn start_standby(standby: &mut Site, active: &Site) {
+    standby.start();
+    standby.create_user();
 
-    let active = &sites.active;
+    let nodes = 0..active.cluster.hosts().len();
     let registries: Vec<String> =
-        (0..NODES).map(|node| format!("https://{USER}:{PASSWORD}@{}", active.cluster.http(node))).collect();
+        nodes.map(|node| format!("https://{USER}:{PASSWORD}@{}", active.cluster.http(node))).collect();
     let source = format!("--source {} --source-tls {}", active.cluster.bootstrap(), active.tls);
-    sites.standby.operate(&format!("mirror create active {source} --source-registry {}", registries.join(",")));
+    standby.operate(&format!("mirror create active {source} --source-registry {}", registries.join(",")));
 }
 
 /// Does what the manual advises for a topic that was replaced on the source, once the mirror has noticed that.
@@ -54,10 +54,16 @@ pub(super) fn wait_for_backup(runtime: &tokio::runtime::Runtime, active: &Client
     });
 }
 
-/// Restores the backup beside the active cluster, as a rehearsal does.
-pub(super) fn restore(sites: &mut Sites) {
+/// Restores the backup of an earlier time beside the active cluster, as a rehearsal does.
+pub(super) fn restore(sites: &mut Sites, at_ms: u128) {
     let info: Value = serde_json::from_str(&sites.active.operate("cluster info --json")).expect("an object");
     sites.restored.start();
-    sites.restored.operate(&format!("restore {} --yes", info["cluster_id"].as_str().expect("an id")));
+    sites.restored.operate(&format!("restore {} --at {at_ms} --yes", info["cluster_id"].as_str().expect("an id")));
     sites.restored.create_user();
+}
+
+/// Loses the active cluster, and lets the restored one take over.
+pub(super) fn take_over(sites: &mut Sites) {
+    sites.active.cluster.kill(&Vec::from_iter(0..NODES));
+    sites.restored.operate("restore --take-over --yes");
 }

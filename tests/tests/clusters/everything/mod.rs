@@ -81,7 +81,7 @@ fn each_way_out_has_each_record_as_often_as_it_promises() {
     println!("each way out has kept its promise, after {} s", begun.elapsed().as_secs());
 
     drop(pipeline.archivers);
-    for site in [pipeline.sites.standby, pipeline.sites.restored, pipeline.sites.active] {
+    for site in [pipeline.sites.rebuilt, pipeline.sites.standby, pipeline.sites.restored, pipeline.sites.active] {
         site.cluster.finish(EXPECTED);
     }
 }
@@ -154,12 +154,26 @@ fn check_followers(pipeline: &Pipeline) {
 fn check_copies(pipeline: &mut Pipeline) {
     let state = pipeline.runtime.block_on(State::read(&pipeline.sites.active, &pipeline.client));
 
-    copies::wait_for_backup(&pipeline.runtime, &pipeline.client);
-    copies::restore(&mut pipeline.sites);
-    check_copy(pipeline, "the restored cluster", &pipeline.sites.restored, &state);
-
     copies::promote(&pipeline.sites.standby);
     check_copy(pipeline, "the promoted standby", &pipeline.sites.standby, &state);
+    copies::start_standby(&mut pipeline.sites.rebuilt, &pipeline.sites.standby);
+    copies::promote(&pipeline.sites.rebuilt);
+    check_copy(pipeline, "the cluster after the way back", &pipeline.sites.rebuilt, &state);
+
+    // An operator trims two topics by mistake, and goes back to the time before.
+    pipeline.sites.active.operate("cluster config --set remote.delete.delay.ms=1h");
+    copies::wait_for_backup(&pipeline.runtime, &pipeline.client);
+    let before_ms = UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis();
+    for topic in [Topic::Tiered, Topic::Validated] {
+        pipeline.sites.active.operate(&format!("topic trim {} --offset end --yes", topic.name()));
+    }
+    copies::wait_for_backup(&pipeline.runtime, &pipeline.client);
+    copies::restore(&mut pipeline.sites, before_ms);
+    copies::take_over(&mut pipeline.sites);
+    check_copy(pipeline, "the restored cluster", &pipeline.sites.restored, &state);
+
+    let listing = pipeline.sites.restored.operate("restore");
+    assert!(!listing.contains("LEFT-HISTORY"), "no log has gone back: {listing}");
 }
 
 fn check_copy(pipeline: &Pipeline, name: &str, site: &Site, expected: &State) {

@@ -41,7 +41,7 @@ impl Pipeline {
         let mut queue = Follower::new(Kind::QueueWorker);
         queue.start(&runtime, &client);
         let archivers = [Topic::Tiered, Topic::Validated].map(|topic| Archiver::start(&sites.active, topic));
-        copies::start_standby(&mut sites);
+        copies::start_standby(&mut sites.standby, &sites.active);
 
         Self { runtime, archivers, client, writers, group, queue, subscriber, sites }
     }

@@ -39,6 +39,8 @@ pub(super) struct Sites {
     pub(super) standby: Site,
     /// Has the bucket of the active cluster, and is started last.
     pub(super) restored: Site,
+    /// Mirrors the promoted standby, for the way back.
+    pub(super) rebuilt: Site,
     pub(super) bucket: S3,
     _certificates: Certificates,
 }
@@ -59,12 +61,15 @@ impl Sites {
         let active = prepare(NODES, bucket.settings(&[SETTINGS, BACKUPS].concat()));
         let standby = prepare(1, SETTINGS);
         let restored = prepare(1, bucket.settings(SETTINGS));
+        let rebuilt = prepare(1, SETTINGS);
 
-        let certificates = Certificates::new(&[active.hosts(), standby.hosts(), restored.hosts()].concat());
+        let certificates =
+            Certificates::new(&[active.hosts(), standby.hosts(), restored.hosts(), rebuilt.hosts()].concat());
         Self {
             active: Site::secure(active, &certificates),
             standby: Site::secure(standby, &certificates),
             restored: Site::secure(restored, &certificates),
+            rebuilt: Site::secure(rebuilt, &certificates),
             bucket,
             _certificates: certificates,
         }

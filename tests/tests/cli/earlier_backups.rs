@@ -1,0 +1,248 @@
+//! Earlier backups, left histories and pins: no step of a recovery destroys a better copy, or gives a schema id a second meaning.
+
+use highwater_tests::caller::Caller;
+use highwater_tests::registry::order;
+use highwater_tests::wait;
+use serde_json::json;
+
+use crate::restore::{
+    Bucket, TIERED, copy_of, fails, id_of, now_ms, object, records, run, subjects, topic_id, wait_for_backup,
+};
+use crate::test_broker::{DEADLINE, ERROR, NOT_FOUND, TestBroker, USAGE};
+
+const SHORT_DELAY: &[(&str, &str)] = &[("remote.delete.delay.ms", "2000")];
+
+fn warnings(broker: &TestBroker) -> String {
+    object(broker, "cluster health --wait 30")["warnings"].to_string()
+}
+
+fn wait_for_warning(broker: &TestBroker, text: &str) {
+    wait::until(text, DEADLINE, || warnings(broker).contains(text));
+}
+
+fn folder_of(broker: &TestBroker, topic: &str) -> String {
+    format!("{}/{}", id_of(broker), topic_id(broker, topic))
+}
+
+/// Waits until a folder has so many manifests, not counting their holds.
+fn wait_for_manifests(bucket: &Bucket, folder: &str, count: usize) {
+    wait::until(&format!("{count} manifests are left"), DEADLINE, || {
+        let files = bucket.files(folder);
+        files.iter().filter(|file| file.to_string_lossy().contains("/manifest-") && file.extension().is_none()).count()
+            == count
+    });
+}
+
+fn take_over(broker: &TestBroker, from: &str) -> serde_json::Value {
+    wait::until("the old cluster counts as stopped", DEADLINE, || {
+        let listing = object(broker, "restore");
+        let mut clusters = listing["clusters"].as_array().expect("a list").iter();
+        clusters.any(|cluster| cluster["cluster_id"] == from && cluster["state"] == "stopped")
+    });
+    object(broker, "restore --take-over --yes")
+}
+
+#[test]
+fn an_earlier_time_undoes_a_trim_but_no_revocation() {
+    let bucket = Bucket::new();
+    let with_acls = [
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+        ("super.users", "User:ANONYMOUS"),
+    ];
+    let old = bucket.cluster(&with_acls);
+    run(&old, "produce orders --create", "a\nb\n");
+    run(&old, "consume orders --group readers -n 1", "");
+    run(&old, "acl allow ann alter cluster", "");
+    run(&old, "user create bob --new-password-file -", "s3cret\n");
+    wait_for_backup(&old);
+    let before = now_ms();
+
+    run(&old, "produce orders", "c\n");
+    run(&old, "consume orders --group readers -n 2", "");
+    assert!(run(&old, "topic trim orders --offset 2 --yes", "").stderr.contains("can be restored"));
+    run(&old, "acl remove ann alter cluster --yes", "");
+    wait_for_backup(&old);
+    run(&old, &format!("restore --topic orders --as before --at {before} --yes"), "");
+    assert_eq!(records(&old, "before"), "0:a,1:b,");
+
+    let id = id_of(&old);
+    let new = bucket.cluster(&with_acls);
+    fails(&new, NOT_FOUND, &format!("restore {id} --at 1h --yes"), "or before");
+    fails(&new, USAGE, &format!("restore {id} --at 2999-01-01 --yes"), "write an age");
+    let report = object(&new, &format!("restore {id} --at {before} --yes"));
+    assert!(subjects(&report, "revoked").to_string().contains("User:ann"), "{report}");
+    assert_eq!(run(&new, "consume orders --group readers -e -f %v,", "").text(), "b,");
+    assert!(!run(&new, "acl list", "").text().contains("ann"));
+    fails(&new, ERROR, &format!("restore {id} --at 0s --yes"), "another time or history");
+
+    assert!(warnings(&new).contains("`highwater user create`: bob"));
+    run(&new, "user create bob --new-password-file -", "s3cret\n");
+    assert!(!warnings(&new).contains("bob") && warnings(&new).contains("User:ann"));
+    run(&new, "cluster dismiss", "");
+    assert!(!warnings(&new).contains("User:ann"));
+
+    run(&old, &format!("restore --unpin {} --yes", id_of(&new)), "");
+    run(&old, "restore --delete-backups orders --before 0s --yes", "");
+    fails(&old, NOT_FOUND, &format!("restore --topic orders --as again --at {before} --yes"), "has no backup");
+    run(&old, "restore --topic orders --as newest --yes", "");
+    assert_eq!(records(&old, "newest"), "2:c,");
+}
+
+/// Of 1,000 backed-up records, 100 were left.
+#[test]
+fn a_take_over_keeps_a_newer_backup_until_it_is_deleted_by_name() {
+    let bucket = Bucket::new();
+    let mut old = bucket.cluster(SHORT_DELAY);
+    let new = bucket.cluster(SHORT_DELAY);
+    let id = id_of(&old);
+    run(&old, "produce orders --create", "a\n");
+    run(&old, "produce idle --create", "i\n");
+    wait_for_backup(&old);
+    run(&new, &format!("restore {id} --yes"), "");
+    run(&old, "produce orders", "b\n");
+    run(&old, "produce later --create", "l\n");
+    wait_for_backup(&old);
+    let [orders, idle, later] = ["orders", "idle", "later"].map(|topic| folder_of(&old, topic));
+    old.process.kill();
+
+    assert_eq!(subjects(&take_over(&new, &id), "newer_backup"), json!(["later", "orders"]));
+    wait_for_manifests(&bucket, &idle, 0);
+    wait_for_manifests(&bucket, &orders, 1);
+    wait_for_warning(&new, "records of 2 topics");
+    let third = bucket.cluster(&[]);
+    run(&third, &format!("restore {id} --history 0 --yes"), "");
+    assert_eq!(["orders", "idle", "later"].map(|topic| records(&third, topic)), ["0:a,1:b,", "0:i,", "0:l,"]);
+
+    run(&new, &format!("restore --unpin {} --yes", id_of(&third)), "");
+    run(&new, &format!("restore {id} --delete-history 0 --yes"), "");
+    assert_eq!(warnings(&new), "[]");
+    wait::until("its objects go", DEADLINE, || bucket.files(&orders).is_empty() && bucket.files(&later).is_empty());
+}
+
+/// A restore gave no record, and spoke of the last second.
+#[test]
+fn a_cluster_that_is_lost_before_its_first_backup_comes_back_as_it_was_restored() {
+    let bucket = Bucket::new();
+    let mut first = bucket.cluster(&[]);
+    let id = id_of(&first);
+    run(&first, "produce orders --create", "a\nb\n");
+    run(&first, "produce other --create", "o\n");
+    wait_for_backup(&first);
+    run(&first, "topic alter orders --set remote.log.copy.disable=true", "");
+    wait_for_backup(&first);
+    let other = folder_of(&first, "other");
+    first.process.kill();
+
+    let second = bucket.cluster(SHORT_DELAY);
+    run(&second, &format!("restore {id} --yes"), "");
+    run(&second, "restore --take-over --yes", "");
+    wait::until("the replaced backup goes", DEADLINE, || bucket.files(&other).is_empty());
+
+    let third = bucket.cluster(&[]);
+    let report = object(&third, &format!("restore {} --yes", id_of(&second)));
+    assert_eq!(subjects(&report, "unfinished_backup"), json!(["orders"]), "{report}");
+    assert_eq!(records(&third, "orders"), "0:a,1:b,");
+}
+
+#[test]
+fn a_rehearsal_pins_its_backup_until_it_is_over() {
+    let bucket = Bucket::new();
+    let live = bucket.cluster(SHORT_DELAY);
+    run(&live, &format!("topic create orders {TIERED}"), "");
+    run(&live, "produce orders", "a\n");
+    wait_for_backup(&live);
+    let rehearsal = bucket.cluster(&[]);
+    run(&rehearsal, &format!("restore {} --yes", id_of(&live)), "");
+
+    run(&live, "topic trim orders --offset 1 --yes", "");
+    wait_for_backup(&live);
+    run(&live, "produce orders", "b\n");
+    wait_for_backup(&live);
+    let folder = folder_of(&live, "orders");
+    wait_for_manifests(&bucket, &folder, 2);
+    assert_eq!(records(&rehearsal, "orders"), "0:a,");
+
+    let unpin = format!("restore --unpin {}", id_of(&rehearsal));
+    wait_for_warning(&live, &unpin);
+    run(&live, &format!("{unpin} --yes"), "");
+    wait_for_manifests(&bucket, &folder, 1);
+}
+
+#[test]
+fn a_copy_of_the_directory_keeps_the_topics_and_schemas_that_it_lacks() {
+    let bucket = Bucket::new();
+    let mut original = bucket.cluster(&[]);
+    wait_for_backup(&original);
+    original.process.pause();
+    let dir = copy_of(original.dir.path());
+    original.process.resume();
+    let (used_id, _) = Caller::new(original.process.http()).register("refunds-value", &order("cents"));
+    run(&original, "produce refunds --create", "r\n");
+    wait_for_backup(&original);
+    original.process.kill();
+
+    let copy = bucket.cluster_in(dir, &[]);
+    let registry = Caller::new(copy.process.http());
+    run(&copy, "restore --take-over --yes", "");
+    wait_for_warning(&copy, "history 0 in the bucket");
+    assert!(registry.register("people-value", &order("age")).0 > 1_000_000);
+    run(&copy, "restore --topic refunds --as refunds --history 0 --yes", "");
+    assert_eq!(records(&copy, "refunds"), "0:r,");
+    assert_eq!(registry.register("refunds-value", &order("cents")), (used_id, 1));
+}
+
+#[test]
+fn a_copied_directory_skips_schema_ids_without_any_backup() {
+    let bucket = Bucket::new();
+    let no_backups = [("remote.backup.ms", "-1")];
+    let TestBroker { dir, mut process } = bucket.cluster(&no_backups);
+    process.kill();
+    let copy = copy_of(dir.path());
+    let tells_age = copy.path().metadata().expect("it exists").created().is_ok();
+    let [of_original, of_copy] = [dir, copy].map(|dir| {
+        let broker = bucket.cluster_in(dir, &no_backups);
+        Caller::new(broker.process.http()).register("people-value", &order("age")).0
+    });
+    assert_eq!((of_original, of_copy > 1_000_000), (1, tells_age));
+}
+
+#[test]
+fn no_restore_gives_a_schema_id_a_second_meaning() {
+    let bucket = Bucket::new();
+    let register =
+        |broker: &TestBroker, field| Caller::new(broker.process.http()).register("payments-value", &order(field)).0;
+    let old = bucket.cluster(&[]);
+    let id = id_of(&old);
+    register(&old, "cents");
+    run(&old, "produce payments --create", "p\n");
+    wait_for_backup(&old);
+
+    let other = bucket.cluster(&[]);
+    register(&other, "age");
+    let restore = format!("restore {id} --topic payments --as theirs --yes");
+    fails(&other, ERROR, &restore, "schema id 1 means another schema here");
+    assert_eq!(subjects(&object(&other, &format!("{restore} --no-schemas")), "schemas"), json!([]));
+
+    let [first, second] = [(); 2].map(|()| {
+        let restored = bucket.cluster(&[]);
+        run(&restored, &format!("restore {id} --yes"), "");
+        wait_for_backup(&restored);
+        register(&restored, "cents more?")
+    });
+    assert!(first > 1_000_000 && second > first + 900_000, "{first} and {second}");
+}
+
+#[test]
+fn an_idle_cluster_adds_no_object() {
+    let bucket = Bucket::new();
+    let broker = bucket.cluster(&[]);
+    run(&broker, "produce orders --create", "a\n");
+    run(&broker, "consume orders --group readers -n 1", "");
+    let id = id_of(&broker);
+    wait::until("a backup leaves all as it was", DEADLINE, || {
+        let before = bucket.files(&id).len();
+        wait_for_backup(&broker);
+        wait_for_backup(&broker);
+        bucket.files(&id).len() == before
+    });
+}
