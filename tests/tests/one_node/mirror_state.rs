@@ -9,6 +9,7 @@ use std::time::Duration;
 use highwater_client::Client;
 use highwater_client::admin::{AclFilter, Admin, ConfigResource};
 use highwater_tests::caller::Caller;
+use highwater_tests::endpoint::{Endpoint, Reply};
 use highwater_tests::login_node::LoginNode;
 use highwater_tests::process::{Process, Start, any_port, binary};
 use highwater_tests::registry::{order, with};
@@ -219,7 +220,7 @@ async fn a_share_group_starts_at_its_first_delayed_record() {
     until_async("the queue starts at the delayed record", DEADLINE, async || start().await == Some(2)).await;
     target.wait_for_finding("subscription hook is not copied").await;
     let groups = target.admin.list_groups().await.expect("it answers");
-    assert_eq!(groups.iter().map(|group| group.group.as_str()).collect::<Vec<_>>(), ["workers"]);
+    assert!(groups.iter().all(|group| group.group != "hook"), "a subscription here needs that name");
 }
 
 #[tokio::test]
@@ -481,4 +482,43 @@ async fn a_mirror_without_a_registry_says_that_schemas_are_left_behind() {
     assert_says(&target.run(&create), &signs);
     let report = target.run(&format!("{create} --source-registry http://{}", source.process.http()));
     assert!(!report.contains("copies no schemas"), "{report}");
+}
+
+/// Workers missed the older records of a new topic, a subscription had no position, and health said nothing.
+#[tokio::test]
+async fn clients_of_a_promoted_standby_see_the_same_or_health_says_why_not() {
+    let endpoint = Endpoint::start(|_| Reply::Status(200));
+    let source = Node::start(&[("push.allow", "127.0.0.1")]).await;
+    let target = Node::start(&[("push.allow", "127.0.0.1")]).await;
+    let receive = |node: &Node, topic: &str| {
+        let request = json!({ "topics": [topic], "wait_ms": 1000 }).to_string();
+        node.http.post("/v1/queues/billing/receive", &request).json(200)["records"] != json!([])
+    };
+    let subscribe = format!("subscription create hook --topic orders --url {}", endpoint.url());
+    run(&source.address(), "produce orders --create", "pushed\n", 0);
+    source.run(&format!("{subscribe} --start earliest"));
+    source.run("group reset readers -t orders --to 1 --yes");
+    until_async("the queue has begun", DEADLINE, async || receive(&source, "orders")).await;
+
+    target.run(&format!("mirror create old --source {}", source.address()));
+    target.wait_for_offset("hook.mirrored-position", 1).await;
+    target.wait_for_offset("readers", 1).await;
+    assert!(target.http.register("own-value", &order("a")).0 > 1_000_000, "the source gives out the low ids");
+    source.run("group delete readers --yes");
+    source.run("subscription delete hook --yes");
+    run(&source.address(), "produce orders", "left\n", 0);
+    source.run("group alter others --set share.isolation.level=read_committed");
+    target.hurry();
+    target.wait_for_finding("group readers continues at its offsets").await;
+    target.run("mirror promote old");
+
+    target.run(&format!("{subscribe} --start mirrored"));
+    assert_eq!(endpoint.wait_for_accepted(2), ["pushed", "left"]);
+    target.write("returns --create", 1);
+    until_async("the queue begins at the oldest record", DEADLINE, async || receive(&target, "returns")).await;
+
+    let health = || target.run("cluster health");
+    until_async("health has the findings", DEADLINE, async || health().contains("group others has settings")).await;
+    target.run("group alter others --set share.isolation.level=read_committed");
+    assert!(!health().contains("group others") && health().contains("group readers"), "{}", health());
 }

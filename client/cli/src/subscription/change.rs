@@ -21,7 +21,7 @@ Examples:
 pub struct CreateArguments {
     #[command(flatten)]
     change: Change,
-    /// Begin at earliest, latest, a time such as 2026-11-24T12:00:00Z, or a time ago such as 2h (default: latest).
+    /// Begin at earliest, latest, a time such as 2026-11-24T12:00:00Z, a time ago such as 2h, or on a standby at mirrored (default: latest).
     #[arg(long, value_name = "START", allow_hyphen_values = true)]
     start: Option<String>,
 }
