@@ -60,6 +60,12 @@ impl LoopDisk {
         self.dir.join("mounted")
     }
 
+    /// Lets all writes wait, until the result is dropped.
+    pub fn freeze(&self) -> Frozen {
+        run(as_root("fsfreeze").arg("--freeze").arg(self.path()));
+        Frozen(self.path())
+    }
+
     /// Prepares a power cut, so that it happens without delay.
     pub fn cutter(&self) -> Cutter {
         let mut command = as_root("python3");
@@ -147,6 +153,15 @@ fn remove_stale() {
         if owner.is_some_and(|process| !Path::new("/proc").join(process).exists()) {
             remove(&entry.path());
         }
+    }
+}
+
+/// A frozen file system. It thaws when this is dropped, also after a failure: no process that waits for it can be killed.
+pub struct Frozen(PathBuf);
+
+impl Drop for Frozen {
+    fn drop(&mut self) {
+        drop(as_root("fsfreeze").arg("--unfreeze").arg(&self.0).status());
     }
 }
 

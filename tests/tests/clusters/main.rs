@@ -20,6 +20,7 @@ mod resizing;
 mod restore;
 mod rolling_restart;
 mod share_consumer;
+mod stuck_disk;
 mod tiering;
 mod tls_between_nodes;
 mod upgrade;

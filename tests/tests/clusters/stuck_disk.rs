@@ -1,0 +1,50 @@
+//! One disk of three stops responding under load.
+
+use std::time::{Duration, Instant};
+
+use highwater_client::{Client, Record};
+use highwater_tests::cluster::{Cluster, Setup};
+use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
+use tokio::runtime::Runtime;
+
+const WITHIN: Duration = Duration::from_secs(90);
+
+#[test]
+fn a_node_with_a_frozen_disk_sends_its_clients_to_the_others_and_comes_back() {
+    if skips(Size::Full, "root and loop devices") {
+        return;
+    }
+    let settings = &[("log.free.space.floor.bytes", "1048576")];
+    let cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: Some(1 << 30), settings });
+    cluster.operate(&["topic", "create", "orders", "-p", "1", "-r", "3", "--if-not-exists"]);
+    cluster.wait_until_healthy(WITHIN);
+    let runtime = Runtime::new().expect("a runtime");
+    let _entered = runtime.enter();
+    // This client would wait for its node for longer than the test does.
+    let client =
+        runtime.block_on(Client::builder(cluster.bootstrap()).request_timeout(WITHIN).connect()).expect("connects");
+    let producer = client.producer().build();
+    let send = |value: &'static str| {
+        let sending = tokio::time::timeout(WITHIN, producer.send(Record::new("orders").value(value)));
+        runtime.block_on(sending).expect("the client leaves the stuck node").expect("is written");
+    };
+    send("before");
+
+    let stuck = cluster.leaders("orders")[0];
+    let frozen = cluster.disk(stuck).freeze();
+    let begun = Instant::now();
+    send("during");
+    println!("a record was acknowledged {:.1?} after the disk froze", begun.elapsed());
+    let cause = format!("a disk of node {} does not respond", stuck + 1);
+    wait::until("health names the disk", WITHIN, || {
+        cluster
+            .try_operate(&["cluster", "health"])
+            .is_err_and(|said| said.contains(&cause) && !said.contains("Start it"))
+    });
+
+    drop(frozen);
+    cluster.wait_until_healthy(WITHIN);
+    send("after");
+    assert!(cluster.operate(&["consume", "orders", "-e", "-f", "%v,"]).starts_with("before,during,after,"));
+}
