@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use highwater_core::config::{ConfigDef, table};
+use highwater_core::controller::holdings::Holding;
 use highwater_tests::process::binary;
 
 use crate::layers::sources;
@@ -49,6 +50,15 @@ fn the_documentation_lists_exactly_the_settings_with_an_effect() {
         .map(|def| def.name)
         .collect();
     assert!(wrong.is_empty(), "docs/reference/configuration.md and the table of settings disagree on {wrong:?}");
+}
+
+#[test]
+fn the_documentation_says_how_each_kind_of_thing_moves() {
+    let page = include_str!("../../../docs/reference/moving.md");
+    let rows = page.lines().filter_map(|line| line.strip_prefix("| ")?.split('|').next()).skip(1);
+    let documented: Vec<String> = rows.map(|name| name.replace(' ', "").to_lowercase()).collect();
+    let kinds: Vec<String> = Holding::all().map(|holding| format!("{holding:?}").to_lowercase()).collect();
+    assert_eq!(documented, kinds);
 }
 
 #[test]
