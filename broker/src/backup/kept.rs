@@ -54,8 +54,8 @@ async fn read_warnings(shell: &Shell, bucket: &dyn Bucket) -> Result<Vec<String>
             match holder {
                 Holder::History(number) => warnings.push(history_warning(&image, cluster_id, number, &markers)),
                 Holder::Cluster(other) if other != image.cluster_id => warnings.push(format!(
-                    "cluster {other} was restored from a backup of this one, whose objects are therefore kept. If that was a \
-                     rehearsal, and it is over, run `highwater restore --unpin {other}`"
+                    "cluster {other} was restored from cluster {cluster_id}, whose objects are therefore kept. Once you need neither it \
+                     nor its backup, as after a rehearsal, run `highwater restore --unpin {other}`"
                 )),
                 Holder::Cluster(_) | Holder::Topic(_) => {}
             }

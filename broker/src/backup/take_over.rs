@@ -8,7 +8,7 @@ use highwater_core::controller::backup::SavedTopic;
 use highwater_core::controller::bucket::BucketEdit;
 use highwater_core::controller::image::Image;
 use highwater_node::bucket::BucketError;
-use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Ownership, RestorePlan, SavedManifest};
+use highwater_node::tiering::{BackupName, Contents, Folder, Holder, Marker, Ownership, RestorePlan, SavedManifest};
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
@@ -63,6 +63,7 @@ impl Restore {
             .try_collect::<()>()
             .await
             .map_err(bucket_failed)?;
+        self.pin_for_earlier_successors(&image).await.map_err(bucket_failed)?;
         if image.has_histories() && self.shell.node.bucket_status().ownership != Ownership::Ours {
             self.begin_history(&image).await?;
         }
@@ -81,6 +82,20 @@ impl Restore {
             }
             sleep(CONTROLLER_CHECK).await;
         }
+    }
+
+    /// Keeps the folders that another cluster had taken over. Its backups name tiered records there, which this one may lack.
+    async fn pin_for_earlier_successors(&self, image: &Image) -> Result<(), BucketError> {
+        for &origin in &image.bucket.origins {
+            if let Some(other) = self.successor(origin).await?
+                && other != image.cluster_id
+                && !image.bucket.origins.contains(&other)
+            {
+                let marker = Marker { cluster_id: origin, holder: Holder::Cluster(other), topic_id: Uuid::nil() };
+                marker.create(&*self.bucket, self.shell.clock().wall.0).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Begins a history above all in this cluster's folder. An old copy of the disks may not know them all.

@@ -119,6 +119,32 @@ fn a_take_over_keeps_a_newer_backup_until_it_is_deleted_by_name() {
     wait::until("its objects go", DEADLINE, || bucket.files(&orders).is_empty() && bucket.files(&later).is_empty());
 }
 
+#[test]
+fn a_second_take_over_deletes_nothing_that_the_first_successor_needs() {
+    let bucket = Bucket::new();
+    let mut old = bucket.cluster(&[]);
+    let id = id_of(&old);
+    run(&old, &format!("topic create orders {TIERED}"), "");
+    run(&old, "produce orders", "a\n");
+    wait_for_backup(&old);
+    old.process.kill();
+    let [first, second] = [&[], SHORT_DELAY].map(|settings| bucket.cluster(settings));
+    for successor in [&first, &second] {
+        run(successor, &format!("restore {id} --yes"), "");
+    }
+    let first_id = id_of(&first);
+    run(&first, "restore --take-over --yes", "");
+    wait_for_backup(&first);
+    run(&first, "cluster config --set remote.backup.ms=-1", "");
+
+    take_over(&second, &first_id);
+    let own_folder = folder_of(&second, "orders");
+    run(&second, "topic delete orders --yes", "");
+    wait::until("the topic's folder goes", DEADLINE, || bucket.files(&own_folder).is_empty());
+    assert_eq!(records(&first, "orders"), "0:a,");
+    wait_for_warning(&second, &format!("--unpin {first_id}"));
+}
+
 /// A restore gave no record, and spoke of the last second.
 #[test]
 fn a_cluster_that_is_lost_before_its_first_backup_comes_back_as_it_was_restored() {

@@ -10,6 +10,7 @@ use crate::base::bucket::{Bucket, BucketError};
 
 const VERSION: u8 = 1;
 pub(super) const MANIFEST: &str = "manifest-";
+pub(super) const OWNER: &str = "owner";
 
 /// The folder of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

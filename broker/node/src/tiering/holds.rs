@@ -7,9 +7,8 @@ use std::fmt;
 
 use uuid::Uuid;
 
-use super::files::{Folder, cluster_key, seal, unseal};
+use super::files::{Folder, OWNER, cluster_key, seal, unseal};
 use super::names::BackupName;
-use super::owner::OWNER;
 use crate::base::bucket::{Bucket, BucketError};
 
 const MARKERS: &str = "holds";
@@ -32,7 +31,7 @@ pub struct Marker {
     pub cluster_id: Uuid,
     /// The holder.
     pub holder: Holder,
-    /// The topic, or nil for the state of the cluster.
+    /// The topic. Nil stands for the state of a history, or for all objects in the folder if the holder is a cluster.
     pub topic_id: Uuid,
 }
 
@@ -97,6 +96,16 @@ impl Marker {
         let mut markers: Vec<Self> = listed.iter().filter_map(|object| Self::parse(cluster_id, &object.key)).collect();
         markers.sort_unstable();
         Ok(markers)
+    }
+
+    /// Whether a cluster that once owned a folder may need any object in it. Its manifests are in its own folder.
+    pub(super) async fn is_whole_folder_pinned(bucket: &dyn Bucket, cluster_id: Uuid) -> Result<bool, BucketError> {
+        for Self { holder, topic_id, .. } in Self::list(bucket, cluster_id).await? {
+            if topic_id.is_nil() && matches!(holder, Holder::Cluster(_)) && !holder.is_gone(bucket).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Returns its key.

@@ -8,13 +8,12 @@ use highwater_protocol::ids::Monotonic;
 use prost::Message;
 use uuid::Uuid;
 
-use super::files::{cluster_key, seal, unseal};
+use super::files::{OWNER, cluster_key, seal, unseal};
+use super::holds::Marker;
 use super::job::{Job, JobError, back_off_ms};
 use crate::base::bucket::{Bucket, BucketError};
 use crate::limits::{OWNER_DOUBT_MS, OWNER_ROTATION_MS};
 use crate::node::remote_status::{BucketStatus, Ownership};
-
-pub(super) const OWNER: &str = "owner";
 
 /// What `owner` holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -168,13 +167,15 @@ pub(super) async fn confirm_owner(job: &Job) -> Result<(), JobError> {
     Err(JobError::Interrupted)
 }
 
-/// Returns this cluster, and those that it was restored from and has taken over.
+/// Returns this cluster, and those that it was restored from and has taken over, unless an earlier successor needs their objects.
 pub(super) async fn owned_clusters(job: &Job) -> Result<Vec<Uuid>, JobError> {
     confirm_owner(job).await?;
     let mut owned = vec![job.cluster_id()];
     for origin in job.node.image().bucket.origins.clone() {
         let is_ours = read(job, origin).await?.is_some_and(|file| file.cluster_id == job.cluster_id());
-        owned.extend(is_ours.then_some(origin));
+        if is_ours && !Marker::is_whole_folder_pinned(job.bucket.as_ref(), origin).await? {
+            owned.push(origin);
+        }
     }
     Ok(owned)
 }
