@@ -15,6 +15,8 @@ use super::{Rejection, Restore, bucket_failed};
 #[derive(Default)]
 struct Erasure {
     keys: Vec<String>,
+    /// The holds on them.
+    holds: Vec<String>,
     /// The markers of the holds on those keys, and of all other holds.
     ended: BTreeSet<Marker>,
     remaining: BTreeSet<Marker>,
@@ -53,7 +55,7 @@ impl Restore {
         );
         report.warn_about("not_deleted", "These backups stay", erasure.exceptions);
         if !self.is_dry_run && !erasure.keys.is_empty() {
-            self.bucket.delete(erasure.keys).await.map_err(bucket_failed)?;
+            self.bucket.delete([erasure.holds, erasure.keys].concat()).await.map_err(bucket_failed)?;
             self.delete_markers(&Vec::from_iter(&erasure.ended - &erasure.remaining)).await?;
         }
         Ok(report)
@@ -77,6 +79,7 @@ impl Restore {
             }
             let markers = if is_deleted { &mut erasure.ended } else { &mut erasure.remaining };
             for &(_, holder) in contents.holds.iter().filter(|(held, _)| *held == name) {
+                erasure.holds.extend(is_deleted.then(|| holder.key(folder, name)));
                 markers.insert(Marker { cluster_id: folder.cluster_id, holder, topic_id: folder.topic_id });
             }
         }

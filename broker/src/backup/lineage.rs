@@ -27,13 +27,15 @@ pub(super) struct Lineage {
     sequence: u64,
     /// Whether the bucket has a state of this leader.
     has_written: bool,
+    /// The last state that it has left. Leaving it again after a failed write would skip ids each time.
+    left: Option<BackupName>,
     /// Since when each replaced backup is known to be that, by its key.
     replaced: BTreeMap<String, Instant>,
 }
 
 impl Lineage {
     pub(super) fn new(term: LeaderEpoch) -> Self {
-        Self { term, writer: random(), sequence: 0, has_written: false, replaced: BTreeMap::new() }
+        Self { term, writer: random(), sequence: 0, has_written: false, left: None, replaced: BTreeMap::new() }
     }
 
     /// Returns the name of the next backup.
@@ -81,7 +83,8 @@ impl Lineage {
         let is_unknown = newest.sequence > known.saved_state || newest.history > known.number;
 
         // A copy has higher terms than its original. If this is the copy, the original goes on writing, and has to win.
-        if has_later_term || is_unknown && !self.has_written {
+        let is_foreign = has_later_term || is_unknown && !self.has_written;
+        if is_foreign && self.left != Some(newest) {
             // The confirmation comes after the listing, which therefore has nothing of a successor.
             self.confirm_leadership(shell).await?;
             if self.has_written {
@@ -93,6 +96,7 @@ impl Lineage {
             }
             if image.has_histories() {
                 leave(shell, bucket, newest).await?;
+                self.left = Some(newest);
             }
         }
         Ok(())

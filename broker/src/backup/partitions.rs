@@ -39,7 +39,7 @@ struct Found {
     /// Whether retention deletes some of its records right after the restore.
     expires: bool,
     completeness: Completeness,
-    /// Whether the bucket has rejected its pin.
+    /// Whether it could not be pinned.
     lacks_pin: bool,
 }
 
@@ -120,13 +120,13 @@ impl Restore {
         Ok(None)
     }
 
-    /// Returns false if the keys of this cluster may only read the folder of the other one.
+    /// Returns whether that was possible. The keys of this cluster may only read the folder of the other one.
     async fn pin(&self, plan: &RestorePlan, source: &Source, target: Folder) -> Result<bool, BucketError> {
         let keeps_id = source.topic_id == target.topic_id;
         let holder = if keeps_id { Holder::Cluster(target.cluster_id) } else { Holder::Topic(target.topic_id) };
         match plan.pin(&*self.bucket, holder).await {
             Err(BucketError::Denied(_)) => Ok(false),
-            pinned => pinned.map(|()| true),
+            pinned => pinned,
         }
     }
 }
@@ -174,7 +174,8 @@ impl Survey {
         report.keep("unfinished_backup", message, partly);
         let unpinned =
             topics.iter().filter_map(|topic| self.name(topic, |found| found.is_some_and(|found| found.lacks_pin)));
-        let message = "The bucket does not let this cluster pin the backups of these, so their own cluster may delete their objects";
+        let message =
+            "The backups of these cannot be pinned, so their own cluster may delete their objects while it runs";
         report.warn_about("not_pinned", message, unpinned);
         let missing = topics.iter().flat_map(|topic| self.missing(topic));
         report.keep("missing_objects", "The objects with these offsets are gone from the bucket", missing);

@@ -197,7 +197,10 @@ impl Writer {
         let before = match &self.groups {
             _ if silent == 0 => None,
             Some(last) => Some(last.object.clone()),
-            None => index.groups(bucket, RestorePoint::default()).await?,
+            None => match index.groups(bucket, RestorePoint::default()).await {
+                Err(BucketError::Damaged(_)) => None,
+                read => read?,
+            },
         };
 
         let mut before = before.filter(|before| before.run == run).unwrap_or_default().coordinators.into_iter();

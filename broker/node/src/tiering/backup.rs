@@ -152,6 +152,7 @@ impl Backups {
             saved.log_start == manifest.log_start
                 && saved.tiered_to == manifest.tiered_to
                 && saved.name.history == self.lineage.history(job)
+                && saved.name.is_reused() != job.node.image().has_histories()
                 && self.lineage.is_replaced_by(saved.name)
         })
     }
@@ -268,7 +269,7 @@ impl Backups {
         let reaches_far_enough = end >= self.lineage.must_reach;
         if interval_ms(job, leader).is_none() {
             // No round will come. The manifest has to follow the rows, or their objects would never be deleted.
-            return reaches_far_enough || !self.lineage.needs_plan;
+            return reaches_far_enough || !self.lineage.has_foreign_backup(leader.folder);
         }
         reaches_far_enough && (self.has_finished_round || self.backup.complete_at > 0 || !manifest.rows().is_empty())
     }

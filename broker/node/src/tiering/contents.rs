@@ -17,6 +17,8 @@ pub struct Contents {
     pub manifests: BTreeSet<BackupName>,
     /// The holds on them, whether they count or not.
     pub holds: Vec<(BackupName, Holder)>,
+    /// The holds whose manifests are gone.
+    orphans: Vec<(BackupName, Holder)>,
     /// The keys of all its objects.
     pub keys: Vec<String>,
 }
@@ -52,8 +54,8 @@ impl Contents {
                 Some((name, holder)) => holds.extend(BackupName::parse(name).zip(Holder::parse(holder))),
             }
         }
-        holds.retain(|(name, _)| manifests.contains(name));
-        Self { folder, manifests, holds, keys }
+        let (holds, orphans) = holds.into_iter().partition(|(name, _)| manifests.contains(name));
+        Self { folder, manifests, holds, orphans, keys }
     }
 
     /// Chooses the manifest for a restore.
@@ -75,6 +77,18 @@ impl Contents {
         bucket: &dyn Bucket,
         mut manifests: BTreeSet<BackupName>,
     ) -> Result<Vec<String>, BucketError> {
+        for &(name, holder) in &self.orphans {
+            if let Holder::History(number) = holder
+                && holder.counts(bucket, self.folder).await?
+            {
+                return Err(BucketError::Damaged(format!(
+                    "{}, the last manifest of history {number}, is gone, so nothing in its folder is deleted. Put it back, or restore \
+                     what is left of that history and then delete it: see `highwater restore --help`",
+                    self.folder.manifest_key(name)
+                )));
+            }
+        }
+
         let mut keys = Vec::new();
         for &(name, holder) in &self.holds {
             if planted!(HoldsIgnored) {

@@ -20,7 +20,7 @@ pub(super) async fn continues(
     plan: Option<&RestorePlan>,
 ) -> Result<bool, JobError> {
     let end = Offset(saved.next_offset);
-    if end > leader.view()?.high_watermark {
+    if end > leader.view()?.high_watermark || plan.is_some_and(|plan| plan.misses_any_of(saved)) {
         return Ok(false);
     }
     if planted!(OnlyEndsCompared) {

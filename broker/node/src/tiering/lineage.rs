@@ -57,15 +57,17 @@ pub(super) struct Settlement {
 impl Listing {
     pub(super) async fn read(job: &Job, folder: Folder) -> Result<Self, JobError> {
         let bucket = job.bucket.as_ref();
-        let is_restored = job.node.image().bucket.beginning(folder.topic_id, folder.partition).is_restored();
-        if !is_restored {
+        let image = job.node.image();
+        let is_restored = image.bucket.beginning(folder.topic_id, folder.partition).is_restored();
+        if !is_restored && image.bucket.origins.is_empty() {
             return Ok(Self { folders: vec![Contents::list(bucket, folder).await?], plan: None });
         }
         let mut folders = Vec::new();
         for cluster_id in owned_clusters(job).await? {
             folders.push(Contents::list(bucket, folder.of_cluster(cluster_id)).await?);
         }
-        Ok(Self { folders, plan: RestorePlan::load_if_any(bucket, folder).await? })
+        let plan = if is_restored { RestorePlan::load_if_any(bucket, folder).await? } else { None };
+        Ok(Self { folders, plan })
     }
 
     pub(super) fn own(&self) -> &Contents {
@@ -169,6 +171,11 @@ impl Lineage {
     /// Whether a manifest has replaced all others.
     pub(super) fn is_replaced_by(&self, name: BackupName) -> bool {
         self.unreplaced.iter().all(|(_, unreplaced)| *unreplaced == name)
+    }
+
+    /// Whether the backup that a manifest would replace is one from which the partition was restored.
+    pub(super) fn has_foreign_backup(&self, own: Folder) -> bool {
+        self.needs_plan || self.unreplaced.iter().any(|(folder, _)| *folder != own)
     }
 
     /// Returns the manifests in a folder that nothing has replaced.

@@ -82,13 +82,12 @@ impl RestorePlan {
         Ok(Some(Self { manifest, topic_id: source.topic_id.as_bytes().to_vec(), missing: Vec::new(), manifest_key }))
     }
 
-    /// Keeps its objects from being deleted.
-    pub async fn pin(&self, bucket: &dyn Bucket, holder: Holder) -> Result<(), BucketError> {
+    /// Keeps its objects from being deleted. Returns false if that is impossible, because its manifest may be overwritten.
+    pub async fn pin(&self, bucket: &dyn Bucket, holder: Holder) -> Result<bool, BucketError> {
         match parse_manifest_key(&self.manifest_key) {
-            Some((folder, name)) if !name.is_reused() && !self.objects().is_empty() => {
-                holder.hold(bucket, folder, name).await
-            }
-            _ => Ok(()),
+            _ if self.objects().is_empty() => Ok(true),
+            Some((folder, name)) if !name.is_reused() => holder.hold(bucket, folder, name).await.map(|()| true),
+            _ => Ok(false),
         }
     }
 
@@ -143,15 +142,22 @@ impl RestorePlan {
     /// Whether a manifest ends with the same records as the plan.
     pub fn has_all_of(&self, saved: &SavedManifest) -> bool {
         let Some(last) = saved.objects().last() else { return true };
-        let has_object = self.objects().iter().chain(&self.missing).any(|row| row.name == last.name);
+        let has_object = self.objects().iter().any(|row| row.name == last.name);
         let has_batch = saved.backup.last_crc.is_some() && saved.backup.last_crc == self.manifest.backup.last_crc;
-        saved.next_offset == self.manifest.next_offset && (has_object || has_batch)
+        saved.next_offset == self.manifest.next_offset && (has_object || has_batch) && !self.misses_any_of(saved)
+    }
+
+    /// Whether a manifest names an object that the plan lacks. Somebody may have put it back since.
+    pub(super) fn misses_any_of(&self, saved: &SavedManifest) -> bool {
+        let missing: BTreeSet<u64> = self.missing.iter().map(|row| row.name).collect();
+        saved.objects().any(|row| missing.contains(&row.name))
     }
 
     /// Returns the keys of the manifests that the restored partition need not settle.
     pub(super) fn settled(&self) -> Vec<String> {
         let mut keys = self.manifest.settled.clone();
-        if parse_manifest_key(&self.manifest_key).is_some_and(|(_, name)| !name.is_reused()) {
+        if self.missing.is_empty() && parse_manifest_key(&self.manifest_key).is_some_and(|(_, name)| !name.is_reused())
+        {
             keys.push(self.manifest_key.clone());
         }
         keys

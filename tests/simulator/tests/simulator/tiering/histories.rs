@@ -57,6 +57,20 @@ fn a_stale_replica_replaces_no_backup_even_if_its_topic_is_deleted() {
     });
 }
 
+#[test]
+fn a_left_history_keeps_its_objects_if_its_manifest_is_deleted_from_outside() {
+    check_run(&[], || {
+        let (mut world, x) = lose_majority()?;
+        let (key, _) = world.saved_manifest(x).unwrap();
+        world.recover_from(x, OTHER)?;
+        back_up(&mut world, x, "d")?;
+        let before = objects(&world, x);
+        world.use_bucket(async |bucket| bucket.delete(vec![key]).await).unwrap();
+        world.live(2 * DELAY_MS)?;
+        ensure(objects(&world, x) == before, "an object is gone")
+    });
+}
+
 /// The bucket is down during the recovery, until the log has other records at all offsets of the backup.
 #[test]
 fn a_longer_log_with_other_records_replaces_no_backup() {
