@@ -1,7 +1,7 @@
 //! Restores one topic into a running cluster, under a new id.
 
 use highwater_core::controller::Request;
-use highwater_core::controller::backup::{SavedState, SavedTopic};
+use highwater_core::controller::backup::{SavedState, SavedTopic, UsedIds};
 use highwater_core::controller::bucket::{Beginning, BucketEdit};
 use highwater_core::controller::image::Image;
 use highwater_core::controller::restore::Step;
@@ -115,7 +115,11 @@ impl Restore {
         let mut adoption = image.registry.adoption(&theirs, old, new);
         let message = "The schemas of these subjects do not come along. Records that name one are decoded with another schema, or not at all";
         report.warn_about("schemas", message, std::mem::take(&mut adoption.other_subjects));
-        let steps = Step::schemas(adoption, theirs.last_id());
+        let mut steps = Step::schemas(adoption, theirs.last_id());
+        if image.registry.last_id() <= theirs.last_id() {
+            // The next ids are those that the other cluster gives out next.
+            steps.push(Step::skip_ids(UsedIds { schema: theirs.last_id(), producer: 0 }, random()));
+        }
         if let Err((code, why)) = image.rehearse(&steps, self.shell.node.static_config()) {
             let advice = "restore it into a cluster without schemas, or add --no-schemas if its readers do not use this registry";
             return Err((code, format!("the schemas of topic {old} cannot come along, because {why}: {advice}")));

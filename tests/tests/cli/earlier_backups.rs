@@ -249,6 +249,11 @@ fn no_restore_gives_a_schema_id_a_second_meaning() {
     fails(&other, ERROR, &restore, "schema id 1 means another schema here");
     assert_eq!(subjects(&object(&other, &format!("{restore} --no-schemas")), "schemas"), json!([]));
 
+    let empty = bucket.cluster(&[]);
+    run(&empty, &restore, "");
+    assert_eq!(register(&empty, "cents"), 1);
+    assert!(register(&empty, "cents more?") > 1_000_000);
+
     let [first, second] = [(); 2].map(|()| {
         let restored = bucket.cluster(&[]);
         run(&restored, &format!("restore {id} --yes"), "");
