@@ -1,7 +1,7 @@
 //! Notices that the data directory is a copy. Its original may have given out ids since, which running clients still use.
 //!
 //! One file holds the time at which the file system created it. A copy of that file has another. A snapshot of the whole disk has
-//! not, and some file systems do not tell.
+//! not, and some file systems do not tell. Then the operator writes something else into the file.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -29,7 +29,7 @@ pub(super) async fn skip_ids_if_copied(shell: &Arc<Shell>) {
 async fn check(shell: &Arc<Shell>) -> io::Result<()> {
     let path = shell.config.dir.join(FILE);
     let mut file = File::options().read(true).write(true).create(true).truncate(false).open(path)?;
-    let created = file.metadata()?.created()?.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let created = file.metadata()?.created().unwrap_or(UNIX_EPOCH).duration_since(UNIX_EPOCH).unwrap_or_default();
     let created = format!("{:020}\n", created.as_nanos());
     let mut noted = Vec::new();
     (&mut file).take(created.len() as u64).read_to_end(&mut noted)?;
