@@ -30,6 +30,7 @@ mod live_settings;
 mod login;
 mod made_for_kafka;
 mod mirror;
+mod mirror_state;
 mod openapi;
 mod push;
 mod queues;

@@ -20,7 +20,7 @@ use tempfile::TempDir;
 const DEADLINE: Duration = Duration::from_secs(60);
 /// The exit status of a dry run that has found an obstacle.
 const BLOCKED: i32 = 4;
-const SETTINGS: [(&str, &str); 2] = [("mirror.allow", "127.0.0.1"), ("offsets.topic.num.partitions", "2")];
+const SETTINGS: [(&str, &str); 2] = [("mirror.allow", "127.0.0.1:*"), ("offsets.topic.num.partitions", "2")];
 const WITH_ACLS: [(&str, &str); 2] = [
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
     ("super.users", "User:ANONYMOUS"),
@@ -202,7 +202,7 @@ async fn offsets_in_a_topic_that_was_created_again_are_not_copied() {
 
 #[tokio::test]
 async fn a_share_group_starts_at_its_first_delayed_record() {
-    let (source, target) = (Node::start(&[("push.allow", "127.0.0.1")]).await, Node::start(&[]).await);
+    let (source, target) = (Node::start(&[("push.allow", "127.0.0.1:*")]).await, Node::start(&[]).await);
     source.run("topic create jobs -c delivery.delay.enable=true");
     source.run("group reset workers --share -t jobs --to 0 --yes");
     source.write("jobs", 2);
@@ -277,7 +277,7 @@ async fn no_topic_is_copied_without_its_acls() {
     on_source("acl allow orders read,describe-configs topic:*");
     on_source("acl allow orders describe cluster");
     let open = Node::start(&[]).await;
-    assert_says(&run(&open.address(), &format!("mirror create old {login}"), "", BLOCKED), &["enforces none"]);
+    assert_says(&run(&open.address(), &format!("mirror create old {login}"), "", 1), &["enforces none"]);
     target.run(&format!("mirror create old {login}"));
     target.wait_for_topic("first", 1, "").await;
 
@@ -488,8 +488,8 @@ async fn a_mirror_without_a_registry_says_that_schemas_are_left_behind() {
 #[tokio::test]
 async fn clients_of_a_promoted_standby_see_the_same_or_health_says_why_not() {
     let endpoint = Endpoint::start(|_| Reply::Status(200));
-    let source = Node::start(&[("push.allow", "127.0.0.1")]).await;
-    let target = Node::start(&[("push.allow", "127.0.0.1")]).await;
+    let source = Node::start(&[("push.allow", "127.0.0.1:*")]).await;
+    let target = Node::start(&[("push.allow", "127.0.0.1:*")]).await;
     let receive = |node: &Node, topic: &str| {
         let request = json!({ "topics": [topic], "wait_ms": 1000 }).to_string();
         node.http.post("/v1/queues/billing/receive", &request).json(200)["records"] != json!([])

@@ -80,6 +80,24 @@ fn every_dependency_has_a_reason() {
     }
 }
 
+/// The compiler ignores a file that no `mod` line names, so its tests would silently not run.
+#[test]
+fn every_file_of_tests_is_compiled() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let mut checked = 0;
+    for file in ["broker", "client", "protocol", "storage", "tests"].iter().flat_map(|at| sources(&root.join(at))) {
+        let main = file.with_file_name("main.rs");
+        if file == main || !main.exists() || file.with_file_name("lib.rs").exists() {
+            continue;
+        }
+        let declaration = format!("mod {};", file.file_stem().expect("a name").display());
+        let source = std::fs::read_to_string(&main).expect("text");
+        assert!(source.contains(&declaration), "{} lacks `{declaration}`", main.display());
+        checked += 1;
+    }
+    assert!(checked > 100, "only {checked} files were found");
+}
+
 /// A reader can skip such a statement, and sees the real code without it.
 #[test]
 fn each_planted_bug_is_a_statement_of_its_own() {
