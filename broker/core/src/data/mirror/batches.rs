@@ -53,6 +53,8 @@ pub(super) fn convert(fetched: &Fetched, next: Offset, last_batch: Option<LastBa
         if header.next_offset() <= next {
             continue;
         }
+        // The log ends inside an aborted batch if only the first of the entries that replace it was committed.
+        let base_offset = if is_aborted { base_offset.max(next) } else { base_offset };
         if base_offset < next && converted.end == next {
             let why = format!(
                 "the source's batch at offset {} overlaps the offsets below {}, which were copied",

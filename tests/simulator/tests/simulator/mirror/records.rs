@@ -91,6 +91,26 @@ fn an_abort_marker_may_vanish_between_two_fetches() {
 }
 
 #[test]
+fn a_copy_that_was_interrupted_inside_an_aborted_batch_continues() {
+    check(1, &[], &[], |world| {
+        let mut source = Source::default();
+        source.write("a");
+        source.write_in(1, "three aborted records");
+        source.end_transaction(1, Marker::Abort);
+        source.write("b");
+
+        let mut copier = Copier::start(world)?;
+        let mut requests = copier.fetch(world, &source, 2).unwrap();
+        requests.pop();
+        copier.commit(world, requests)?;
+        ensure(Copier::start(world)?.position.next_offset.0 == 3, "the log ends outside the aborted batch")?;
+
+        copy(world, &source)?;
+        ends_with(world, &source, &[])
+    });
+}
+
+#[test]
 fn a_local_transaction_leaves_no_marker() {
     check(1, &[], &[(Core::MarkerAmongCopies.into(), "a consumer reads")], |world| {
         let mut source = Source::default();
