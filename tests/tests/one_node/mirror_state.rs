@@ -484,6 +484,29 @@ async fn a_mirror_without_a_registry_says_that_schemas_are_left_behind() {
     assert!(!report.contains("copies no schemas"), "{report}");
 }
 
+#[tokio::test]
+async fn a_dry_run_names_the_subject_of_a_topic_that_is_an_alias() {
+    let registry = Endpoint::start(|call| {
+        let body = match call.path.split('?').next().unwrap_or_default() {
+            "/schemas/types" => json!(["AVRO"]),
+            "/contexts" => json!(["."]),
+            "/subjects" => json!([]),
+            "/config/orders-value" => json!({ "alias": "shop.Order" }),
+            path if path.starts_with("/config") => json!({ "compatibilityLevel": "BACKWARD" }),
+            _ => return Reply::Status(404),
+        };
+        Reply::Body(body.to_string())
+    });
+    let source = Node::start(&[]).await;
+    let target = Node::start(&[]).await;
+    source.run("topic create orders returns");
+
+    let sources = format!("--source {} --source-registry http://{}", source.address(), registry.address());
+    let report = target.run(&format!("mirror create old {sources} --dry-run"));
+    assert_says(&report, &["subject orders-value is an alias of shop.Order"]);
+    assert_eq!(report.matches("is an alias").count(), 1, "{report}");
+}
+
 /// Workers missed the older records of a new topic, a subscription had no position, and health said nothing.
 #[tokio::test]
 async fn clients_of_a_promoted_standby_see_the_same_or_health_says_why_not() {

@@ -44,7 +44,7 @@ pub(crate) async fn dry_run(shell: &Arc<Shell>, mirror: &Mirror, source: &Source
     report.acls =
         pass.needed("ACLs", Ok(pass.read_acls(&client).await.ok().flatten())).flatten().map(|read| read.acls.len());
     report.groups = pass.needed("groups", pass.count_groups(&client, &topics).await);
-    report.schemas = pass.needed("schemas", pass.check_schemas().await).flatten();
+    report.schemas = pass.needed("schemas", pass.check_schemas(&topics).await).flatten();
 
     report.quotas = pass.optional("quotas", pass.read_quotas(&client).await).flatten().map(|quotas| quotas.len());
     pass.optional("users, subscriptions or mirrors", pass.check_left_out(&client).await);

@@ -1,5 +1,8 @@
 //! Gives contexts and subjects the configs that are in force on the source. Registries disagree about which of them is a subject's own.
 
+use std::collections::BTreeSet;
+
+use highwater_client::Topic;
 use highwater_client::registry::{Config as Fields, RegistryError, RegistryErrorKind};
 use highwater_core::controller::registry::{Config, SubjectName, SubjectSettings};
 use highwater_protocol::mirror::Severity;
@@ -43,6 +46,29 @@ impl SchemaPass<'_> {
             Err(why) => note(format!("is not copied: {why}")),
         }
         Ok(fields)
+    }
+
+    /// No registry lists its aliases, so this asks for the subjects that serializers derive from the names of topics.
+    pub(super) async fn check_aliases(&self, topics: &[Topic]) -> Result<(), RegistryError> {
+        if self.is_highwater().await {
+            return Ok(());
+        }
+        let listed = BTreeSet::from_iter(self.registry.subjects(None, false).await?);
+        let derived = topics.iter().flat_map(|topic| ["key", "value"].map(|part| format!("{}-{part}", topic.name)));
+        let unlisted: Vec<String> = derived.filter(|subject| !listed.contains(subject)).collect();
+        concurrently(unlisted.iter().map(|subject| self.check_alias(subject)).collect()).await.into_iter().collect()
+    }
+
+    async fn check_alias(&self, subject: &str) -> Result<(), RegistryError> {
+        let fields = self.registry.config(Some(subject), false).await?.unwrap_or_default();
+        if let Some(target) = fields.get("alias").and_then(|alias| alias.as_str()).filter(|alias| !alias.is_empty()) {
+            let message = format!(
+                "subject {subject} is an alias of {target}, and Highwater has no aliases: clients that look it up would fail \
+                 here. After the promotion, register the schemas of {target} under {subject}, too"
+            );
+            self.pass.note(Severity::Warning, "schema", subject, &message);
+        }
+        Ok(())
     }
 
     /// Sets the fields whose values in force differ.

@@ -6,10 +6,12 @@ mod versions;
 
 use std::collections::{BTreeSet, HashSet};
 
+use highwater_client::Topic;
 use highwater_client::registry::{Registry, RegistryError, RegistryErrorKind};
 use highwater_core::controller::registry::{Code, DEFAULT_CONTEXT, Deletion, SubjectName, VersionName};
 use highwater_protocol::mirror::Severity;
 use parking_lot::Mutex;
+use tokio::time::{Instant, timeout_at};
 
 pub(crate) use self::lookup::fetch_schema;
 use super::pass::{Pass, concurrently};
@@ -64,7 +66,7 @@ impl Pass<'_> {
     }
 
     /// Notes what could not be copied, and returns the number of versions.
-    pub(super) async fn check_schemas(&self) -> Result<Option<usize>, String> {
+    pub(super) async fn check_schemas(&self, topics: &[Topic]) -> Result<Option<usize>, String> {
         let compared = Compared::default();
         let Some(pass) = SchemaPass::new(self, &compared, true) else { return Ok(None) };
         if self.shell.image().registry.schema_count() > 0 {
@@ -73,7 +75,8 @@ impl Pass<'_> {
             self.note(Severity::Warning, "schema", "", message);
         }
 
-        let Ok(result) = tokio::time::timeout(MIRROR_REGISTRY_CHECK_TIME, pass.copy_all()).await else {
+        let deadline = Instant::now() + MIRROR_REGISTRY_CHECK_TIME;
+        let Ok(result) = timeout_at(deadline, pass.copy_all()).await else {
             let checked = compared.0.lock().len();
             let late =
                 format!("only {checked} versions of the registry were checked within {MIRROR_REGISTRY_CHECK_TIME:?}");
@@ -90,7 +93,13 @@ impl Pass<'_> {
             self.note(Severity::Warning, "schema", "", &message);
             return Ok(None);
         };
-        result.map(Some).map_err(explained)
+        let versions = result.map_err(explained)?;
+
+        if !matches!(timeout_at(deadline, pass.check_aliases(topics)).await, Ok(Ok(()))) {
+            let message = "not all topics were checked for subjects that are aliases, which no mirror copies";
+            self.note(Severity::Info, "schema", "", message);
+        }
+        Ok(Some(versions))
     }
 }
 
