@@ -11,6 +11,7 @@
 //!
 //! Keys are those of a node: without the bucket's name and its prefix. The server checks checksums, but no signatures.
 
+mod minio;
 mod objects;
 mod wire;
 
@@ -20,6 +21,7 @@ use std::ops::Range;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::Duration;
 
+use self::minio::Minio;
 use self::objects::Objects;
 use self::wire::{Answer, Request};
 use crate::process::any_port;
@@ -98,11 +100,13 @@ pub enum Fault {
 pub struct S3 {
     address: SocketAddr,
     shared: Arc<Shared>,
+    _minio: Option<Minio>,
 }
 
 struct Shared {
     state: Mutex<State>,
     released: Condvar,
+    minio: Option<SocketAddr>,
 }
 
 struct State {
@@ -115,11 +119,25 @@ struct State {
 impl S3 {
     /// Starts a server with an empty bucket.
     pub fn start() -> Self {
+        Self::listen(None)
+    }
+
+    /// Starts one that passes its requests on to MinIO. It has no objects of its own, so it can neither show nor damage any.
+    pub fn start_before_minio() -> Self {
+        Self::listen(Some(Minio::start()))
+    }
+
+    fn listen(minio: Option<Minio>) -> Self {
         let socket = TcpListener::bind(any_port()).expect("a free port");
         let state =
             State { faults: Box::new(|_| Fault::None), calls: Vec::new(), releases: 0, objects: Objects::default() };
-        let shared = Arc::new(Shared { state: Mutex::new(state), released: Condvar::new() });
-        let server = Self { address: socket.local_addr().expect("is bound"), shared: Arc::clone(&shared) };
+        let shared = Arc::new(Shared {
+            state: Mutex::new(state),
+            released: Condvar::new(),
+            minio: minio.as_ref().map(|minio| minio.address),
+        });
+        let server =
+            Self { address: socket.local_addr().expect("is bound"), shared: Arc::clone(&shared), _minio: minio };
         std::thread::spawn(move || {
             for stream in socket.incoming().flatten() {
                 let shared = Arc::clone(&shared);
@@ -211,16 +229,17 @@ impl Shared {
         loop {
             let request = Request::read(&mut stream)?;
             let Some(answer) = self.answer(&request) else { return Ok(()) };
-            stream.get_mut().write_all(&answer.encode(request.call.operation == Operation::Head))?;
+            stream.get_mut().write_all(&answer)?;
         }
     }
 
-    fn answer(&self, request: &Request) -> Option<Answer> {
+    fn answer(&self, request: &Request) -> Option<Vec<u8>> {
+        let is_head = request.call.operation == Operation::Head;
         let mut state = self.lock();
         state.calls.push(request.call.clone());
         let fault = (state.faults)(&request.call);
         let delay = match fault {
-            Fault::Fail(status, code) => return Some(Answer::error(status, code)),
+            Fault::Fail(status, code) => return Some(Answer::error(status, code).encode(is_head)),
             Fault::Delay(delay) => delay,
             Fault::Hold => Duration::from_secs(3600),
             _ => Duration::ZERO,
@@ -228,7 +247,12 @@ impl Shared {
         let releases = state.releases;
         let waited = self.released.wait_timeout_while(state, delay, |state| state.releases == releases);
 
-        let answer = waited.expect("no panic").0.objects.serve(request, fault);
+        let answer = if let Some(minio) = self.minio {
+            drop(waited);
+            minio::pass_on(request, minio).ok()?
+        } else {
+            waited.expect("no panic").0.objects.serve(request, fault).encode(is_head)
+        };
         (!matches!(fault, Fault::Lose)).then_some(answer)
     }
 }

@@ -7,6 +7,8 @@ use super::{Call, Operation, PREFIX};
 
 pub(super) struct Request {
     pub(super) call: Call,
+    /// The method and the target, as in `GET /logs/key`.
+    pub(super) line: String,
     pub(super) bucket: String,
     pub(super) query: BTreeMap<String, String>,
     /// With names in lower case.
@@ -26,7 +28,8 @@ impl Request {
         let mut body = vec![0; headers.get("content-length").map_or(0, |length| length.parse().expect("a number"))];
         stream.read_exact(&mut body)?;
 
-        let (method, target) = first.trim_end_matches(" HTTP/1.1").split_once(" /").expect("a request");
+        let line = first.trim_end_matches(" HTTP/1.1");
+        let (method, target) = line.split_once(" /").expect("a request");
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
         let pairs = query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
@@ -42,7 +45,7 @@ impl Request {
         let number = |text: &str| text.parse::<u64>().expect("a position");
         let range = range.map(|(first, last)| number(first)..number(last) + 1);
         let call = Call { operation, key: key.trim_start_matches(PREFIX).to_owned(), range, bytes: body.len() };
-        Ok(Self { call, bucket: bucket.to_owned(), query, headers, body })
+        Ok(Self { call, line: line.to_owned(), bucket: bucket.to_owned(), query, headers, body })
     }
 }
 

@@ -8,6 +8,7 @@ use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::process::binary;
 use highwater_tests::s3::S3;
+use highwater_tests::size::scaled;
 use serde_json::Value;
 
 /// How long anything may take. Only a test that fails waits so long.
@@ -55,7 +56,9 @@ pub(super) struct Site {
 impl Sites {
     /// Starts no node yet.
     pub(super) fn prepare() -> Self {
-        let bucket = S3::start();
+        // MinIO takes as much processor time as a node.
+        let is_real = scaled(false, true);
+        let bucket = if is_real { S3::start_before_minio() } else { S3::start() };
         let prepare =
             |nodes, settings| Cluster::prepare(Setup { nodes, has_network: false, disk_bytes: None, settings });
         let active = prepare(NODES, bucket.settings(&[SETTINGS, BACKUPS].concat()));
