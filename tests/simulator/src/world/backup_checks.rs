@@ -19,6 +19,18 @@ impl World {
         Contents::of(self.folder(place), self.objects_of(place))
     }
 
+    /// Returns the values in the newest backup of a partition, and in those that are held.
+    pub fn restorable_values(&self, place: PartitionId) -> Result<BTreeSet<String>, Violation> {
+        let Contents { folder, holds, manifests, .. } = self.contents(place);
+        let held = holds.iter().map(|(name, _)| name);
+        let mut values = BTreeSet::new();
+        for name in manifests.iter().max().into_iter().chain(held) {
+            let saved = self.read_manifest(&folder.manifest_key(*name)).expect("it is listed");
+            values.extend(self.values_of(place, saved.objects(), Offset(saved.log_start))?.into_values());
+        }
+        Ok(values)
+    }
+
     pub(super) fn read_manifest(&self, key: &str) -> Option<SavedManifest> {
         let bytes = self.bucket.objects.borrow().0.get(key)?.clone();
         Some(unseal(key, bytes).expect("the bucket keeps what it gets"))

@@ -14,7 +14,7 @@ fn restorable(world: &World, place: PartitionId, history: Option<u32>) -> Option
 }
 
 /// The ledger does not learn of these records, because their offsets are used twice.
-fn write(world: &mut World, place: PartitionId, words: &str) -> Verdict {
+pub(super) fn write(world: &mut World, place: PartitionId, words: &str) -> Verdict {
     words.split(' ').try_for_each(|word| world.produce(place, std::iter::once(Record::new(Some(word), Some(word), 0))))
 }
 
@@ -38,6 +38,21 @@ fn lose_majority() -> Result<(World, PartitionId), Violation> {
     world.mend();
     world.live(5000)?;
     Ok((world, x))
+}
+
+/// Restores a partition from its newest backup onto [`OTHER`].
+pub(super) fn recover_from_bucket(world: &mut World, x: PartitionId) -> Verdict {
+    let plan = world.use_bucket(async |bucket| {
+        let plan = find_plan(bucket, world.folder(x), RestorePoint::default()).await.unwrap();
+        plan.save(bucket, world.folder(x)).await.unwrap();
+        plan
+    });
+    let node = world.node(OTHER).clone();
+    let raft_id = world.image().partition(x.0, x.1).unwrap().raft_id_on(node.identity().node_id).unwrap();
+    world.forget_told(x);
+    let step = Step::partition(x, raft_id, plan.beginning(false));
+    world.control(Request::Restore(Box::new(step), node.static_config().clone()))?;
+    Ok(())
 }
 
 #[test]
@@ -89,17 +104,7 @@ fn a_longer_log_with_other_records_replaces_no_backup() {
 fn a_lost_partition_comes_back_from_the_bucket_in_its_place() {
     check_run(&[], || {
         let (mut world, x) = lose_majority()?;
-        let plan = world.use_bucket(async |bucket| {
-            let plan = find_plan(bucket, world.folder(x), RestorePoint::default()).await.unwrap();
-            plan.save(bucket, world.folder(x)).await.unwrap();
-            plan
-        });
-        let node = world.node(OTHER).clone();
-        let raft_id = world.image().partition(x.0, x.1).unwrap().raft_id_on(node.identity().node_id).unwrap();
-        world.forget_told(x);
-        let step = Step::partition(x, raft_id, plan.beginning(false));
-        world.control(Request::Restore(Box::new(step), node.static_config().clone()))?;
-
+        recover_from_bucket(&mut world, x)?;
         back_up(&mut world, x, "d")?;
         let records = world.records(OTHER, x, Meanwhile::Idle)?;
         ensure(records.values().eq(["a", "b", "c", "d"]), &format!("it has {records:?}"))?;

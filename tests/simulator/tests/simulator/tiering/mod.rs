@@ -3,6 +3,7 @@
 mod backups;
 mod deleting;
 mod histories;
+mod operator;
 mod owners;
 mod reading;
 mod trimming;
