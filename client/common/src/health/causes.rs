@@ -114,8 +114,14 @@ impl Symptoms {
             _ => format!("nodes {} are behind", wording::ranges(&brokers)),
         };
         let full = self.disks.iter().filter(|disk| disk.kind == Cause::DiskFull);
+        let lags_beside_silent = |topic: &Topic| {
+            topic.partitions.iter().any(|one| self.is_affected(one) && !self.lagging(topic, one).is_empty())
+        };
         let advice = if full.flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
             "Replicas go offline on a full disk, and are copied again once it has room"
+        } else if self.topics.iter().any(lags_beside_silent) {
+            "This passes after a start. After a move or a recovery, the new replicas of a partition wait for each other: start \
+             the silent nodes, or name only running ones with `highwater partition move`"
         } else {
             "This passes after a start or a move: wait for it before you stop another node"
         };
@@ -259,6 +265,14 @@ mod tests {
         check(&[], &[], &[(1, true), (2, false), (3, false)], &[]);
         let replacing = [(1, true), (2, true), (2, false), (3, true)];
         check(&[], &[], &replacing, &["node 2 is behind: a replica of the controller is not in place yet"]);
+    }
+
+    /// The advice was to wait, and the partition had a single voter for as long as the third node was down.
+    #[test]
+    fn a_new_replica_that_waits_for_a_silent_one_has_a_way_out() {
+        let advice = |silent| symptoms(silent, &[(1, &[1, 2, 3], &[1])], VOTERS).problems().pop().unwrap().advice;
+        assert!(advice(&[3]).contains("partition move"));
+        assert!(!advice(&[]).contains("partition move"));
     }
 
     /// `cluster health --wait` returned early, and the first topics got too few replicas.
