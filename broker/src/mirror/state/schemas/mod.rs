@@ -177,10 +177,22 @@ impl<'a> SchemaPass<'a> {
         if Registry::may_be_cut(subject.live.len()) {
             self.check_latest(text, &subject).await?;
         }
+        self.forget_if_replaced(text, &subject).await?;
         for version in subject.version_names() {
             self.copy_or_note(&version).await;
         }
         Ok(Some(subject))
+    }
+
+    /// After a permanent deletion, the source uses the numbers of versions again. Between two passes, only their ids show that.
+    async fn forget_if_replaced(&self, text: &str, subject: &Subject) -> Result<(), RegistryError> {
+        let names = subject.version_names();
+        let Some(last) = names.iter().rfind(|name| self.compared.0.lock().contains(name)) else { return Ok(()) };
+        let Some(own_id) = self.pass.shell.image().registry.version(last).map(|own| own.id) else { return Ok(()) };
+        if self.registry.version(text, Some(last.number), true).await?.id != own_id {
+            self.compared.0.lock().retain(|name| name.subject != subject.name);
+        }
+        Ok(())
     }
 
     /// Notes a subject whose latest version is not in its list.
