@@ -19,7 +19,7 @@ use super::{Rejection, Restore, ask_controller, bucket_failed, invalid};
 use crate::base::limits::{CONTROLLER_CHECK, RESTORE_PATIENCE, RESTORE_REQUESTS};
 use crate::base::random;
 
-/// A backup of the old cluster with records that this one was restored without.
+/// A backup of the old cluster with records that this one was restored without, or has deleted since.
 struct NewerBackup {
     topic: String,
     folder: Folder,
@@ -127,11 +127,19 @@ impl Restore {
                 None if image.bucket.beginning(folder.topic_id, folder.partition).is_restored() => false,
                 None => saved.objects().next().is_some(),
             };
-            if has_more {
+            if has_more || image.has_histories() && self.begins_later(own, &saved).await? {
                 newer.push(NewerBackup { topic: topic.name.clone(), folder, name });
             }
         }
         Ok(newer)
+    }
+
+    /// Whether a trim or retention here has deleted records that the old cluster still had, as a rehearsal may.
+    async fn begins_later(&self, own: Folder, old: &SavedManifest) -> Result<bool, BucketError> {
+        let Some(first) = old.objects().next() else { return Ok(false) };
+        let Some(name) = Contents::list(&*self.bucket, own).await?.manifests.pop_last() else { return Ok(false) };
+        let newest = SavedManifest::read(&*self.bucket, own, name).await?;
+        Ok(newest.is_some_and(|newest| newest.log_start > old.log_start.max(first.base_offset)))
     }
 
     /// Returns the time of the old cluster's newest backup when this one was restored.

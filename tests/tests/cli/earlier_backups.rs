@@ -120,6 +120,28 @@ fn a_take_over_keeps_a_newer_backup_until_it_is_deleted_by_name() {
 }
 
 #[test]
+fn a_take_over_keeps_what_a_rehearsal_has_trimmed() {
+    let bucket = Bucket::new();
+    let mut old = bucket.cluster(&[]);
+    let new = bucket.cluster(SHORT_DELAY);
+    let id = id_of(&old);
+    run(&old, "produce orders --create", "a\nb\n");
+    run(&old, "produce idle --create", "i\n");
+    wait_for_backup(&old);
+    let idle = folder_of(&old, "idle");
+    old.process.kill();
+    run(&new, &format!("restore {id} --yes"), "");
+    run(&new, "topic trim orders --offset 1 --yes", "");
+    run(&new, "produce orders", "c\n");
+    wait_for_backup(&new);
+
+    assert_eq!(subjects(&take_over(&new, &id), "newer_backup"), json!(["orders"]));
+    wait_for_manifests(&bucket, &idle, 0);
+    run(&new, &format!("restore {id} --topic orders --as whole --history 0 --yes"), "");
+    assert_eq!(records(&new, "whole"), "0:a,1:b,");
+}
+
+#[test]
 fn a_second_take_over_deletes_nothing_that_the_first_successor_needs() {
     let bucket = Bucket::new();
     let mut old = bucket.cluster(&[]);
