@@ -37,6 +37,7 @@ impl Restore {
                 "the cluster is only half restored: first run `highwater restore {source}` again"
             )));
         }
+        self.check_successor_has_stopped(image.cluster_id).await?;
         let mut report = self.consequences().await?;
         let newer = self.newer_backups(image.restore.source()).await.map_err(bucket_failed)?;
         if let Some(first) = newer.first() {
@@ -84,9 +85,23 @@ impl Restore {
         }
     }
 
+    /// A lost cluster that comes back must not take its folder from the one that has replaced it.
+    async fn check_successor_has_stopped(&self, own_id: Uuid) -> Result<(), Rejection> {
+        let Some(successor) = self.successor(own_id).await.map_err(bucket_failed)? else { return Ok(()) };
+        match newest_state(&*self.bucket, successor).await.map_err(bucket_failed)? {
+            Some(backup) if backup.is_recent(self.shell.clock().wall.0) => Err(invalid(format!(
+                "cluster {successor} has taken over from this one, and may be running: it has written a backup at {}. If the \
+                 clients use it, stop this cluster. Otherwise stop that one, and run this again once `highwater restore` shows \
+                 it as stopped",
+                time(backup.saved_at)
+            ))),
+            _ => Ok(()),
+        }
+    }
+
     /// Keeps the folders that another cluster had taken over. Its backups name tiered records there, which this one may lack.
     async fn pin_for_earlier_successors(&self, image: &Image) -> Result<(), BucketError> {
-        for &origin in &image.bucket.origins {
+        for &origin in image.bucket.origins.iter().chain([&image.cluster_id]) {
             if let Some(other) = self.successor(origin).await?
                 && other != image.cluster_id
                 && !image.bucket.origins.contains(&other)

@@ -167,6 +167,28 @@ fn a_second_take_over_deletes_nothing_that_the_first_successor_needs() {
     wait_for_warning(&second, &format!("--unpin {first_id}"));
 }
 
+#[test]
+fn a_take_over_that_is_undone_waits_for_the_successor_and_pins_its_records() {
+    let bucket = Bucket::new();
+    let mut old = bucket.cluster(&[]);
+    let id = id_of(&old);
+    run(&old, &format!("topic create orders {TIERED}"), "");
+    run(&old, "produce orders", "a\n");
+    wait_for_backup(&old);
+    old.process.kill();
+    let mut new = bucket.cluster(&[]);
+    let new_id = id_of(&new);
+    run(&new, &format!("restore {id} --yes"), "");
+    run(&new, "restore --take-over --yes", "");
+
+    let old = bucket.cluster_in(old.dir, &[]);
+    wait_for_backup(&new);
+    fails(&old, ERROR, "restore --take-over --yes", "may be running");
+    new.process.kill();
+    take_over(&old, &new_id);
+    wait_for_warning(&old, &format!("--unpin {new_id}"));
+}
+
 /// A restore gave no record, and spoke of the last second.
 #[test]
 fn a_cluster_that_is_lost_before_its_first_backup_comes_back_as_it_was_restored() {
