@@ -53,6 +53,12 @@ impl Restore {
                 time(before_ms)
             ),
         );
+        let histories = erasure.ended.iter().filter_map(|marker| match marker.holder {
+            Holder::History(number) => Some(format!("history {number} of cluster {}", marker.cluster_id)),
+            Holder::Cluster(_) | Holder::Topic(_) => None,
+        });
+        let message = "These left histories lose the topic. They have the only copy of some of its records";
+        report.warn_about("histories", message, histories.collect::<BTreeSet<_>>());
         report.warn_about("not_deleted", "These backups stay", erasure.exceptions);
         if !self.is_dry_run && !erasure.keys.is_empty() {
             self.bucket.delete([erasure.holds, erasure.keys].concat()).await.map_err(bucket_failed)?;

@@ -109,6 +109,8 @@ fn a_take_over_keeps_a_newer_backup_until_it_is_deleted_by_name() {
     wait_for_manifests(&bucket, &idle, 0);
     wait_for_manifests(&bucket, &orders, 1);
     wait_for_warning(&new, "records of 2 topics");
+    let erasure = object(&new, "restore --delete-backups orders --before 0s --dry-run");
+    assert_eq!(subjects(&erasure, "histories"), json!([format!("history 0 of cluster {id}")]));
     let third = bucket.cluster(&[]);
     run(&third, &format!("restore {id} --history 0 --yes"), "");
     assert_eq!(["orders", "idle", "later"].map(|topic| records(&third, topic)), ["0:a,1:b,", "0:i,", "0:l,"]);
