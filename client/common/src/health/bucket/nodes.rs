@@ -134,7 +134,7 @@ pub(super) fn failed_reads(remote: &Remote, at_fault: &[i32]) -> Option<Problem>
         others.filter_map(|(node, bucket)| Some((*node, recent_read_failure(bucket)?))).unzip();
     let cause = format!("reads from the bucket fail on {} ({})", named(&nodes), reasons.first()?);
     let effects = vec!["consumers of these old records wait".to_owned()];
-    let advice = "Remove that cause, or put the object back. If it is lost, `highwater topic trim` deletes the records up to its end. This problem ends a minute after the last failure";
+    let advice = "Remove that cause, or put the object back. If it is lost, first save what `highwater consume` can still read; then `highwater topic trim` deletes the records up to its end. This problem ends a minute after the last failure";
     Some(problem(nodes, cause, effects, advice))
 }
 
