@@ -75,6 +75,10 @@ impl Attempt<'_> {
             let Some(report) = reports.get(key) else { continue };
             end.copied_end = end.copied_end.max(report.copied_end);
             end.source_end = report.source_end;
+            if state_of(report) == CopyState::Diverged {
+                end.obstacle =
+                    Some("it has diverged: the source may have other records at the copied offsets, too".to_owned());
+            }
         }
         self.ends.extend(ends.into_values());
         Ok(())
@@ -257,7 +261,7 @@ fn obstacle(end: &PartitionEnd, report: Option<&MirroredPartition>, has_grown: b
     Some(match state {
         _ if state.is_stopped() => {
             format!(
-                "it is {}, because {error}: copy it again with `mirror resync`, delete it here, or keep it by promoting only this topic with --force",
+                "it is {}, because {error}: keep its records by promoting only this topic with --force, or see `highwater mirror status` for the ways that delete them",
                 state.name()
             )
         }

@@ -33,6 +33,9 @@ fn a_replaced_tail_stops_the_partition_until_it_is_copied_again() {
     assert_eq!(target.wait_for_error(CopyState::Diverged, "now ends at offset 1").copied_end, 2);
     assert!(target.process.wait_for_log("a mirror has stopped copying", mirror::DEADLINE).is_some());
     rejected(&mut target.wire, &request(MirrorOperation::Promote, &[]), ErrorCode::PolicyViolation, "it is diverged");
+    let mut dry_run = super::forced(MirrorOperation::Promote);
+    dry_run.validate_only = true;
+    assert!(format!("{:?}", accepted(&mut target.wire, &dry_run)).contains("other records at the copied offsets"));
 
     // Neither a new leader nor `resume` forgets it, even once the source no longer shows it.
     source.delete_records(0, 3);

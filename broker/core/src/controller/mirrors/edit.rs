@@ -175,7 +175,9 @@ fn delete(image: &Image, mirror: &Mirror) -> Result<Vec<Change>, Rejection> {
         None => Ok(vec![MirrorChange::Deleted(name.clone()).into()]),
         Some(topic) => {
             let (topic, phase) = (&topic.name, topic.phase().name());
-            let advice = format!("run `highwater mirror promote {name}` first, or pause it and delete its topics");
+            let advice = format!(
+                "run `highwater mirror promote {name}` first, with --force if the source is gone. Or pause it and delete its topics, if their records are not needed"
+            );
             Err((ErrorCode::PolicyViolation, format!("topic {topic} of mirror {name} is still {phase}: {advice}")))
         }
     }
