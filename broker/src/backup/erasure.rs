@@ -31,7 +31,7 @@ impl Restore {
         self.wait_for_own_folder().await?;
         let image = self.shell.image();
         image.check_histories()?;
-        let topic_id = choose(self.own_topics(), image.cluster_id, name, id)?.topic.uuid();
+        let topic_id = choose(self.own_topics(), image.cluster_id, name, id, "--delete-backups")?.topic.uuid();
 
         let mut erasure = Erasure::default();
         for cluster_id in owned_clusters(&self.shell) {

@@ -33,7 +33,7 @@ impl Restore {
         let mut report = Report::default();
         let state = self.state_for_topic(cluster_id, &mut report).await?;
         let Candidate { mut topic, deleted_at } =
-            choose(self.candidates(cluster_id, state.as_ref(), name), cluster_id, name, id)?;
+            choose(self.candidates(cluster_id, state.as_ref(), name), cluster_id, name, id, "--topic")?;
         let origins = state.as_ref().map_or_else(|| image.bucket.origins.clone(), SavedState::origins);
         let source = Source::of(cluster_id, topic.uuid(), deleted_at.is_some() || self.point.at_ms.is_some(), &origins);
         self.check_history(cluster_id, Some(source.topic_id), &mut report).await?;
@@ -178,14 +178,15 @@ pub(super) fn choose(
     cluster_id: Uuid,
     name: &str,
     id: Uuid,
+    flag: &str,
 ) -> Result<Candidate, Rejection> {
     let has_name = candidates.iter().any(|candidate| candidate.topic.name == name);
     candidates.retain(|candidate| if has_name { candidate.topic.name == name } else { candidate.topic.uuid() == id });
     if candidates.len() > 1 {
         candidates.sort_by_key(|candidate| std::cmp::Reverse(candidate.deleted_at.unwrap_or(i64::MAX)));
         let describe = |Candidate { topic, deleted_at }: &Candidate| match deleted_at {
-            Some(ms) => format!("--topic {} for the one that was deleted at {}", topic.uuid(), time(*ms)),
-            None => format!("--topic {} for the one that exists", topic.uuid()),
+            Some(ms) => format!("{flag} {} for the one that was deleted at {}", topic.uuid(), time(*ms)),
+            None => format!("{flag} {} for the one that exists", topic.uuid()),
         };
         let choices: Vec<String> = candidates.iter().take(LISTED_CANDIDATES).map(describe).collect();
         return Err(invalid(format!(
