@@ -64,17 +64,25 @@ impl Pipeline {
     /// Waits until the group, the queue, the subscription and the archivers have all records that were sent before this call.
     pub(super) fn wait_for_delivery(&mut self) {
         let ids = self.writers.shared.ledger.lock().undelivered();
-        wait::until_ok("all followers get the stored records", DEADLINE, || {
-            self.supervise();
-            let mut ledger = self.writers.shared.ledger.lock();
-            for id in ids.clone() {
-                if let Some(follower) = self.who_lacks(&ledger, id) {
-                    return Err(format!("{follower} lacks record {id}, sent as {:?}", ledger.entries[id]));
+        let mut first_lacked = ids.start;
+        // The deadline is for progress: a queue gets one segment with each poll, so on a busy host it catches up slowly.
+        while first_lacked < ids.end {
+            first_lacked = wait::until_ok("all followers get the stored records", DEADLINE, || {
+                self.supervise();
+                let mut ledger = self.writers.shared.ledger.lock();
+                for id in ids.clone() {
+                    match self.who_lacks(&ledger, id) {
+                        None => {}
+                        Some(_) if id > first_lacked => return Ok(id),
+                        Some(follower) => {
+                            return Err(format!("{follower} lacks record {id}, sent as {:?}", ledger.entries[id]));
+                        }
+                    }
                 }
-            }
-            ledger.note_delivery(ids.clone());
-            Ok(())
-        });
+                ledger.note_delivery(ids.clone());
+                Ok(ids.end)
+            });
+        }
     }
 
     fn who_lacks(&self, ledger: &Ledger, id: Id) -> Option<&'static str> {
