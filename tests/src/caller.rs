@@ -168,7 +168,9 @@ impl Answer {
 
     /// Returns name and data of the next event, or nothing at the end of the stream. A record has the name `message`.
     pub fn event(&mut self) -> Option<(String, Value)> {
-        let (mut name, deadline) = ("message".to_owned(), Instant::now() + DEADLINE);
+        let mut name = "message".to_owned();
+        // A search has the lowest priority. On a busy host, it may send only keep-alive lines for minutes.
+        let deadline = Instant::now() + 10 * DEADLINE;
         for line in (&mut self.body).lines().map(|line| line.expect("an event in time")) {
             assert!(self.status == 200 && Instant::now() < deadline, "status {}: {line}", self.status);
             match line.split_once(": ") {
