@@ -89,15 +89,20 @@ fn a_failed_login_gets_the_same_answer_whatever_the_reason() {
 #[test]
 fn wrong_passwords_of_unknown_users_take_as_long_as_others() {
     let node = LoginNode::start(&[]);
-    let [known, unknown] = ["orders", "nobody"].map(|user| {
-        let before = node.process.processor_time();
-        for attempt in 0..scaled(30, 500) {
-            let mut wire = node.outside();
-            sasl::handshake(&mut wire, "PLAIN").expect("answers");
-            sasl::authenticate(&mut wire, format!("\0{user}\0{attempt}").as_bytes()).expect("answers");
+    let mut used = [Duration::ZERO; 2];
+    // They take turns, because a core is up to twice as fast while its other hardware thread is idle.
+    for _ in 0..scaled(8, 50) {
+        for (user, used) in ["orders", "nobody"].into_iter().zip(&mut used) {
+            let before = node.process.processor_time();
+            for attempt in 0..10 {
+                let mut wire = node.outside();
+                sasl::handshake(&mut wire, "PLAIN").expect("answers");
+                sasl::authenticate(&mut wire, format!("\0{user}\0{attempt}").as_bytes()).expect("answers");
+            }
+            *used += node.process.processor_time() - before;
         }
-        node.process.processor_time() - before
-    });
+    }
+    let [known, unknown] = used;
     assert!(known < unknown * 3 / 2 && unknown < known * 3 / 2, "{known:?} for a user, {unknown:?} for an unknown one");
 }
 
