@@ -50,7 +50,12 @@ SUBJECTS = [
     Subject(
         "cluster",
         [f"tests/binaries {CLUSTER}"],
-        [f"tests/binaries clusters --only cluster::{test}" for test in ("killed_nodes", "network_and_disk", "power_cuts")],
+        [
+            "tests/binaries clusters --only cluster::killed_nodes",
+            "tests/binaries clusters --only cluster::power_cuts",
+            # A hundred rounds of its eight faults take more than an hour, and leave a history of gigabytes.
+            *["CLUSTER_ROUNDS=25 tests/binaries clusters --only cluster::network_and_disk"] * 4,
+        ],
     ),
     same("node", "tests/binaries one_node"),
     Subject(
