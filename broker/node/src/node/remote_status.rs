@@ -16,7 +16,7 @@ use crate::replica::Replica;
 /// Whose the cluster's folder in the bucket is, by its object `owner`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Ownership {
-    /// This node has no bucket, or has not read `owner` yet.
+    /// This node has no bucket, has not read `owner` yet, or may lack the newest token.
     #[default]
     Unknown,
     /// This cluster's. Only then does the node change objects, and delete files that have a row.

@@ -199,8 +199,11 @@ fn is_ours(job: &Job, found: Option<OwnerFile>) -> bool {
 
 fn ownership(job: &Job, found: Option<OwnerFile>) -> Ownership {
     let is_claimed = job.node.image().bucket.owner.as_ref().is_some_and(|owner| !owner.is_new);
+    // A node that was paused or cut off lacks the newest tokens. Only the controller's leader can tell them from those of a copy.
+    let may_be_behind = job.node.controller().serving().is_none();
     match found {
         _ if is_ours(job, found) => Ownership::Ours,
+        Some(file) if file.cluster_id == job.cluster_id() && may_be_behind => Ownership::Unknown,
         Some(file) => Ownership::Foreign { cluster_id: Some(file.cluster_id).filter(|id| !id.is_nil()) },
         None if is_claimed => Ownership::Missing,
         None => Ownership::Unknown,

@@ -62,7 +62,23 @@ fn a_copy_of_the_disks_deletes_nothing_of_the_live_cluster() {
         }
         ends_with(world, x, &["a"])?;
         let own = Ownership::Foreign { cluster_id: Some(world.folder(x).cluster_id) };
-        ensure((0..3).all(|host| ownership(&copy, host) == own), "the copy does not know that it is one")
+        ensure((0..3).all(|host| ownership(&copy, host) != Ownership::Ours), "the copy uses the bucket")?;
+        ensure((0..3).any(|host| ownership(&copy, host) == own), "the copy does not know that it is one")
+    });
+}
+
+/// After a pause, a node said that another cluster owned the bucket.
+#[test]
+fn a_node_that_has_missed_tokens_reports_no_other_cluster() {
+    check(3, &[], |world, _| {
+        let host = (world.controller()? + 1) % 3;
+        world.live(3000)?;
+        world.cut_off(&[host]);
+        world.live(2 * DELAY_MS)?;
+        ensure(ownership(world, host) == Ownership::Unknown, "the node is sure who owns the bucket")?;
+        world.mend();
+        world.live(DELAY_MS / 2)?;
+        world.settle_bucket()
     });
 }
 
