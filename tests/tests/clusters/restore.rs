@@ -158,6 +158,12 @@ fn a_partition_without_any_replica_comes_back_in_its_place() {
     for topic in ["plain-1", "tiered-1"] {
         cluster.operate(&["partition", "move", topic, "0", "--to", "2", "--wait"]);
     }
+    // This group has read records that the backup lacks.
+    tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
+        let admin = Client::builder(cluster.bootstrap().as_str()).connect().await.expect("connects").admin();
+        let ahead = CommittedOffset { topic: "plain-1".to_owned(), partition: 0, offset: RECORDS + 50 };
+        admin.alter_group_offsets("ahead", &[ahead]).await.expect("commits");
+    });
     wait_for_backup(&cluster);
     cluster.kill(&[1]);
     cluster.lose_disk(1);
@@ -171,6 +177,11 @@ fn a_partition_without_any_replica_comes_back_in_its_place() {
     }
     cluster.wait_until_healthy(WITHIN);
     check_groups(&cluster, 2);
+    let offsets = tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
+        let admin = Client::builder(cluster.bootstrap().as_str()).connect().await.expect("connects").admin();
+        admin.group_offsets("ahead").await.expect("answers")
+    });
+    assert_eq!(offsets[0].offset, RECORDS, "the group would skip the next records");
     wait_for_backup(&cluster);
     let listing = cluster.operate(&["restore"]);
     assert!(!listing.contains("LEFT-HISTORY"), "{listing}");

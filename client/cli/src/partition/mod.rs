@@ -4,6 +4,7 @@ mod list;
 mod recover;
 mod recovery_plan;
 mod relocate;
+mod rewind;
 mod transfer_leader;
 
 use crate::failure::Failure;

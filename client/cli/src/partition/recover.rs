@@ -9,6 +9,7 @@ use highwater_common::silence::PATIENCE;
 use highwater_common::units;
 
 use super::recovery_plan::{Action, RecoveryPlan, Remains, Replica};
+use super::rewind::{Ends, rewind_groups};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{confirm, output};
@@ -90,15 +91,30 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
     }
     confirm::destruction("recover these partitions as described", arguments.yes)?;
 
+    let mut ends = Ends::new();
+    let recovered = carry_out_all(&admin, plans, arguments.json, &mut ends).await;
+    // Groups come last, since their coordinators may be among the partitions. A second run would not know of the recovered ones.
+    rewind_groups(&admin, &ends).await;
+    recovered.and(result)
+}
+
+/// Carries out the plans, and notes in `ends` where each recovered partition continues.
+async fn carry_out_all(
+    admin: &Admin,
+    mut plans: Vec<RecoveryPlan>,
+    json: bool,
+    ends: &mut Ends,
+) -> Result<(), Failure> {
     let group = |plan: &RecoveryPlan| (plan.action, plan.chosen, plan.remains.conflicting());
     plans.sort_by_key(group);
     for some in plans.chunk_by(|one, next| group(one) == group(next)).flat_map(|same| same.chunks(AT_A_TIME)) {
-        carry_out(&admin, some).await?;
+        carry_out(admin, some).await?;
         for plan in some {
-            output::changed(arguments.json, &plan.object("recovered"), &plan.result())?;
+            ends.extend(plan.end().map(|end| (plan.remains.partition.clone(), end)));
+            output::changed(json, &plan.object("recovered"), &plan.result())?;
         }
     }
-    result
+    Ok(())
 }
 
 /// Carries out plans that differ only in their partitions.

@@ -131,6 +131,19 @@ impl RecoveryPlan {
         [vec![self.chosen], self.remains.brokers(|replica| replica.broker != self.chosen)].concat()
     }
 
+    /// Returns the offset at which the partition continues, unless it keeps its leader.
+    pub(super) fn end(&self) -> Option<i64> {
+        match self.action {
+            Action::Continue => {
+                let chosen = self.remains.survivors().into_iter().find(|(broker, ..)| *broker == self.chosen);
+                chosen.map(|(_, end, _)| end)
+            }
+            Action::StartEmpty => Some(0),
+            Action::Restore => self.remains.backup.map(|backup| backup.offset),
+            Action::KeepLeader => None,
+        }
+    }
+
     /// Returns the plan for `--json`.
     pub(super) fn object(&self, result: &str) -> Value {
         let TopicPartition { topic, partition } = &self.remains.partition;
