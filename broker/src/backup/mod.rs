@@ -10,6 +10,7 @@ pub(crate) mod groups;
 mod kept;
 mod left_out;
 mod lineage;
+mod lost_offsets;
 mod lost_partitions;
 mod objects;
 mod partitions;
@@ -32,6 +33,7 @@ use tokio::time::{Instant, sleep};
 
 use self::kept::KeptWarnings;
 pub(crate) use self::kept::warnings;
+pub(crate) use self::lost_offsets::LostOffsets;
 pub(crate) use self::report::Report;
 pub(crate) use self::writer::back_up;
 use crate::base::actions::Actions;

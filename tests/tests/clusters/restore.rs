@@ -22,7 +22,10 @@ const TOPICS: [&str; 4] = ["plain-1", "plain-2", "tiered-1", "tiered-2"];
 const GROUPS: [(&str, i64); 3] = [("slow", 1), ("fast", 150), ("done", RECORDS)];
 
 fn start(bucket: &Path) -> Cluster {
-    let settings = &[("remote.backup.ms", "1000"), ("group.initial.rebalance.delay.ms", "0")];
+    start_with(bucket, &[("remote.backup.ms", "1000"), ("group.initial.rebalance.delay.ms", "0")])
+}
+
+fn start_with(bucket: &Path, settings: &'static [(&str, &str)]) -> Cluster {
     let mut cluster = Cluster::prepare(Setup { nodes: NODES, has_network: false, disk_bytes: None, settings });
     let setting = format!("remote.bucket=file://{}", bucket.display());
     (0..NODES).for_each(|node| cluster.set_arguments(node, &["-D", &setting]));
@@ -185,4 +188,28 @@ fn a_partition_without_any_replica_comes_back_in_its_place() {
     wait_for_backup(&cluster);
     let listing = cluster.operate(&["restore"]);
     assert!(!listing.contains("LEFT-HISTORY"), "{listing}");
+}
+
+/// The groups lost their offsets, and the next backup replaced the one that had them.
+#[test]
+fn a_lost_coordinator_gets_its_offsets_from_the_backup() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
+    let bucket = tempfile::tempdir().expect("a directory");
+    let settings = &[
+        ("remote.backup.ms", "1000"),
+        ("group.initial.rebalance.delay.ms", "0"),
+        ("offsets.topic.num.partitions", "1"),
+    ];
+    let mut cluster = start_with(bucket.path(), settings);
+    tokio::runtime::Runtime::new().expect("a runtime").block_on(fill(&cluster.bootstrap(), 1));
+    cluster.operate(&["partition", "move", "__consumer_offsets", "0", "--to", "2", "--wait"]);
+    wait_for_backup(&cluster);
+    cluster.kill(&[1]);
+    cluster.lose_disk(1);
+    cluster.start_missing();
+
+    cluster.operate(&["partition", "recover", "__consumer_offsets", "0", "--empty", "--yes"]);
+    check_groups(&cluster, 1);
 }

@@ -20,7 +20,7 @@ use uuid::Uuid;
 use crate::api::cluster::operations::usage;
 use crate::api::leaders::current::PartitionLeader;
 use crate::api::request::errors::controller_code;
-use crate::backup::Restore;
+use crate::backup::{LostOffsets, Restore};
 use crate::base::actions::Actions;
 use crate::base::limits::{CONTROLLER_CHECK, CONTROLLER_WAIT};
 use crate::shell::Shell;
@@ -58,8 +58,23 @@ pub(super) async fn recover(
         return Ok(());
     }
 
+    let keeps_leaders = matches!(operation, NodeOperation::ReplaceConflicting);
+    let leaderless: Vec<PartitionId> = if keeps_leaders { Vec::new() } else { chosen.keys().copied().collect() };
+    let offsets = LostOffsets::read(shell, &leaderless).await;
+    change(shell, operation, &chosen).await?;
+    let waited = wait_for_leaders(shell, request.node_id, chosen).await;
+    offsets.put_back(shell).await;
+    waited
+}
+
+/// Has the controller change the partitions, each of which comes with its chosen replica.
+async fn change(
+    shell: &Arc<Shell>,
+    operation: NodeOperation,
+    chosen: &BTreeMap<PartitionId, u64>,
+) -> Result<(), Rejection> {
     let mut requests = Vec::new();
-    for (&(topic_id, partition), &raft_id) in &chosen {
+    for (&(topic_id, partition), &raft_id) in chosen {
         requests.push(match operation {
             NodeOperation::RecoverEmpty => Request::RecoverEmpty { topic_id, partition, raft_id },
             NodeOperation::RecoverFromBucket => {
@@ -83,8 +98,14 @@ pub(super) async fn recover(
             }
         }
     }
+    Ok(())
+}
 
-    let node_id = request.node_id;
+async fn wait_for_leaders(
+    shell: &Shell,
+    node_id: i32,
+    mut chosen: BTreeMap<PartitionId, u64>,
+) -> Result<(), Rejection> {
     let deadline = Instant::now() + CONTROLLER_WAIT;
     loop {
         chosen.retain(|id, raft_id| !is_done(&shell.node, *id, node_id, *raft_id));

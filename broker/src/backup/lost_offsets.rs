@@ -1,0 +1,100 @@
+//! Gives recovered partitions of `__consumer_offsets` the offsets that only the backup has. The next backup would drop them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures_util::stream::{self, StreamExt as _};
+use highwater_client::admin::CommittedOffset;
+use highwater_core::controller::operations::PartitionId;
+use highwater_core::controller::restore::Step;
+use highwater_core::group::{OFFSETS_TOPIC, SavedGroup};
+use highwater_node::bucket::BucketError;
+use highwater_node::tiering::RestorePoint;
+use tokio::time::timeout;
+
+use super::make_step;
+use super::objects::Index;
+use super::report::{Report, time};
+use crate::base::limits::{COORDINATOR_REQUESTS, COORDINATOR_WAIT};
+use crate::shell::Shell;
+
+/// What the backup has of the coordinators that are about to be recovered.
+pub(crate) struct LostOffsets {
+    /// Their groups, or why they are unknown. A bucket that fails does not hold up the recovery.
+    groups: Result<Vec<SavedGroup>, String>,
+    read_at: i64,
+}
+
+impl LostOffsets {
+    /// Reads the groups that these partitions coordinate. Once the partitions have leaders, the next backup replaces them.
+    pub(crate) async fn read(shell: &Shell, partitions: &[PartitionId]) -> Self {
+        let groups = match timeout(COORDINATOR_WAIT, saved_groups(shell, partitions)).await {
+            Ok(groups) => groups.map_err(|error| error.to_string()),
+            Err(_) => Err("the bucket does not answer".to_owned()),
+        };
+        Self { groups, read_at: shell.clock().wall.0 }
+    }
+
+    /// Commits the offsets that the groups lack. Health keeps a finding about those that do not get them.
+    pub(crate) async fn put_back(self, shell: &Arc<Shell>) {
+        let left: Vec<String> = match self.groups {
+            Ok(groups) => {
+                let commits = stream::iter(groups).map(|group| async move {
+                    let id = group.id.clone();
+                    commit_missing(shell, group).await.is_none().then_some(id)
+                });
+                commits.buffered(COORDINATOR_REQUESTS).filter_map(std::future::ready).collect().await
+            }
+            Err(reason) => vec![format!("all of the recovered partitions ({reason})")],
+        };
+
+        let message = format!(
+            "After a recovery of {OFFSETS_TOPIC}, these groups may lack offsets that the backup of {} has. Check their \
+             positions with `highwater group lag`",
+            time(self.read_at)
+        );
+        let mut report = Report::default();
+        report.keep("lost_offsets", &message, left);
+        if !report.findings.is_empty()
+            && let Err((_, reason)) = make_step(shell, Step::keep_findings(report.findings)).await
+        {
+            tracing::warn!(reason, "failed to keep the finding that recovered groups may lack offsets");
+        }
+    }
+}
+
+async fn saved_groups(shell: &Shell, partitions: &[PartitionId]) -> Result<Vec<SavedGroup>, BucketError> {
+    let image = shell.image();
+    let topic_id = image.topic(OFFSETS_TOPIC).map(|topic| topic.id);
+    let lost: BTreeSet<i32> =
+        partitions.iter().filter(|(id, _)| Some(*id) == topic_id).map(|(_, index)| *index).collect();
+    let Some(bucket) = shell.buckets.current().filter(|_| !lost.is_empty()) else { return Ok(Vec::new()) };
+
+    let index = Index::list(&*bucket, image.cluster_id).await?;
+    let saved = index.groups(&*bucket, RestorePoint::default()).await?.unwrap_or_default();
+    let coordinators = (0..).zip(saved.coordinators).filter(|(partition, _)| lost.contains(partition));
+    Ok(coordinators.flat_map(|(_, coordinator)| coordinator.groups).collect())
+}
+
+/// Returns `None` if the group may still lack offsets. Those that it has stay: they may be newer than the backup.
+async fn commit_missing(shell: &Shell, group: SavedGroup) -> Option<()> {
+    if group.share_origin.is_some() {
+        return None;
+    }
+    let admin = shell.own_client().await.ok()?.admin();
+    let present = admin.group_offsets(&group.id).await.ok()?;
+    let present: BTreeSet<(String, i32)> = present.into_iter().map(|one| (one.topic, one.partition)).collect();
+
+    let image = shell.image();
+    let mut missing = Vec::new();
+    for saved in group.offsets {
+        let has_partition = image.partition(saved.topic_uuid(), saved.partition).is_some();
+        if has_partition && !present.contains(&(saved.topic.clone(), saved.partition)) {
+            missing.push(CommittedOffset { topic: saved.topic, partition: saved.partition, offset: saved.offset });
+        }
+    }
+    if missing.is_empty() {
+        return Some(());
+    }
+    admin.alter_group_offsets(&group.id, &missing).await.ok()
+}
