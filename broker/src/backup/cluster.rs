@@ -90,7 +90,7 @@ impl Restore {
         let survey = self.survey(&topics, &after).await?;
 
         survey.report(source, &backup.state.topics, &mut report);
-        survey.report_old(&backup, &mut report);
+        survey.report_old(&backup, &topics, &mut report);
         let groups = fit_groups(groups, &survey, backup.old_ms(), &mut report);
         self.report_state(&backup.state, &after, skipped, session, &mut report);
         if self.is_dry_run {

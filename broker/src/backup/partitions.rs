@@ -187,9 +187,9 @@ impl Survey {
     }
 
     /// Warns of the partitions whose backups were overdue when the state was saved.
-    pub(super) fn report_old(&self, backup: &StateObject, report: &mut Report) {
-        let overdue: BTreeSet<&Vec<u8>> = backup.overdue.iter().collect();
-        let old = backup.state.topics.iter().filter(|topic| overdue.contains(&topic.id)).filter_map(|topic| {
+    pub(super) fn report_old(&self, backup: &StateObject, topics: &[(Source, &SavedTopic)], report: &mut Report) {
+        let overdue: BTreeSet<Uuid> = backup.overdue.iter().filter_map(|id| Uuid::from_slice(id).ok()).collect();
+        let old = topics.iter().filter(|(source, _)| overdue.contains(&source.topic_id)).filter_map(|(_, topic)| {
             let name = self.name(topic, |found| found.is_some_and(|found| found.saved_at < backup.old_ms()))?;
             Some(format!(
                 "{name} ({})",

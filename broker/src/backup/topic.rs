@@ -60,7 +60,8 @@ impl Restore {
             ask_controller(&self.shell, Request::EditBucket(BucketEdit::Keep(source.topic_id.as_bytes().to_vec())))
                 .await?;
         }
-        let survey = self.survey(&[(source, &topic)], &after).await?;
+        let surveyed = [(source, &topic)];
+        let survey = self.survey(&surveyed, &after).await?;
         if survey.is_empty() {
             let why = match self.point.at_ms {
                 Some(at_ms) => format!("none is from {} or before; `highwater restore` lists the times", time(at_ms)),
@@ -71,6 +72,11 @@ impl Restore {
 
         let topics = std::slice::from_ref(&topic);
         survey.report(cluster_id, topics, &mut report);
+        let index = Index::list(&*self.bucket, cluster_id).await.map_err(bucket_failed)?;
+        // A topic of this cluster comes back even if the state is damaged.
+        if let Ok(Some(backup)) = index.state(&*self.bucket, self.point).await {
+            survey.report_old(&backup, &surveyed, &mut report);
+        }
         if let Some(saved_at) = report.topics[0].saved_at {
             report.warn(
                 "time",

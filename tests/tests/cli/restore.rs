@@ -342,7 +342,7 @@ fn a_cluster_replaces_the_backup_that_a_copy_of_its_disk_has_left() {
 fn a_backup_grows_old_while_a_transaction_is_open() {
     let bucket = Bucket::new();
     let broker = bucket.cluster(&[]);
-    run(&broker, "topic create orders", "");
+    run(&broker, "produce orders --create", "first\n");
     wait_for_backup(&broker);
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let client = runtime.block_on(Client::builder(broker.process.kafka().to_string()).connect()).expect("connects");
@@ -356,10 +356,13 @@ fn a_backup_grows_old_while_a_transaction_is_open() {
         let topics = wire.call(&request, 0).expect("answers").topics;
         topics.iter().any(|topic| topic.name == "orders" && topic.partitions[0].backup_age_ms > 4000)
     });
+    wait::until("the restore of the topic warns", DEADLINE, || {
+        object(&broker, "restore --topic orders --as back --dry-run").to_string().contains("old_backup")
+    });
     runtime.block_on(transaction.commit()).expect("commits");
     wait_for_backup(&broker);
     run(&broker, "restore --topic orders --as back --yes", "");
-    assert_eq!(records(&broker, "back"), "0:open,");
+    assert_eq!(records(&broker, "back"), "0:first,1:open,");
 }
 
 #[test]
