@@ -137,6 +137,8 @@ impl Restore {
             let Some(saved) = SavedManifest::read(&*self.bucket, folder, name).await? else { continue };
             let own = Folder { cluster_id: image.cluster_id, ..folder };
             let has_more = match RestorePlan::load_if_any(&*self.bucket, own).await? {
+                // A restore that was cancelled leaves plans of topics that never came back.
+                _ if !image.knows_topic(folder.topic_id) => saved.objects().next().is_some(),
                 Some(plan) => !plan.has_all_of(&saved),
                 // An earlier release has deleted the plan, so only the leader can tell.
                 None if image.bucket.beginning(folder.topic_id, folder.partition).is_restored() => false,
