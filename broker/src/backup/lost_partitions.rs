@@ -6,7 +6,7 @@ use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use highwater_core::controller::Request;
 use highwater_core::controller::restore::Step;
 use highwater_node::bucket::BucketError;
-use highwater_node::tiering::{Contents, Folder, Holder, RestorePlan, RestorePoint};
+use highwater_node::tiering::{Contents, Folder, Holder, RestorePlan, RestorePoint, read_owner};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::restore_backup_response::BackedUpEnd;
 use uuid::Uuid;
@@ -23,7 +23,11 @@ impl Restore {
         let partitions: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
         let ends = stream::iter(partitions).map(|partition| self.end(self.own_folder((topic.id, partition))));
         let ends: Vec<_> = ends.buffered(RESTORE_REQUESTS).try_collect().await.map_err(bucket_failed)?;
-        Ok(ends.into_iter().flatten().collect())
+        let ends: Vec<_> = ends.into_iter().flatten().collect();
+        if ends.is_empty() && image.bucket.owner.is_some() {
+            self.check_folder_exists().await?;
+        }
+        Ok(ends)
     }
 
     /// Stores the plan of a partition. Returns the request that lets the node of this replica carry it out.
@@ -45,6 +49,18 @@ impl Restore {
         plan.save(&*self.bucket, folder).await.map_err(bucket_failed)?;
         let step = Step::partition(id, raft_id, plan.beginning(image.is_tiered(name)));
         Ok(Request::Restore(Box::new(step), Arc::clone(self.shell.node.static_config())))
+    }
+
+    /// A folder that is not mounted must not pass for a bucket without a backup.
+    async fn check_folder_exists(&self) -> Result<(), Rejection> {
+        if read_owner(&*self.bucket, self.shell.image().cluster_id).await.map_err(bucket_failed)?.is_some() {
+            return Ok(());
+        }
+        let message = format!(
+            "{} lacks this cluster's object `owner`, so it is not mounted or is another bucket",
+            self.bucket.url()
+        );
+        Err((ErrorCode::KafkaStorageError, message))
     }
 
     async fn end(&self, folder: Folder) -> Result<Option<BackedUpEnd>, BucketError> {

@@ -138,7 +138,9 @@ impl Root {
         if uploads.try_exists()? {
             self.was_seen.store(true, Ordering::Relaxed);
         } else if !self.path.is_dir() {
-            return Err(io::Error::other(format!("the folder {path} does not exist: create it, or mount it")));
+            return Err(io::Error::other(format!(
+                "the folder {path} does not exist: mount it, or create it if the bucket is new"
+            )));
         } else if self.was_seen.load(Ordering::Relaxed) {
             return Err(io::Error::other(format!(
                 "the folder {path} has lost its contents: mount it again; if it was emptied on purpose, restart the node"

@@ -213,3 +213,26 @@ fn a_lost_coordinator_gets_its_offsets_from_the_backup() {
     cluster.operate(&["partition", "recover", "__consumer_offsets", "0", "--empty", "--yes"]);
     check_groups(&cluster, 1);
 }
+
+/// The command advised to start the partition empty.
+#[test]
+fn a_folder_that_is_not_mounted_is_not_taken_for_a_bucket_without_backups() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
+    let bucket = tempfile::tempdir().expect("a directory");
+    let mut cluster = start(bucket.path());
+    cluster.operate(&["topic", "create", "orders"]);
+    cluster.operate(&["partition", "move", "orders", "0", "--to", "2", "--wait"]);
+    wait_for_backup(&cluster);
+    cluster.kill(&[0, 1, 2]);
+    cluster.lose_disk(1);
+    std::fs::remove_dir_all(bucket.path()).expect("removes");
+    std::fs::create_dir(bucket.path()).expect("creates");
+    cluster.start_missing();
+
+    wait::until("the recovery is refused", WITHIN, || {
+        let result = cluster.try_operate(&["partition", "recover", "orders", "0", "--empty", "--yes"]);
+        result.is_err_and(|error| error.contains("is not mounted"))
+    });
+}
