@@ -202,7 +202,7 @@ impl RecoveryPlan {
         if !backup.is_whole {
             text += " Some objects are gone, and their records with them.";
         }
-        text + " Later records are lost: if a data directory with them still exists, start its node with it instead."
+        text + " Later records are lost: if a data directory with them still exists, start its node with it instead. Once the partition is restored, such a log only moves to the folder `kept`."
     }
 
     fn describe_continuation(&self) -> String {
