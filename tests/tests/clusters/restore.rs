@@ -120,14 +120,9 @@ fn three_nodes_with_100_partitions_are_restored() {
     println!("100 partitions are back {took:.1?} after the new nodes were started");
 }
 
-/// The nodes are killed while the restore waits for the first coordinator, which is after its first change.
-#[test]
-fn three_nodes_finish_a_restore_that_a_kill_has_interrupted() {
-    if skips(Size::Full, "ten seconds or more") {
-        return;
-    }
-    let bucket = tempfile::tempdir().expect("a directory");
-    let mut cluster = start(bucket.path());
+/// Kills the nodes while a restore waits for the first coordinator, which is after its first change. Returns the old cluster's id, too.
+fn interrupt_restore(bucket: &Path) -> (Cluster, String) {
+    let mut cluster = start(bucket);
     let id = fill_and_lose(&mut cluster, 2);
     cluster.start_missing();
     cluster.wait_until_healthy(WITHIN);
@@ -141,6 +136,16 @@ fn three_nodes_finish_a_restore_that_a_kill_has_interrupted() {
     let failure = String::from_utf8(first_run.wait_with_output().expect("ends").stderr).expect("text");
     assert!(failure.contains("the same command continues it"), "{failure}");
     cluster.start_missing();
+    (cluster, id)
+}
+
+#[test]
+fn three_nodes_finish_a_restore_that_a_kill_has_interrupted() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
+    let bucket = tempfile::tempdir().expect("a directory");
+    let (cluster, id) = interrupt_restore(bucket.path());
 
     let refused = cluster.try_operate(&["topic", "create", "early"]).expect_err("topics are closed");
     assert!(refused.contains("is being restored"), "{refused}");
@@ -235,4 +240,22 @@ fn a_folder_that_is_not_mounted_is_not_taken_for_a_bucket_without_backups() {
         let result = cluster.try_operate(&["partition", "recover", "orders", "0", "--empty", "--yes"]);
         result.is_err_and(|error| error.contains("is not mounted"))
     });
+}
+
+/// The plans of topics that never came back counted as their records.
+#[test]
+fn a_take_over_keeps_the_topics_of_a_cancelled_restore() {
+    if skips(Size::Full, "ten seconds or more") {
+        return;
+    }
+    let bucket = tempfile::tempdir().expect("a directory");
+    let (cluster, _) = interrupt_restore(bucket.path());
+    cluster.operate(&["restore", "--cancel", "--yes"]);
+
+    let topics = cluster.operate(&["topic", "list"]);
+    let report = cluster.operate(&["restore", "--take-over", "--dry-run", "--json"]);
+    let report: Value = serde_json::from_str(&report).expect("JSON");
+    let mut warnings = report["warnings"].as_array().expect("a list").iter();
+    let kept = warnings.find(|warning| warning["kind"] == "newer_backup").map(Value::to_string).unwrap_or_default();
+    assert!(TOPICS.iter().all(|topic| topics.contains(topic) || kept.contains(topic)), "{topics}{report}");
 }
