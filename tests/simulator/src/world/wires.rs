@@ -187,7 +187,9 @@ impl World {
                 self.crash(host, false);
                 return Ok(());
             }
-            formed => formed.map_err(|error| Violation(format!("a cluster could not be formed: {error}")))?,
+            // A node whose disk fails exits, and is started again.
+            Err(error) => return self.came_up(host, Err(error)).map(drop),
+            Ok(formed) => formed,
         };
         if formed {
             let (nodes, now_us) = (self.nodes.clone(), self.now_us);
