@@ -9,10 +9,10 @@ fn ownership(world: &World, host: usize) -> Ownership {
 }
 
 /// Two of three replicas are cut off, and an operator recovers the partition from the third. The two still confirm each
-/// other, and take the new leader's object for garbage.
+/// other. They would take the new leader's object for garbage until its manifest is there, so they have to stop.
 #[test]
 fn a_leader_that_a_recovery_has_replaced_deletes_nothing() {
-    check(5, &[(Node::OwnerIgnored.into(), "an object is gone")], |world, x| {
+    check(5, &[(Node::OwnerIgnored.into(), "still uses the bucket")], |world, x| {
         move_to(world, x, &[3, 4, OTHER])?;
         segment(world, x, "a")?;
         leave_disks(world, x, 1)?;
@@ -22,6 +22,7 @@ fn a_leader_that_a_recovery_has_replaced_deletes_nothing() {
         segment(world, x, "b")?;
         world.live(2 * DELAY_MS)?;
         ensure(world.serves(3, x), "the old leader has stepped down")?;
+        ensure(ownership(world, 3) != Ownership::Ours, "the old leader still uses the bucket")?;
         has_rows(world, x, &[0, 1])?;
         ensure(objects(world, x).len() == 2, "an object is gone")
     });
