@@ -68,7 +68,10 @@ async fn saved_groups(shell: &Shell, partitions: &[PartitionId]) -> Result<Vec<S
     let topic_id = image.topic(OFFSETS_TOPIC).map(|topic| topic.id);
     let lost: BTreeSet<i32> =
         partitions.iter().filter(|(id, _)| Some(*id) == topic_id).map(|(_, index)| *index).collect();
-    let Some(bucket) = shell.buckets.current().filter(|_| !lost.is_empty()) else { return Ok(Vec::new()) };
+    if lost.is_empty() {
+        return Ok(Vec::new());
+    }
+    let Some(bucket) = shell.buckets.current() else { return Ok(Vec::new()) };
 
     let index = Index::list(&*bucket, image.cluster_id).await?;
     let saved = index.groups(&*bucket, RestorePoint::default()).await?.unwrap_or_default();
@@ -82,14 +85,15 @@ async fn commit_missing(shell: &Shell, group: SavedGroup) -> Option<()> {
         return None;
     }
     let admin = shell.own_client().await.ok()?.admin();
-    let present = admin.group_offsets(&group.id).await.ok()?;
-    let present: BTreeSet<(String, i32)> = present.into_iter().map(|one| (one.topic, one.partition)).collect();
+    let committed = admin.group_offsets(&group.id).await.ok()?;
+    let partitions = committed.into_iter().map(|offset| (offset.topic, offset.partition));
+    let with_offset: BTreeSet<(String, i32)> = partitions.collect();
 
     let image = shell.image();
     let mut missing = Vec::new();
     for saved in group.offsets {
         let has_partition = image.partition(saved.topic_uuid(), saved.partition).is_some();
-        if has_partition && !present.contains(&(saved.topic.clone(), saved.partition)) {
+        if has_partition && !with_offset.contains(&(saved.topic.clone(), saved.partition)) {
             missing.push(CommittedOffset { topic: saved.topic, partition: saved.partition, offset: saved.offset });
         }
     }
