@@ -19,6 +19,8 @@ func (s saramaClient) config() *sarama.Config {
 	config.Consumer.Return.Errors = true
 	// By itself it gives up after 0.3 s.
 	config.Producer.Retry.Max = 50
+	// The default of three gives an election only 750 ms.
+	config.Metadata.Retry.Max = 20
 	return config
 }
 
