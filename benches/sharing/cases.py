@@ -146,6 +146,22 @@ def letters(node: Node) -> Case:
     return Case("dead_letter_writes", "4 workers reject all of 64 partitions", 4, lambda: work(node, "greedy", "reject", 1000), modest)
 
 
+def new_groups(node: Node) -> Case:
+    kafka = Kafka(node.kafka, MODEST_HOST)
+    kafka.create(["greedy"], 500, None)
+    kafka.create(["modest"], 1, None)
+    numbers = itertools.count()
+
+    def greedy() -> None:
+        Http(node.http).read(f"/v1/queues/greedy-{next(numbers) % 200}/receive", {"topics": ["greedy"], "wait_ms": 1000})
+
+    def modest() -> None:
+        kafka.produce("modest", SMALL)
+        work(node, "modest", "done", 1)
+
+    return Case("queue_looks", "200 new groups on 500 partitions", 200, greedy, modest)
+
+
 def schemas(node: Node) -> Case:
     fields = "".join(f"string field_number_{number} = {number}; " for number in range(1, 21))
     large = 'syntax = "proto3";' + "".join(f"message M{number} {{ {fields}}}" for number in range(700))
@@ -276,4 +292,7 @@ def metrics(node: Node) -> Case:
     return Case("metrics_pages probe_bytes", "64 scrapers of 500 partitions", 64, lambda: scrape(HOST), lambda: scrape(MODEST_HOST))
 
 
-CASES = [requests, responses, batches, disk, bucket, letters, schemas, answers, decoding, tails, searches, push, filters, passwords, metrics]
+CASES = [
+    requests, responses, batches, disk, bucket, letters, new_groups, schemas,
+    answers, decoding, tails, searches, push, filters, passwords, metrics,
+]  # fmt: skip

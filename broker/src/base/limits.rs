@@ -408,6 +408,9 @@ pub(crate) const QUEUE_READS: usize = 64;
 /// Queues that a request looks at before it lets others work. A request for more of them uses a watch, which lasts this long.
 pub(crate) const QUEUE_LOOKS: usize = 16;
 pub(crate) const QUEUE_WATCH_TIME: Duration = Duration::from_secs(60);
+
+/// Tasks that look at that many queues between two steps of other requests.
+pub(crate) const QUEUE_LOOKERS: usize = 4;
 /// Bytes of records in one response from queues, unless the first batch is larger. They are in memory until the client reads them.
 pub(crate) const QUEUE_RESPONSE_BYTES: usize = 4 << 20;
 /// Memory that counts for decompressing the batches of one take.

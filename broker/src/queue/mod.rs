@@ -26,7 +26,8 @@ pub(crate) use self::sessions::{ShareSession, ShareSessions};
 pub(crate) use self::take::{Found, Taken};
 pub(crate) use self::watch::{News, Watch, Watches};
 use crate::base::actions::Actions;
-use crate::base::sharing::Party;
+use crate::base::limits::QUEUE_LOOKERS;
+use crate::base::sharing::{Hold, Party, Pool, Pools};
 use crate::read::remote::Change;
 use crate::shell::Shell;
 
@@ -38,12 +39,13 @@ pub(crate) const QUEUES_OFF: &str =
 pub(crate) const LETTER_CLIENT_ID: &str = "dead-letters";
 
 /// What all queues of a node share.
-#[derive(Default)]
 pub(crate) struct Queues {
     /// The last number of a holder or of a wait.
     last_number: AtomicU64,
     /// Counts the requests that take records, so that their partitions take turns.
     turns: AtomicUsize,
+    /// The tasks that may go on looking at many queues.
+    looks: Arc<Pool>,
     pub(crate) sessions: ShareSessions,
     pub(crate) watches: Watches,
     /// The number of dead letters that were written, by group and topic id.
@@ -53,6 +55,25 @@ pub(crate) struct Queues {
 }
 
 impl Queues {
+    pub(crate) fn new(pools: &Pools) -> Self {
+        Self {
+            last_number: AtomicU64::default(),
+            turns: AtomicUsize::default(),
+            looks: pools.add("queue_looks", QUEUE_LOOKERS, Hold::Brief),
+            sessions: ShareSessions::default(),
+            watches: Watches::default(),
+            written_letters: Mutex::default(),
+            unwritten_letters: Mutex::default(),
+        }
+    }
+
+    /// Lets other work run before a task looks at more queues. Yielding alone is not enough: a thousand such tasks would each
+    /// run between two steps of any other request.
+    pub(crate) async fn wait_for_next_looks(&self, party: Party) {
+        let _turn = self.looks.take(party, 1).await;
+        tokio::task::yield_now().await;
+    }
+
     pub(crate) fn new_holder(&self) -> Holder {
         Holder(self.new_number())
     }

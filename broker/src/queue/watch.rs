@@ -17,6 +17,7 @@ use uuid::Uuid;
 
 use super::Queue;
 use crate::base::limits::{QUEUE_LOOKS, QUEUE_WATCH_TIME};
+use crate::base::sharing::Party;
 use crate::shell::Shell;
 
 /// A topic id and a partition's number.
@@ -128,12 +129,14 @@ impl Watch {
         shell.queues.watches.remove(&group, &self);
 
         let quiet = self.quiet.lock().take().unwrap_or_default();
-        for ((topic_id, partition), QuietQueue { waiter, alarm, .. }) in quiet {
+        for (((topic_id, partition), QuietQueue { waiter, alarm, .. }), looks) in quiet.into_iter().zip(1..) {
             if let Ok(queue) = Queue::open(&shell, &group, topic_id, partition, Origin::Members) {
                 drop(queue.ask(Action::EndWait(waiter)));
             }
             alarm.wake();
-            tokio::task::consume_budget().await;
+            if looks % QUEUE_LOOKS == 0 {
+                shell.queues.wait_for_next_looks(Party::new("", &group, ())).await;
+            }
         }
     }
 }

@@ -121,7 +121,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
         http_port: http_address.port(),
         heavy: HeavyTasks::new(&budget, "batch_threads"),
         sessions: Mutex::new(Sessions::new(config.fetch_sessions, first_session)),
-        queues: Queues::default(),
+        queues: Queues::new(&budget.pools),
         schemas: Schemas::new(&budget),
         broad_requests: BroadRequests::new(&budget),
         certificates,

@@ -102,11 +102,15 @@ impl Taking<'_> {
         let partitions = self.worth_a_look(&rights, watch);
         takings.is_watching = partitions.len() < self.partitions.len();
         for (partition, looks) in partitions.into_iter().zip(1..) {
-            if looks % QUEUE_LOOKS == 0 {
-                tokio::task::yield_now().await;
-            }
             if takings.has_records && (takings.is_isolated || left.max_records == 0 || left.max_bytes == 0) {
                 break;
+            }
+            if looks % QUEUE_LOOKS == 0 {
+                if !takings.has_records {
+                    // Others can use the memory while this request waits.
+                    context.count_response(0);
+                }
+                context.shell.queues.wait_for_next_looks(context.party(self.group)).await;
             }
             let found = match open(&rights, self.group, partition, self.origin) {
                 Ok(queue) => self.take_from(queue, watch, left, &mut takings).await,
