@@ -164,8 +164,6 @@ pub struct Store {
     no_room_at: AtomicU64,
     /// Whether a record was written since the last maintenance.
     is_busy: AtomicBool,
-    /// Whether maintenance is syncing logs or filling a spare journal file.
-    is_writing_back: AtomicBool,
     scrub: Scrub,
     /// Idle logs that maintenance still has to sync.
     idle: Mutex<Vec<LogHandle>>,
@@ -226,7 +224,6 @@ impl Store {
             missing_journal_bytes: AtomicU64::new(0),
             no_room_at: AtomicU64::new(0),
             is_busy: AtomicBool::new(false),
-            is_writing_back: AtomicBool::new(false),
             scrub: Scrub::default(),
             idle: Mutex::default(),
         });

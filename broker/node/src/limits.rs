@@ -6,22 +6,13 @@ pub const HANGING_CHECK_MS: u64 = 15_000;
 /// How often a leader reports the end of a promoted partition, until the image has it.
 pub const PROMOTION_RETRY_MS: u64 = 500;
 
-/// Until flushes have been measured, and on a fast disk, they journal fewer bytes than this instead of syncing segments.
+/// This many bytes of a log are synced in its segments even if the disk is not the limit.
 pub const SEGMENT_SYNC_BYTES: usize = 256 * 1024;
-
-/// This many bytes of a log are not journalled on the disk of the segments, where they would also take their room twice.
-pub const ALWAYS_SYNCED_BYTES: usize = 512 * 1024;
 
 /// Fewer bytes of a log are always journalled. A sync would write more: the last page again, and the length of the file.
 pub const LEAST_SEGMENT_SYNC_BYTES: usize = 8 * 1024;
 
-/// A log is journalled if the largest log of the flush has this many times its bytes.
-pub const SEGMENT_SYNC_SPREAD: usize = 16;
-
-/// If more logs than this could be synced in a flush, only those with [`SEGMENT_SYNC_BYTES`] are: just trying would be slow.
-pub const SEGMENT_SYNC_LOGS: usize = 32;
-
-/// Most bytes of earlier flushes that a flush syncs along with its own, because all replicas wait for them.
+/// Most bytes of earlier flushes that such a sync writes along with its own, because all replicas wait for them.
 pub const SEGMENT_SYNC_BACKLOG_BYTES: usize = 4 << 20;
 
 /// Most bytes of batches that a leader holds back to write them together.

@@ -12,23 +12,25 @@ const GATHER_TIME: Duration = Duration::from_millis(4);
 const BUSY_WRITES: usize = 100;
 const BUSY_WINDOW: Duration = Duration::from_millis(20);
 
-/// After a shorter flush, the next one starts at once: clients need longer than that to answer.
-const SLOW_FLUSH: Duration = Duration::from_millis(2);
-/// So it does after a smaller one, which keeps the latency low at low load.
-const LARGE_FLUSH_BYTES: usize = 128 * 1024;
-/// The next flush waits at most this part of the last one's time.
-const GROWTH_PART: u32 = 2;
+/// The next flush waits at most as long as the last one took, and at most this long.
+const MAX_GROWTH_TIME: Duration = Duration::from_millis(50);
+/// It waits no longer once nothing has arrived for this long.
+const GROWTH_SILENCE: Duration = Duration::from_millis(4);
 const GROWTH_STEP: Duration = Duration::from_micros(100);
 
 /// Waits after a flush until the producers that it has answered have sent their next requests. Otherwise they would split
 /// into two groups that take turns, and each flush would have half the size for nearly the same wait.
-pub(crate) fn let_flush_grow(bytes: usize, took: Duration, has_grown: impl Fn() -> bool) {
-    if bytes < LARGE_FLUSH_BYTES || took < SLOW_FLUSH {
-        return;
-    }
-    let until = Instant::now() + (took / GROWTH_PART).min(GATHER_TIME);
-    while !has_grown() && Instant::now() < until {
+pub(crate) fn let_flush_grow(took: Duration, expected_bytes: usize, queued_bytes: impl Fn() -> usize) {
+    let started = Instant::now();
+    let mut bytes = queued_bytes();
+    let mut grown_at = started;
+    while bytes < expected_bytes && started.elapsed() < took.min(MAX_GROWTH_TIME) && grown_at.elapsed() < GROWTH_SILENCE
+    {
         std::thread::sleep(GROWTH_STEP);
+        let before = std::mem::replace(&mut bytes, queued_bytes());
+        if bytes > before {
+            grown_at = Instant::now();
+        }
     }
 }
 

@@ -156,8 +156,9 @@ impl NodeThreads {
             let Some(report) = flushed else { continue };
             pacer.record_flush(started, report.writes);
             self.metrics.record_flush(&report, took);
-            self.node.record_flush_time(&report, took);
-            let_flush_grow(report.bytes, took, || self.node.unflushed_bytes() >= waiting_bytes + report.bytes);
+            if self.node.record_flush_time(&report, took) {
+                let_flush_grow(took, waiting_bytes + report.bytes, || self.node.unflushed_bytes());
+            }
         }
     }
 

@@ -143,7 +143,7 @@ impl Store {
 
     /// Syncs logs, several at a time, and journals their checkpoints.
     fn checkpoint(&self, due: &[LogHandle], failed: &mut Vec<(LogId, StorageError)>) -> Result<(), StorageError> {
-        let synced = self.writing_back(|| self.sync_in_groups(due));
+        let synced = self.sync_in_groups(due);
         let mut record = Vec::new();
         for (log, done) in due.iter().map(LogHandle::id).zip(synced) {
             match done {
@@ -152,18 +152,6 @@ impl Store {
             }
         }
         if record.is_empty() { Ok(()) } else { self.write_journal(&record) }
-    }
-
-    fn writing_back<T>(&self, write: impl FnOnce() -> T) -> T {
-        self.is_writing_back.store(true, Ordering::Relaxed);
-        let done = write();
-        self.is_writing_back.store(false, Ordering::Relaxed);
-        done
-    }
-
-    /// Whether flushes have to share the disk with background writes just now.
-    pub fn is_writing_back(&self) -> bool {
-        self.is_writing_back.load(Ordering::Relaxed)
     }
 
     /// Many small syncs can share the device and a commit of its file system; large ones would delay the journal.
@@ -239,7 +227,7 @@ impl Store {
         }
         let (number, length) = self.journal.lock().reserve_spare();
         let is_wanted = || !self.is_shutting_down.load(Ordering::Acquire);
-        match self.writing_back(|| journal::create_zeroed(self.disk.as_ref(), dir, number, length, is_wanted))? {
+        match journal::create_zeroed(self.disk.as_ref(), dir, number, length, is_wanted)? {
             Some(file) => self.journal.lock().add_spare(number, file, length),
             // A quota applies, or something else used the space. Try again once more is free.
             None => self.no_room_at.store(free, Ordering::Relaxed),

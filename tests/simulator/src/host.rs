@@ -282,7 +282,7 @@ impl Host {
             },
             boot: Some(Boot { id: self.disk.boot_count().to_be_bytes(), device: 1 }),
             // Records are small here, and flushes should take both ways.
-            least_segment_sync_bytes: 100,
+            least_segment_sync_bytes: 25,
             scrub_bytes_per_second: 5_000,
             static_config: Arc::new(self.settings.clone()),
             registration: Registration {

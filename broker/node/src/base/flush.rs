@@ -14,13 +14,10 @@ use highwater_storage::log::LogHandle;
 use highwater_storage::store::{LogFlush, Route, Store};
 use parking_lot::Mutex;
 
-use crate::base::flush_costs::{DiskWork, FlushCosts};
+use crate::base::flush_rule::{FlushRule, LogBytes};
 use crate::base::outbox::Outbox;
 use crate::error::{Fatal, Rejection};
-use crate::limits::{
-    ALWAYS_SYNCED_BYTES, SEGMENT_SYNC_BACKLOG_BYTES, SEGMENT_SYNC_BYTES, SEGMENT_SYNC_LOGS, SEGMENT_SYNC_SPREAD,
-    UNFLUSHED_BYTES,
-};
+use crate::limits::{SEGMENT_SYNC_BYTES, UNFLUSHED_BYTES};
 
 /// A replica that requested a flush.
 pub(crate) trait FlushTarget: Send + Sync {
@@ -65,7 +62,7 @@ pub struct FlushReport {
     pub bytes: usize,
     /// Logs whose segment was synced instead of journalled.
     pub segments_synced: usize,
-    work: DiskWork,
+    journalled_bytes: usize,
 }
 
 /// The queue in front of the flusher.
@@ -74,7 +71,7 @@ pub(crate) struct FlushQueue {
     bytes: AtomicUsize,
     /// Held while a flush runs.
     running: Mutex<()>,
-    costs: Mutex<FlushCosts>,
+    rule: Mutex<FlushRule>,
     /// Why the journal failed. After a failure nothing is flushed, accepted or acknowledged any more.
     failure: OnceLock<String>,
 }
@@ -85,7 +82,7 @@ impl FlushQueue {
             waiting: Mutex::default(),
             bytes: AtomicUsize::new(0),
             running: Mutex::default(),
-            costs: Mutex::new(FlushCosts::new(least_segment_sync_bytes)),
+            rule: Mutex::new(FlushRule::new(least_segment_sync_bytes)),
             failure: OnceLock::new(),
         }
     }
@@ -160,8 +157,9 @@ impl FlushQueue {
         let writes = taken.len();
         let mut logs = group_by_log(taken);
         self.choose_routes(store, &mut logs);
-        let work = DiskWork { was_shared: store.is_writing_back() && !store.has_journal_apart(), ..disk_work(&logs) };
-        let report = FlushReport { writes, logs: logs.len(), bytes, segments_synced: work.synced_logs, work };
+        let segments_synced = logs.iter().filter(|log| log.flush.route != Route::Journal).count();
+        let journalled_bytes = logs.iter().filter(|log| log.flush.route == Route::Journal).map(|log| log.bytes).sum();
+        let report = FlushReport { writes, logs: logs.len(), bytes, segments_synced, journalled_bytes };
 
         // The changes hold the bytes of the entries. They are freed before they stop counting.
         let (flushes, waiting): (Vec<_>, Vec<_>) = logs.into_iter().map(|log| (log.flush, log.waiting)).unzip();
@@ -181,34 +179,25 @@ impl FlushQueue {
         Ok(Some(report))
     }
 
-    /// Learns how long a flush took.
-    pub(crate) fn record_time(&self, store: &Store, report: &FlushReport, took: Duration) {
-        self.costs.lock().record(report.work, took, store.has_journal_apart());
+    /// Learns how long a flush took, and returns whether the disk was its limit.
+    pub(crate) fn record_time(&self, report: &FlushReport, took: Duration) -> bool {
+        self.rule.lock().record(report.bytes, report.journalled_bytes, took)
     }
 
-    /// Has the large logs of a flush synced instead of journalled, if that is cheaper on this disk.
+    /// Has those logs of a flush synced for which that pays.
     fn choose_routes(&self, store: &Store, logs: &mut [QueuedLog]) {
-        let largest = logs.iter().map(|log| log.bytes).max().unwrap_or(0);
-        let least = self.costs.lock().least_synced_bytes().max(largest / SEGMENT_SYNC_SPREAD);
-        let is_large = |log: &&mut QueuedLog| log.flush.route == Route::Journal && log.bytes >= least;
-        let mut large: Vec<&mut QueuedLog> = logs.iter_mut().filter(is_large).collect();
-        if large.len() > SEGMENT_SYNC_LOGS {
-            large.retain(|log| log.bytes >= SEGMENT_SYNC_BYTES);
-        }
-        let bytes = large.iter().map(|log| log.bytes).sum();
-        if !self.costs.lock().prefers_segments(large.len(), bytes) {
-            large.retain(|log| log.bytes >= ALWAYS_SYNCED_BYTES && !store.has_journal_apart());
+        // Each of the two disks gets the bytes once anyway, and the journal answers sooner.
+        if store.has_journal_apart() {
+            return;
         }
 
-        // A sync also writes what earlier flushes have journalled. Much of that is left to the background.
-        let most = SEGMENT_SYNC_BACKLOG_BYTES.max(bytes);
-        let mut left = most;
-        for log in large {
+        let synced = self.rule.lock().choose(logs.iter().map(|log| log.bytes));
+        for log in logs.iter_mut().filter(|log| log.flush.route == Route::Journal) {
             let backlog = log.unsynced_bytes().saturating_sub(log.bytes);
-            if backlog <= left {
-                left -= backlog;
+            if synced.include(LogBytes { new: log.bytes, backlog }) {
                 log.flush.route = Route::Segments;
-            } else if backlog > most {
+            } else if log.bytes >= SEGMENT_SYNC_BYTES {
+                // Without its backlog, later flushes can sync it.
                 store.sync_soon(log.flush.log.clone());
             }
         }
@@ -261,17 +250,4 @@ fn group_by_log(taken: Vec<FlushRequest>) -> Vec<QueuedLog> {
         }
     }
     groups.into_values().collect()
-}
-
-fn disk_work(logs: &[QueuedLog]) -> DiskWork {
-    let mut work = DiskWork::default();
-    for log in logs {
-        if log.flush.route == Route::Journal {
-            work.journalled_bytes += log.bytes;
-        } else {
-            work.synced_logs += 1;
-            work.synced_bytes += log.unsynced_bytes();
-        }
-    }
-    work
 }

@@ -6,7 +6,7 @@ pub(crate) mod cold_reads;
 pub(crate) mod deadlines;
 pub(crate) mod fetch_waiters;
 pub(crate) mod flush;
-pub(crate) mod flush_costs;
+pub(crate) mod flush_rule;
 pub(crate) mod ids;
 pub(crate) mod options;
 pub(crate) mod outbox;

@@ -365,9 +365,10 @@ impl Node {
         self.context.flush.flush(&self.store, outbox)
     }
 
-    /// Tells the node how long a flush took. From that it learns when to sync segments instead of journalling their entries.
-    pub fn record_flush_time(&self, report: &FlushReport, took: Duration) {
-        self.context.flush.record_time(&self.store, report, took);
+    /// Tells the node how long a flush took, which decides whether the next ones sync segments. Returns whether the disk was
+    /// the limit of this one.
+    pub fn record_flush_time(&self, report: &FlushReport, took: Duration) -> bool {
+        self.context.flush.record_time(report, took)
     }
 
     /// Runs everything that is due by now.

@@ -481,11 +481,11 @@ impl World {
             }
             ProcessEvent::Flush => {
                 self.hosts[host].is_flushing = false;
-                // Never as quick as a fast disk, on which these small flushes would all take the journal.
-                let took = std::time::Duration::from_micros(500 + self.now_us % self.hosts[host].flush_us.max(1));
+                // Every other flush counts as slow, so that logs change between the journal and syncs.
+                let took = std::time::Duration::from_micros(2500 + self.now_us % self.hosts[host].flush_us.max(1));
                 let has_failed = self.with(host, |node, _, effects| {
                     node.flush(effects)
-                        .map(|report| report.inspect(|report| node.record_flush_time(report, took)))
+                        .map(|report| report.as_ref().map(|report| node.record_flush_time(report, took)))
                         .is_err()
                 });
                 if has_failed == Some(true) {
