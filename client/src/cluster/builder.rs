@@ -303,3 +303,10 @@ impl ClientBuilder {
         }
     }
 }
+
+impl Client {
+    /// Returns whether it was made by [`ClientBuilder::connect_through`], inside a node.
+    pub(crate) fn is_embedded(&self) -> bool {
+        self.shared.connector.is_some()
+    }
+}

@@ -30,6 +30,7 @@ use super::MAX_IN_FLIGHT;
 use super::batch::{Batch, Failures, FinishedBatch, Ledger, State};
 use super::delivery::Delivery;
 use super::encoder::Contents;
+use super::losses::Losses;
 use super::partitioner::{Sticky, partition_for_key};
 use crate::buffers::Buffers;
 use crate::error::{Error, Kind, Result, no_partition};
@@ -157,7 +158,7 @@ impl Accumulator {
         Self {
             settings,
             queues: Queues::default(),
-            ledger: Ledger { room, finished: has_hooks.then(Vec::new), failures: None },
+            ledger: Ledger { room, finished: has_hooks.then(Vec::new), failures: None, losses: Losses::default() },
             buffers: Buffers::default(),
             next_batch: 0,
             identity: None,
@@ -260,6 +261,10 @@ impl Accumulator {
     /// Returns the records that have failed since the first call.
     pub(super) fn failures(&mut self) -> &Failures {
         self.ledger.failures.get_or_insert_default()
+    }
+
+    pub(super) fn losses(&mut self) -> &mut Losses {
+        &mut self.ledger.losses
     }
 
     /// Stops accepting records if the queues are empty. Returns whether it has stopped.

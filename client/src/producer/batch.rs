@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use super::accumulator::{Outcome, PartitionId};
 use super::delivery::{BatchResult, Delivery, Promise};
 use super::encoder::{Contents, Encoder};
+use super::losses::Losses;
 use crate::error::{Error, Kind, Result};
 use crate::hooks::{FailedBatch, Hooks, TransferredBatch};
 use crate::record::RecordRef;
@@ -60,6 +61,7 @@ pub(super) struct Ledger {
     pub(super) finished: Option<Vec<FinishedBatch>>,
     /// `None` until `close_within` asks for them.
     pub(super) failures: Option<Failures>,
+    pub(super) losses: Losses,
 }
 
 /// The records that have failed while the producer closes.
@@ -176,6 +178,9 @@ impl Batch {
             failures.records += self.records as usize;
             failures.first.get_or_insert_with(|| error.clone());
             failures.possibly_written |= error.possibly_written();
+        }
+        if let Some(error) = &error {
+            ledger.losses.add(self.records as usize, error);
         }
         if let Some(finished) = &mut ledger.finished {
             finished.push(FinishedBatch {

@@ -2,8 +2,10 @@
 
 mod accumulator;
 mod batch;
+mod closing;
 mod delivery;
 mod encoder;
+mod losses;
 pub mod partitioner;
 mod process;
 mod request;
@@ -14,7 +16,7 @@ mod tests;
 mod transaction;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use highwater_protocol::records::compression::Compression;
@@ -23,7 +25,7 @@ use tokio::sync::{Notify, Semaphore, SemaphorePermit, TryAcquireError};
 use tokio::time::Instant;
 
 use crate::cluster::Client;
-use crate::error::{Error, Kind, Result, count, no_partition};
+use crate::error::{Error, Kind, Result, no_partition};
 use crate::property;
 use crate::record::{Record, RecordMeta, RecordRef};
 use accumulator::{Accumulator, BatchSettings};
@@ -49,10 +51,6 @@ const KEYS: &[&str] = &[
     "metadata.max.age.ms",
     "retry.backoff.ms",
 ];
-/// How long `close` waits before it logs the reason.
-const CLOSE_WARNING_DELAY: Duration = Duration::from_secs(2);
-/// How long `close_within` waits after its limit, so that the hooks see the failed batches.
-const HOOKS_TIMEOUT: Duration = Duration::from_millis(200);
 /// Brokers remember the last five batches of a producer. With more in flight, they could not recognise a retry.
 const MAX_IN_FLIGHT: usize = 5;
 
@@ -392,15 +390,15 @@ impl ProducerBuilder {
 
 /// Sends records. Clones share the buffer.
 ///
-/// After the last clone is dropped, the remaining records are still sent while the runtime lives. Call
-/// [`Producer::close`] to wait for them.
+/// Call [`Producer::close_checked`] at the end. If the last clone is dropped instead, it logs a warning about the remaining
+/// records, which are sent only while the runtime lives.
 ///
 /// ```no_run
 /// # use highwater_client::*;
 /// # async fn example(client: Client) -> Result<()> {
 /// let producer = client.producer().build();
 /// producer.send(Record::new("orders").key("42").value("paid")).await?;
-/// producer.close().await;
+/// producer.close_checked(std::time::Duration::from_secs(10)).await?;
 /// # Ok(()) }
 /// ```
 #[derive(Clone, Debug)]
@@ -417,13 +415,6 @@ struct Handle {
     max_block: Duration,
     default_topic: Option<String>,
     creates_topics: bool,
-}
-
-impl Drop for Handle {
-    fn drop(&mut self) {
-        self.shared.closing.store(true, Ordering::Release);
-        self.shared.wake.notify_one();
-    }
 }
 
 /// Why [`Producer::try_enqueue`] did not accept a record.
@@ -548,117 +539,6 @@ impl Producer {
     /// ```
     pub async fn tombstone(&self, topic: impl Into<String>, key: impl Into<bytes::Bytes>) -> Result<RecordMeta> {
         self.send(Record::new(topic).key(key)).await
-    }
-
-    /// Waits until all records enqueued so far are acknowledged or have failed.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// let delivery = producer.enqueue(Record::new("orders").value("paid")).await?;
-    /// producer.flush().await;
-    /// delivery.await?;
-    /// # Ok(()) }
-    /// ```
-    pub async fn flush(&self) {
-        self.handle.shared.flush().await;
-    }
-
-    /// Returns the number of records without an acknowledgement, and why the first of them fails to be written, if it
-    /// has failed already. The producer continues to retry.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// if let (records, Some(cause)) = producer.unacknowledged() {
-    ///     eprintln!("{records} records wait: {cause}");
-    /// }
-    /// # Ok(()) }
-    /// ```
-    pub fn unacknowledged(&self) -> (usize, Option<Error>) {
-        self.handle.shared.accumulator.lock().unacknowledged()
-    }
-
-    /// Sends the remaining records and stops the producer.
-    ///
-    /// While no broker is reachable, this takes up to [`ProducerBuilder::delivery_timeout`], and a warning gives the
-    /// reason. To wait no longer than a given time, use [`Producer::close_within`].
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// let delivery = producer.enqueue(Record::new("orders").value("paid")).await?;
-    /// producer.close().await;
-    /// // Only the delivery says whether the record was written.
-    /// delivery.await?;
-    /// # Ok(()) }
-    /// ```
-    pub async fn close(self) {
-        if tokio::time::timeout(CLOSE_WARNING_DELAY, self.wait_until_ended()).await.is_err() {
-            let (records, cause) = self.unacknowledged();
-            let cause = cause.map_or_else(|| "no response yet".to_owned(), |cause| cause.to_string());
-            tracing::warn!(
-                "closing the producer takes longer, because {} are not acknowledged: {cause}",
-                count(records, "record")
-            );
-            self.wait_until_ended().await;
-        }
-    }
-
-    /// Like [`Producer::close`], but with a time limit. Records that are not acknowledged by then fail.
-    ///
-    /// The error has the number of all records that failed during this call, and a reason. It is
-    /// [`possibly_written`](Error::possibly_written) if one of them is. After the limit, the call waits up to 200 ms more
-    /// for the hooks. A hook that blocks a thread of the runtime can delay it further.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// producer.close_within(Duration::from_secs(10)).await?;
-    /// # Ok(()) }
-    /// ```
-    pub async fn close_within(self, time: Duration) -> Result<()> {
-        self.handle.shared.accumulator.lock().failures();
-        let _elapsed = tokio::time::timeout(time.min(property::MAX_DURATION), self.wait_until_ended()).await;
-        let timed_out = self.abandon(time);
-        if timed_out.is_some() {
-            // The sender calls the hooks before it ends.
-            let _elapsed = tokio::time::timeout(HOOKS_TIMEOUT, self.wait_until_ended()).await;
-        }
-        let failures = self.handle.shared.accumulator.lock().failures().clone();
-        let Some(first) = &failures.first else { return Ok(()) };
-        let error = timed_out.unwrap_or_else(|| {
-            let records = count(failures.records, "record");
-            let message = format!("the producer was closed without an acknowledgement for {records}");
-            Error::with_cause(first.kind(), &message, Some(first))
-        });
-        Err(error.with_possibly_written(failures.possibly_written))
-    }
-
-    /// Fails the records that are unacknowledged after closing for `time`. Returns their error, if there are any.
-    fn abandon(&self, time: Duration) -> Option<Error> {
-        let mut accumulator = self.handle.shared.accumulator.lock();
-        let (records, cause) = accumulator.unacknowledged();
-        if records == 0 {
-            return None;
-        }
-        let failures = accumulator.failures();
-        let records = count(records + failures.records, "record");
-        let message = format!("the producer was closed after {time:?} without an acknowledgement for {records}");
-        let error = Error::with_cause(Kind::TimedOut, &message, cause.as_ref().or(failures.first.as_ref()));
-        accumulator.abandon(&error);
-        Some(error)
-    }
-
-    /// Stops accepting records and waits until the sender has stopped.
-    async fn wait_until_ended(&self) {
-        self.handle.shared.room.close();
-        self.handle.shared.closing.store(true, Ordering::Release);
-        let mut ended = self.handle.shared.ended.subscribe();
-        self.handle.shared.wake.notify_one();
-        // The sender signals this before it stops.
-        let _ended = ended.wait_for(|ended| *ended).await;
     }
 
     /// Returns the topic that a record names, or the default topic.

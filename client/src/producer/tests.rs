@@ -1,5 +1,7 @@
 //! Producers with a broker that returns errors.
 
+use std::sync::atomic::Ordering;
+
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::produce_request::{PartitionProduceData, TopicProduceData};

@@ -240,7 +240,7 @@ impl ShareConsumer {
     /// ```no_run
     /// # async fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
     /// consumer.renew(&delivery);
-    /// let is_still_ours = consumer.commit().await.values().all(Result::is_ok);
+    /// let is_still_ours = consumer.commit_checked().await.is_ok();
     /// # }
     /// ```
     pub fn renew(&mut self, record: &ShareRecord) {
@@ -295,6 +295,11 @@ impl ShareConsumer {
         results
     }
 
+    /// Like [`commit`](Self::commit), with one result: the first error of any partition.
+    pub async fn commit_checked(&mut self) -> Result<()> {
+        self.commit().await.into_values().collect()
+    }
+
     /// Replaces the topics that this consumer reads. Records that it has can still be acknowledged.
     ///
     /// ```no_run
@@ -346,7 +351,7 @@ impl ShareConsumer {
     /// # Ok(()) }
     /// ```
     pub async fn close(mut self) -> Result<()> {
-        let committed = self.commit().await.into_values().collect();
+        let committed = self.commit_checked().await;
         // Without an answer, the end of the connection ends the session, and the session timeout the membership.
         let _late = timeout(self.settings.fetch_wait + CLOSE_TIMEOUT, self.end_sessions()).await;
         if let Ok(Err(error)) = timeout(CLOSE_TIMEOUT, self.membership.leave()).await {
