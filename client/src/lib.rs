@@ -39,6 +39,8 @@ mod statistics;
 pub mod suggestion;
 mod throttle;
 mod tls;
+#[cfg(any(feature = "json", feature = "protobuf"))]
+mod typed;
 
 #[doc(hidden)]
 pub use blocking::BlockingStream;
@@ -64,6 +66,8 @@ pub use sasl::{Mechanism, Sasl, ScramMechanism};
 pub use share::{AcquireMode, ShareConsumer, ShareConsumerBuilder, ShareRecord};
 pub use statistics::{Counters, Statistics};
 pub use tls::Tls;
+#[cfg(any(feature = "json", feature = "protobuf"))]
+pub use typed::DecodeError;
 
 /// Compiles the examples of the manual.
 #[cfg(doctest)]

@@ -8,6 +8,8 @@ use bytes::Bytes;
 use highwater_schema::frame::{self, Part, SchemaId};
 use highwater_schema::{Checks, Format, Schema, Source, limits};
 use parking_lot::Mutex;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
 use super::error::{RegistryError, RegistryErrorKind, Result};
@@ -112,6 +114,21 @@ impl Codec {
             message,
             branches: schema.branches(&payload),
         }))
+    }
+
+    /// Like [`Codec::decode`], into a type of yours. An `Option` is `None` for a null. An error names the record's place.
+    pub async fn deserialize<T: DeserializeOwned>(&self, record: &ConsumerRecord, part: Part) -> Result<T> {
+        let typed = self.decode(record, part).await.and_then(|decoded| {
+            let json = decoded.as_ref().map_or("null", |decoded| &decoded.json);
+            serde_json::from_str(json).map_err(misfit)
+        });
+        typed.map_err(|error| {
+            let ConsumerRecord { topic, partition, offset, .. } = record;
+            error.about(format_args!(
+                "cannot decode offset {offset} of {topic}-{partition} as {}",
+                std::any::type_name::<T>()
+            ))
+        })
     }
 
     /// Whether the key is taken for a 64-bit number, although it starts like one with a schema: it has 8 bytes and no header,
@@ -225,6 +242,21 @@ impl Encoder {
         self.schema
             .encode_with_branches(json, self.message.as_deref(), self.branches.as_deref(), &mut bytes)
             .map_err(misfit)?;
+        Ok(bytes.into())
+    }
+
+    /// Like [`Encoder::encode`], for a type of yours whose JSON fits the schema.
+    pub fn serialize<T: Serialize + ?Sized>(&self, value: &T) -> Result<Bytes> {
+        self.encode(&serde_json::to_string(value).map_err(misfit)?)
+    }
+
+    /// Returns a message of prost that starts with the id. It must be the schema's [`message`](Self::message), which is not
+    /// checked. Needs the feature `protobuf`.
+    #[cfg(feature = "protobuf")]
+    pub fn protobuf(&self, message: &impl prost::Message) -> Result<Bytes> {
+        let mut bytes = frame::prefix(self.id).to_vec();
+        self.schema.write_position(self.message.as_deref(), &mut bytes).map_err(misfit)?;
+        message.encode(&mut bytes).map_err(misfit)?;
         Ok(bytes.into())
     }
 }

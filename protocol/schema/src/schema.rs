@@ -214,6 +214,14 @@ impl Schema {
         })
     }
 
+    /// Appends the position of a message in its Protobuf file, with which a payload begins.
+    pub fn write_position(&self, message: Option<&str>, payload: &mut Vec<u8>) -> Result<(), RecordError> {
+        match &self.0 {
+            Parsed::Protobuf(schema) => schema.write_position(message, payload),
+            _ => Err(RecordError(format!("only Protobuf has messages, and this schema is {}", self.format()))),
+        }
+    }
+
     /// The name that stands in a subject of the strategies `record` and `topic-record`: Avro's full name, the full name of
     /// the Protobuf message, or the `title` of a JSON Schema.
     pub fn record_name(&self, payload: &[u8]) -> Result<Option<String>, RecordError> {

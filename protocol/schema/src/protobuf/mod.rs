@@ -134,6 +134,11 @@ impl ProtobufSchema {
         encode::encode(&self.types, json, message, payload)
     }
 
+    pub(crate) fn write_position(&self, message: Option<&str>, payload: &mut Vec<u8>) -> Result<(), RecordError> {
+        record::write_position(record::named(&self.types, message)?, payload);
+        Ok(())
+    }
+
     pub(crate) fn message_name(&self, payload: &[u8]) -> Result<String, RecordError> {
         record::read_position(&self.types, payload).map(|(message, _)| message.name.clone())
     }
