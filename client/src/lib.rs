@@ -39,6 +39,8 @@ mod statistics;
 pub mod suggestion;
 mod throttle;
 mod tls;
+#[cfg(feature = "opentelemetry")]
+mod trace;
 #[cfg(any(feature = "json", feature = "protobuf"))]
 mod typed;
 

@@ -497,6 +497,11 @@ impl Producer {
         // Otherwise a loop around this would keep the sender from its thread until the buffer is full.
         tokio::task::coop::consume_budget().await;
         record.topic = self.topic_of(record.topic)?;
+        #[cfg(feature = "opentelemetry")]
+        let headers = crate::trace::with_current_span(record.headers);
+        #[cfg(feature = "opentelemetry")]
+        let record = RecordRef { headers: headers.as_deref().unwrap_or(record.headers), ..record };
+
         match self.try_push(&record)? {
             Ok(delivery) => Ok(delivery),
             // In a box, so that the future of each record stays small.
@@ -521,6 +526,10 @@ impl Producer {
     pub fn try_enqueue(&self, mut record: Record) -> std::result::Result<Delivery, TryEnqueue> {
         if record.topic.is_empty() {
             record.topic = self.topic_of("").map_err(TryEnqueue::Refused)?.to_owned();
+        }
+        #[cfg(feature = "opentelemetry")]
+        if let Some(headers) = crate::trace::with_current_span(&record.headers) {
+            record.headers = headers;
         }
         self.try_push(&record.borrowed()).map_err(TryEnqueue::Refused)?.map_err(|obstacle| match obstacle {
             Obstacle::UnknownTopic => TryEnqueue::Unknown(Box::new(record)),
