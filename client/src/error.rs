@@ -62,6 +62,8 @@ pub enum Kind {
     Aborted,
     /// The producer has lost its transactional id, usually to a newer instance. Stop this one.
     Fenced,
+    /// The function of a worker has failed for one record too often. That record is not committed.
+    Handler,
 }
 
 /// An error of the client.
@@ -167,6 +169,7 @@ impl Error {
             | Kind::NoOffset
             | Kind::Lost
             | Kind::Fenced
+            | Kind::Handler
             | Kind::Closed => false,
         }
     }

@@ -21,6 +21,7 @@ mod error;
 #[cfg(test)]
 mod fake_broker;
 pub mod group;
+mod handler;
 pub mod hooks;
 mod lz4;
 mod opening;
@@ -53,6 +54,7 @@ pub use cluster::{Broker, BrokerCheck, Client, ClientBuilder, Metadata, Partitio
 pub use consumer::{Consumer, ConsumerBatch, ConsumerBuilder, ConsumerRecordRef, Isolation, StartFrom};
 pub use error::{Error, Kind, Result};
 pub use group::{Assignor, Commit, GroupProtocol, OffsetAndMetadata, TopicPartition};
+pub use handler::WorkError;
 pub use highwater_protocol::error_code::ErrorCode;
 pub use highwater_protocol::records::compression::Compression;
 pub use highwater_protocol::records::record::Header;

@@ -68,9 +68,9 @@ pub struct ConsumerBuilder {
     starts: Vec<(String, i32, StartFrom)>,
     fetch: Fetch,
     isolation: Isolation,
-    group: Option<String>,
-    commit_interval: Duration,
-    settings: GroupSettings,
+    pub(super) group: Option<String>,
+    pub(super) commit_interval: Duration,
+    pub(super) settings: GroupSettings,
 }
 
 impl ConsumerBuilder {

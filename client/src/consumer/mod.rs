@@ -9,6 +9,7 @@ mod membership;
 pub(crate) mod partitions;
 #[cfg(test)]
 mod tests;
+mod worker;
 
 use std::future::poll_fn;
 use std::pin::{Pin, pin};

@@ -71,7 +71,7 @@ pub(super) struct Settings {
 pub struct ShareConsumerBuilder {
     client: Client,
     topics: Vec<String>,
-    settings: Settings,
+    pub(super) settings: Settings,
 }
 
 impl Client {

@@ -8,6 +8,7 @@ mod acquired;
 mod builder;
 mod membership;
 mod session;
+mod worker;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

@@ -1,0 +1,133 @@
+//! What both kinds of worker share: a call of the application's function, its result, and the pause after a failure.
+
+use std::fmt;
+use std::future::poll_fn;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::task::JoinError;
+use tracing::Instrument;
+
+use crate::error::{Error, Kind, Result};
+use crate::record::ConsumerRecord;
+
+const MAX_CONCURRENCY: usize = 10_000;
+/// The pause after a failed attempt doubles from the first to the longest.
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+const LONGEST_PAUSE: Duration = Duration::from_secs(4);
+
+type AnyError = Box<dyn std::error::Error + Send + Sync>;
+type Call = Pin<Box<dyn Future<Output = std::result::Result<(), WorkError>> + Send>>;
+
+/// Why the function of a worker has not finished a record. `?` makes it from any error, and the record is then tried again.
+#[derive(Debug)]
+pub struct WorkError {
+    reason: AnyError,
+    is_rejection: bool,
+}
+
+impl WorkError {
+    /// Says that no attempt will succeed. In a share group, the record becomes a dead letter, if the group has them. A
+    /// consumer group skips it. Both log the reason.
+    pub fn reject(reason: impl Into<AnyError>) -> Self {
+        Self { reason: reason.into(), is_rejection: true }
+    }
+}
+
+impl<E: Into<AnyError>> From<E> for WorkError {
+    fn from(reason: E) -> Self {
+        Self { reason: reason.into(), is_rejection: false }
+    }
+}
+
+impl fmt::Display for WorkError {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.reason.fmt(out)
+    }
+}
+
+/// How an attempt has ended.
+pub(crate) enum Attempt {
+    Done,
+    Rejected,
+    Failed(WorkError),
+}
+
+/// The application's function.
+pub(crate) struct Handler {
+    call: Box<dyn Fn(ConsumerRecord) -> Call + Send + Sync>,
+    group: String,
+    /// The most calls at a time.
+    pub(crate) concurrency: usize,
+}
+
+impl Handler {
+    pub(crate) fn new<F, Work>(group: &str, concurrency: usize, function: F) -> Result<Arc<Self>>
+    where
+        F: FnOnce(ConsumerRecord) -> Work + Clone + Send + Sync + 'static,
+        Work: Future<Output = std::result::Result<(), WorkError>> + Send + 'static,
+    {
+        if !(1..=MAX_CONCURRENCY).contains(&concurrency) {
+            let message = format!("a worker cannot handle {concurrency} records at once: use 1 to {MAX_CONCURRENCY}");
+            return Err(Error::new(Kind::Config, message));
+        }
+        let call = Box::new(move |record| Box::pin(function.clone()(record)) as Call);
+        Ok(Arc::new(Self { call, group: group.to_owned(), concurrency }))
+    }
+
+    /// Calls the function, and logs a failure. Attempts count from 1.
+    pub(crate) async fn attempt(&self, record: &ConsumerRecord, attempt: u32) -> Attempt {
+        #[cfg(feature = "opentelemetry")]
+        let span = record.span();
+        #[cfg(not(feature = "opentelemetry"))]
+        let span = tracing::Span::none();
+        span.record("messaging.consumer.group.name", &self.group);
+
+        let Err(error) = self.call_and_catch(record.clone()).instrument(span.clone()).await else {
+            return Attempt::Done;
+        };
+        span.record("otel.status_code", "error");
+        span.record("error.type", if error.is_rejection { "rejected" } else { "failed" });
+
+        let ConsumerRecord { topic, partition, offset, .. } = record;
+        if error.is_rejection {
+            tracing::warn!(group = self.group, %topic, partition, offset, %error, "a worker has rejected a record");
+            return Attempt::Rejected;
+        }
+        tracing::warn!(group = self.group, %topic, partition, offset, attempt, %error, "a worker has failed on a record");
+        Attempt::Failed(error)
+    }
+
+    /// A panic costs only its own attempt.
+    async fn call_and_catch(&self, record: ConsumerRecord) -> std::result::Result<(), WorkError> {
+        let mut call = pin!(async { (self.call)(record).await });
+        poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| call.as_mut().poll(context))) {
+            Ok(polled) => polled,
+            Err(_) => Poll::Ready(Err("the function panicked".into())),
+        })
+        .await
+    }
+}
+
+/// Waits after a failed attempt, so that a short outage does not use up all of them. Ends early once `is_stopping` is set.
+pub(crate) async fn pause_after(attempt: u32, is_stopping: &mut watch::Receiver<bool>) {
+    let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(attempt.saturating_sub(1))).min(LONGEST_PAUSE);
+    let _stopped = tokio::time::timeout(pause, is_stopping.wait_for(|is_stopping| *is_stopping)).await;
+}
+
+/// Returns whether an error of a consumer needs a person, so that its worker ends.
+pub(crate) fn ends_worker(error: &Error) -> bool {
+    matches!(
+        error.kind(),
+        Kind::Login | Kind::Denied | Kind::Protocol | Kind::Config | Kind::NoOffset | Kind::Corrupt | Kind::Closed
+    )
+}
+
+/// The error for a task of a worker that has not returned.
+pub(crate) fn lost_task(error: JoinError) -> Error {
+    Error::new(Kind::Closed, format!("a task of the worker has ended early: {error}"))
+}
