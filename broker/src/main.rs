@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Args, CommandFactory, Parser, Subcommand};
@@ -61,6 +62,9 @@ enum Verb {
         /// Check that the node is ready for clients, not only that it is running.
         #[arg(long)]
         ready: bool,
+        /// Wait up to this long until stopping the node costs no majority, as in 5m.
+        #[arg(long, value_name = "DURATION", conflicts_with = "ready", value_parser = highwater_common::units::duration)]
+        may_stop: Option<Duration>,
         #[command(flatten)]
         node: ServeArguments,
     },
@@ -162,7 +166,8 @@ fn main() -> ExitCode {
     let done = match arguments.verb {
         Verb::Serve(arguments) => serve(&arguments, None),
         Verb::Dev { count, node } => serve(&node, Some(count)),
-        Verb::Health { ready, node } => health(&node, if ready { Probe::Ready } else { Probe::Alive }),
+        Verb::Health { may_stop: Some(within), node, .. } => wait_until_may_stop(&node, within),
+        Verb::Health { ready, node, .. } => health(&node, if ready { Probe::Ready } else { Probe::Alive }),
         Verb::Inspect(arguments) => return inspect::run(&arguments),
         Verb::RecoverCluster(arguments) => recover_cluster::run(&arguments).map_err(CommandError::from),
         Verb::Certificates(arguments) => certificates::run(&arguments).map_err(CommandError::from),
@@ -191,6 +196,12 @@ fn with_tip(mut error: clap::Error) -> clap::Error {
 fn health(arguments: &ServeArguments, probe: Probe) -> Result<(), CommandError> {
     let config = Config::resolve(raw_config(arguments)?)?;
     print!("{}", health::check(&config.http, probe)?);
+    Ok(())
+}
+
+fn wait_until_may_stop(arguments: &ServeArguments, within: Duration) -> Result<(), CommandError> {
+    let config = Config::resolve(raw_config(arguments)?)?;
+    print!("{}", health::wait_until_may_stop(&config.http, within)?);
     Ok(())
 }
 

@@ -2,10 +2,12 @@
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Time limit for an answer.
 const DEADLINE: Duration = Duration::from_secs(5);
+
+const STOP_CHECK: Duration = Duration::from_millis(500);
 
 /// What to check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,6 +40,22 @@ pub fn check(address: &str, probe: Probe) -> Result<String, HealthError> {
         Probe::Alive => "/healthz",
         Probe::Ready => "/readyz",
     };
+    ask(address, path)
+}
+
+/// Waits until stopping the node costs no majority. Fails with the reason if that takes too long, and at once if the node
+/// does not answer.
+pub fn wait_until_may_stop(address: &str, within: Duration) -> Result<String, HealthError> {
+    let started = Instant::now();
+    loop {
+        match ask(address, "/may-stop") {
+            Err(HealthError::Unhealthy(_)) if started.elapsed() < within => std::thread::sleep(STOP_CHECK),
+            answer => return answer,
+        }
+    }
+}
+
+fn ask(address: &str, path: &str) -> Result<String, HealthError> {
     let answer = get(address, path).map_err(|source| HealthError::NoAnswer { address: address.to_owned(), source })?;
     let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
     if head.split(' ').nth(1) == Some("200") {

@@ -1,4 +1,4 @@
-//! The HTTP server. `/metrics`, `/healthz`, `/livez`, `/readyz` and `/v1/metadata/id` need no login, and answer before the node is ready,
+//! The HTTP server. `/metrics`, the health checks and `/v1/metadata/id` need no login, and answer before the node is ready,
 //! because a node may wait long for the rest of its cluster. Every other route that shows or changes something takes a
 //! [`caller::Caller`].
 //!
@@ -23,6 +23,7 @@ mod memory;
 mod queues;
 mod records;
 mod registry;
+mod rollout;
 mod routes;
 mod session;
 mod ticket;
@@ -86,6 +87,7 @@ pub(crate) struct Port {
     sessions: Arc<BrowserSessions>,
     records: Arc<Records>,
     queues: Arc<Queues>,
+    catch_up: Arc<rollout::CatchUp>,
     /// Whether this is the second port, which has only the schema registry. Without logins it admits everybody, like Kafka's port.
     is_registry: bool,
 }
@@ -112,6 +114,7 @@ impl Port {
             records: Arc::new(Records::new(&budget)),
             budget,
             queues: Arc::new(Queues::new()),
+            catch_up: Arc::default(),
             is_registry: false,
         }
     }
@@ -139,6 +142,8 @@ fn router(port: &Port) -> Router {
         .route("/healthz", get(async || "ok\n"))
         .route("/livez", get(async || "ok\n"))
         .route("/readyz", get(ready))
+        .route("/caught-up", get(rollout::caught_up).with_state(port.clone()))
+        .route("/may-stop", get(rollout::may_stop).with_state(port.clone()))
         .route("/v1/metadata/id", get(cluster_id))
         .route_layer(middleware::from_fn_with_state(port.clone(), admission::admit_probe))
         .with_state(Arc::clone(&port.started));

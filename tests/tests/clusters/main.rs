@@ -19,6 +19,7 @@ mod registry;
 mod resizing;
 mod restore;
 mod rolling_restart;
+mod rollout;
 mod share_consumer;
 mod stuck_disk;
 mod tiering;

@@ -1,0 +1,120 @@
+//! The probes by which an orchestrator restarts one node after the other: `/caught-up` and `/may-stop`. They name no topic,
+//! because they need no login.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use highwater_common::wording::count;
+use highwater_core::controller::image::{Image, Partition, Topic};
+use highwater_node::Node;
+use uuid::Uuid;
+
+use super::{Port, STARTING};
+use crate::api::leaders::current::{PartitionLeader, ReplicaNodes};
+use crate::shell::Shell;
+
+/// How long a partition whose disks still exist may seem to have no leader. The leader may only not have reached this node yet, as
+/// when DNS still has its old address.
+const LEADER_WAIT: Duration = Duration::from_secs(60);
+
+/// What `/caught-up` remembers.
+#[derive(Default)]
+pub(super) struct CatchUp {
+    first_check: OnceLock<Instant>,
+    /// Never reset: a node that lags under load must not leave its service.
+    is_done: AtomicBool,
+}
+
+/// Succeeds once all replicas of this node that have a leader are in sync, and from then on.
+pub(super) async fn caught_up(State(port): State<Port>) -> (StatusCode, String) {
+    let Some(shell) = port.started.get() else { return (StatusCode::SERVICE_UNAVAILABLE, STARTING.to_owned()) };
+    if !port.catch_up.is_done.load(Ordering::Relaxed) {
+        let waits_for_leaders = port.catch_up.first_check.get_or_init(Instant::now).elapsed() < LEADER_WAIT;
+        let image = shell.image();
+        let behind = own_partitions(shell, &image)
+            .filter(|(topic, partition)| is_behind(shell, topic, partition, waits_for_leaders))
+            .count();
+        if behind > 0 {
+            let reason = format!("catching up on {}: see `highwater cluster health`\n", count(behind, "partition"));
+            return (StatusCode::SERVICE_UNAVAILABLE, reason);
+        }
+        port.catch_up.is_done.store(true, Ordering::Relaxed);
+    }
+    (StatusCode::OK, "caught up\n".to_owned())
+}
+
+/// Succeeds unless the controller or a partition would lose its majority without this node, and waiting could change that.
+pub(super) async fn may_stop(State(port): State<Port>) -> (StatusCode, String) {
+    match port.started.get().and_then(|shell| what_needs_this_node(shell)) {
+        Some(what) => {
+            let reason = format!(
+                "without this node, {what} would have no majority: another node is down or behind; see `highwater cluster health`\n"
+            );
+            (StatusCode::SERVICE_UNAVAILABLE, reason)
+        }
+        None => (StatusCode::OK, "may stop\n".to_owned()),
+    }
+}
+
+fn own_partitions<'a>(shell: &Shell, image: &'a Image) -> impl Iterator<Item = (&'a Topic, &'a Partition)> + use<'a> {
+    let own = shell.config.node_id;
+    let all = image.topics().flat_map(|topic| topic.partitions.iter().map(move |partition| (&**topic, partition)));
+    all.filter(move |(_, partition)| {
+        partition.replicas.iter().chain(&partition.leaving).any(|replica| replica.node_id == own)
+    })
+}
+
+fn is_behind(shell: &Shell, topic: &Topic, partition: &Partition, waits_for_leaders: bool) -> bool {
+    let own = shell.config.node_id;
+    // A move may take hours, and the old replicas keep the majority meanwhile.
+    if partition.assignment().adding.contains(&own) {
+        return false;
+    }
+    let leader = PartitionLeader::of(shell, topic, partition.index);
+    if !leader.error.is_none() {
+        return waits_for_leaders && partition.has_majority(|_| true);
+    }
+    !ReplicaNodes::of(shell, partition, &leader).in_sync.contains(&own)
+}
+
+fn what_needs_this_node(shell: &Shell) -> Option<String> {
+    let image = shell.image();
+    let stop = Stop { node: &shell.node, stopping: shell.node.stopping_nodes(shell.clock().now) };
+
+    let voters = image.controller_voters();
+    let mut controllers = image.controllers.clone()?;
+    controllers.replicas.retain(|replica| voters.contains(&replica.node_id));
+    if voters.contains(&shell.config.node_id) && stop.costs_majority(Uuid::nil(), &controllers) {
+        return Some("the controller".to_owned());
+    }
+
+    let partitions =
+        own_partitions(shell, &image).filter(|(topic, partition)| stop.costs_majority(topic.id, partition)).count();
+    (partitions > 0).then(|| count(partitions, "partition"))
+}
+
+/// A stop of this node.
+struct Stop<'a> {
+    node: &'a Node,
+    /// The nodes that have begun their own.
+    stopping: Vec<i32>,
+}
+
+impl Stop<'_> {
+    fn costs_majority(&self, topic_id: Uuid, partition: &Partition) -> bool {
+        // One or two replicas are all needed, however long this node waits.
+        if partition.replicas.len() < 3 || !partition.has_majority(|node_id| self.stays(node_id)) {
+            return false;
+        }
+        let own = self.node.identity().node_id;
+        let behind = self.node.out_of_sync_nodes(topic_id, partition.index);
+        !partition.has_majority(|node_id| node_id != own && self.stays(node_id) && !behind.contains(&node_id))
+    }
+
+    fn stays(&self, node_id: i32) -> bool {
+        self.node.is_alive(node_id) && !self.stopping.contains(&node_id)
+    }
+}
