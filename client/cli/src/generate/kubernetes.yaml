@@ -1,5 +1,5 @@
 # Printed by `highwater generate kubernetes`. Clients in the cluster connect to <name>.<namespace>.svc:9092.
-# The pod <name>-0 is node 1, and so on. Pods are restarted by hand, one at a time: see docs/operate/deployment.md of Highwater.
+# The pod <name>-0 is node 1, and so on. docs/operate/kubernetes.md of Highwater says how to grow and shrink the cluster.
 # #if tls
 # Create the certificate first. All nodes share it, and it is also the administrator's: #if tls
 #   highwater certificates tls --nodes <name>.<namespace>.svc --host <hosts> #if tls
@@ -22,8 +22,8 @@ spec:
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
   ports:
-    - { name: kafka, port: 9092, targetPort: kafka }
-    - { name: peer, port: 9093, targetPort: peer }
+    - { name: kafka, port: 9092, targetPort: kafka, appProtocol: tcp }
+    - { name: peer, port: 9093, targetPort: peer, appProtocol: tcp }
     - { name: http, port: 8080, targetPort: http }
 ---
 # The first address of clients: any node that is ready.
@@ -36,7 +36,7 @@ metadata:
 spec:
   selector: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
   ports:
-    - { name: kafka, port: 9092, targetPort: kafka }
+    - { name: kafka, port: 9092, targetPort: kafka, appProtocol: tcp }
     - { name: http, port: 8080, targetPort: http }
 ---
 apiVersion: policy/v1
@@ -61,8 +61,7 @@ spec:
   serviceName: "<name>-nodes"
   # No node is ready before a majority runs.
   podManagementPolicy: Parallel
-  # A node is ready before its replicas have caught up, so a rolling update would stop the next one too early.
-  updateStrategy: { type: OnDelete }
+  updateStrategy: { type: RollingUpdate }
   selector:
     matchLabels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
   template:
@@ -70,8 +69,8 @@ spec:
       labels: { app.kubernetes.io/name: highwater, app.kubernetes.io/instance: "<name>" }
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8080" }
     spec:
-      # A stop transfers leaderships and flushes all logs.
-      terminationGracePeriodSeconds: 90
+      # The hook may wait for 300 s. The stop then transfers leaderships and flushes all logs.
+      terminationGracePeriodSeconds: 390
       serviceAccountName: "<account>" #if account
       automountServiceAccountToken: false
       # A service named "kafka" would set variables that look like settings.
@@ -115,9 +114,13 @@ spec:
             - { name: kafka, containerPort: 9092 }
             - { name: peer, containerPort: 9093 }
             - { name: http, containerPort: 8080 }
-          # A node with a full disk stays in the service: clients still read from it, and delete records to make room.
+          # A rollout goes on while another pod is down, so each pod waits for that one itself.
+          lifecycle:
+            preStop:
+              exec: { command: [highwater, health, --may-stop, 300s] }
+          # Rollouts and evictions take the next pod once this one is ready.
           readinessProbe:
-            httpGet: { path: "/readyz?exclude=disk", port: http }
+            httpGet: { path: /caught-up, port: http }
             periodSeconds: 5
             timeoutSeconds: 5
           # The node answers this during a long recovery, too.
@@ -143,7 +146,9 @@ spec:
         - name: tls #if tls
           secret: { secretName: "<name>-tls", defaultMode: 288 } # 0440 #if tls
   volumeClaimTemplates:
-    - metadata: { name: data }
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]<class>
         resources:

@@ -1,0 +1,260 @@
+# Printed by `highwater generate prometheus-alerts`. Name this file in `rule_files` of Prometheus.
+groups:
+  - name: "<job>"
+    rules:
+      - alert: HighwaterNodeSilent
+        expr: up{job="<job>"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} is silent, or has not finished its start"
+          description: "Run `highwater cluster health` to see what follows from it."
+      # Also for a node that Prometheus still reaches, or that has left its targets, as a pod does.
+      - alert: HighwaterPeerSilent
+        expr: count by (job, peer) (highwater_peer_silent{job="<job>"} == 1)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} nodes get no heartbeats from node {{ $labels.peer }}"
+          description: "Run `highwater cluster health`. If that node runs, check the network and DNS between the nodes."
+      - alert: HighwaterNotScraped
+        expr: absent(up{job="<job>"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus knows no node of this job, so no other alert can fire"
+          description: "Scrape /metrics on the HTTP port of each node under this job name."
+      - alert: HighwaterPartitionsOffline
+        expr: count by (job) (min by (job, topic, partition) (highwater_partition_serving{job="<job>"}) == 0)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions have no leader, or an offline replica"
+          description: "Run `highwater cluster health`."
+      # A silent node is the cause, and has its own alert.
+      - alert: HighwaterReplicasBehind
+        expr: >-
+          count by (job) (max by (job, topic, partition) (kafka_topic_partition_under_replicated_partition{job="<job>"}) == 1)
+          unless on (job) (up{job="<job>"} == 0 or highwater_peer_silent{job="<job>"} == 1)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions have replicas that are not in sync"
+          description: "Run `highwater cluster health`. Do not stop a node now."
+      - alert: HighwaterDiskNearlyFull
+        expr: highwater_disk_free_bytes{job="<job>"} < 512 * 1024 * 1024
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} has {{ $value | humanize1024 }}B free"
+          description: "Below log.free.space.floor.bytes, it rejects records. Add space, or see `highwater topic list --size`."
+      # Both metrics have the same value while the journal is in the data directory.
+      - alert: HighwaterJournalDiskNearlyFull
+        expr: >-
+          highwater_journal_disk_free_bytes{job="<job>"} < 256 * 1024 * 1024
+          unless highwater_disk_free_bytes{job="<job>"} < 512 * 1024 * 1024
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of the journal of node {{ $labels.instance }} has {{ $value | humanize1024 }}B free"
+          description: "When it is full, the node rejects records. Make room in log.journal.dir, but leave the journal's folder alone."
+      - alert: HighwaterDiskFilling
+        expr: predict_linear(highwater_disk_free_bytes{job="<job>"}[1h], 6 * 3600) < 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of node {{ $labels.instance }} will be full within 6 hours"
+          description: "Add space, or lower the retention of a topic: `highwater topic list --size` shows the largest."
+      - alert: HighwaterUploadsBehind
+        expr: max by (job, instance) (highwater_remote_waiting_seconds{job="<job>"}) > 900
+        labels: { severity: warning }
+        annotations:
+          summary: "Segments on node {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for their upload"
+          description: "They stay on the disks. Run `highwater cluster health` to see why."
+      # Only leaders report what waits, but the disks of their followers fill, too.
+      - alert: HighwaterDiskFillingWithoutUploads
+        expr: >-
+          predict_linear(highwater_disk_free_bytes{job="<job>"}[30m], 6 * 3600) < 0
+          and on (job) (max by (job) (highwater_remote_waiting_seconds{job="<job>"}) > 300
+          or sum by (job) (delta(highwater_remote_waiting_bytes{job="<job>"}[30m])) > 10 * 1024 * 1024 * 1024)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of node {{ $labels.instance }} will be full within 6 hours, because uploads fail or are too slow"
+          description: "Run `highwater cluster health` to see why. Lowering local.retention.ms frees nothing until they work."
+      - alert: HighwaterBucketUnusable
+        expr: highwater_bucket_usable{job="<job>"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot use its bucket"
+          description: "It makes no uploads or backups, and reads no old records. Run `highwater cluster health` to see why."
+      - alert: HighwaterBucketNotOwned
+        expr: highwater_bucket_owned{job="<job>"} == 0 and highwater_bucket_usable{job="<job>"} == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "For node {{ $labels.instance }}, the bucket has no owner, or belongs to another cluster"
+          description: "It makes no uploads or backups. Run `highwater cluster health` before you take the bucket over."
+      - alert: HighwaterBackupOld
+        expr: highwater_backup_age_seconds{job="<job>"} > 2 * highwater_backup_interval_seconds{job="<job>"} + 300
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} has made no complete backup for {{ $value | humanizeDuration }}"
+          description: "A restore would lose everything since then. Run `highwater cluster health` to see why."
+      - alert: HighwaterRemoteReadsFailing
+        expr: increase(highwater_remote_read_failures_total{job="<job>"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot read old records from the bucket"
+          description: "Their consumers wait. Run `highwater cluster health` to see which object fails, and why."
+      - alert: HighwaterObjectsMissing
+        expr: highwater_remote_objects_missing{job="<job>"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The bucket lacks tiered records of a partition on node {{ $labels.instance }}"
+          description: "Check the bucket's lifecycle rules. Run `highwater cluster health` to see which objects are gone."
+      - alert: HighwaterFlushStuck
+        expr: highwater_flush_stuck{job="<job>"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A disk of node {{ $labels.instance }} does not respond"
+          description: "Producers wait for it. Check the disks of its data directory and its journal."
+      - alert: HighwaterFlushesSlow
+        expr: histogram_quantile(0.99, rate(highwater_flush_seconds_bucket{job="<job>"}[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Flushes of node {{ $labels.instance }} take up to {{ $value | humanizeDuration }}"
+          description: "Producers with acks=all wait for them. The disk is overloaded or failing."
+      - alert: HighwaterRecordsLost
+        expr: sum by (job, instance) (highwater_partition_lost_page_cache{job="<job>"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} replicas of node {{ $labels.instance }} lost records in a power loss"
+          description: "They were acknowledged with flush.mode=os. The node's log has the offsets."
+      # `highwater dead-letter resend` keeps its progress in groups that no consumer reads. Archives have their own alert.
+      - alert: HighwaterGroupBehind
+        expr: >-
+          max by (job, consumergroup, topic)
+          (highwater_consumergroup_lag_seconds{job="<job>",consumergroup!~".+[.]resent-letters|highwater-archive[.].+"}) > 600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          description: "Run `highwater group lag`, and `highwater doctor` with --topic and --group."
+      # An archive is behind by up to its interval between commits.
+      - alert: HighwaterArchiveBehind
+        expr: >-
+          max by (job, consumergroup, topic)
+          (highwater_consumergroup_lag_seconds{job="<job>",consumergroup=~"highwater-archive[.].+"}) > 1800
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The archive of {{ $labels.topic }} is {{ $value | humanizeDuration }} behind"
+          description: "Read the log of `highwater archive`, and look for an open transaction with `highwater txn list`."
+      # The lag counts only records that still exist, so it falls when retention passes an archive.
+      - alert: HighwaterArchiveLostRecords
+        expr: >-
+          count by (job, consumergroup, topic) (
+          max by (job, consumergroup, topic, partition) (kafka_consumergroup_current_offset{job="<job>",consumergroup=~"highwater-archive[.].+"})
+          < on (job, topic, partition) group_left
+          max by (job, topic, partition) (kafka_topic_partition_oldest_offset{job="<job>"}))
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "Records of {{ $labels.topic }} were deleted before they were archived"
+          description: "Run `highwater archive` with --exit. It says what is missing, and how to continue."
+      - alert: HighwaterSubscriptionStopped
+        expr: max by (job, subscription) (highwater_subscription_stopped{job="<job>"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Subscription {{ $labels.subscription }} has stopped delivering records"
+          description: "Run `highwater subscription describe` to see why."
+      - alert: HighwaterMirrorStopped
+        expr: >-
+          count by (job, mirror, state)
+          (highwater_mirror_partition_state{job="<job>",state=~"diverged|source-deleted|stale|failed"} == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} has stopped in {{ $value }} partitions: {{ $labels.state }}"
+          description: "Run `highwater mirror status` to see why, and the ways out."
+      # A stopped partition has its own alert. A paused one falls behind like any other.
+      - alert: HighwaterMirrorBehind
+        expr: >-
+          max by (job, mirror) (highwater_mirror_lag_seconds{job="<job>"} unless on (job, mirror, topic, partition)
+          highwater_mirror_partition_state{job="<job>",state=~"diverged|source-deleted|stale|failed"} == 1) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind its source"
+          description: "A forced promotion would lose everything since then. Run `highwater mirror status` to see why."
+      - alert: HighwaterMirrorBlocked
+        expr: max by (job, mirror) (highwater_mirror_findings{job="<job>",severity="blocking"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} cannot copy topics, offsets, ACLs or schemas"
+          description: "Run `highwater mirror status` to see which, and why."
+      - alert: HighwaterMirrorMissedRecords
+        expr: sum by (job, mirror, topic) (increase(highwater_mirror_missed_offsets_total{job="<job>"}[15m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The source of mirror {{ $labels.mirror }} deleted records of {{ $labels.topic }} before they were copied"
+          description: "Raise the retention at the source, or the mirror's --rate."
+      # A counter appears with its first event, which `increase` does not see.
+      - alert: HighwaterDeadLetters
+        expr: >-
+          sum by (job, group, topic) (increase(highwater_queue_dead_letters_total{job="<job>"}[15m])) > 0
+          or sum by (job, group, topic)
+          (highwater_queue_dead_letters_total{job="<job>"} unless highwater_queue_dead_letters_total{job="<job>"} offset 15m) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Records of {{ $labels.topic }} have become dead letters of {{ $labels.group }}"
+          description: "Run `highwater dead-letter list`, remove the cause, and run `highwater dead-letter resend`."
+      - alert: HighwaterDeadLettersUnwritten
+        expr: sum by (job, group, topic) (highwater_queue_unwritten_letters{job="<job>"}) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} dead letters of {{ $labels.group }} cannot be written"
+          description: "The queue stops once its window is full. Run `highwater cluster health` to see why."
+      - alert: HighwaterQueueRecordsDropped
+        expr: >-
+          sum by (job, group, topic, reason) (increase(highwater_queue_dropped_total{job="<job>"}[15m])) > 0
+          or sum by (job, group, topic, reason)
+          (highwater_queue_dropped_total{job="<job>"} unless highwater_queue_dropped_total{job="<job>"} offset 15m) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.group }} has dropped records of {{ $labels.topic }}: {{ $labels.reason }}"
+          description: "They were neither done nor dead letters. Turn on dead letters, or raise the retention of the topic."
+      - alert: HighwaterRegistryAlmostFull
+        expr: max by (job) (highwater_registry_bytes{job="<job>"} / highwater_registry_max_bytes{job="<job>"}) > 0.8
+        labels: { severity: warning }
+        annotations:
+          summary: "The schema registry has used more than 80 % of registry.max.bytes"
+          description: "At the limit, producers cannot register new schemas. Raise it with `highwater cluster config`."
+      - alert: HighwaterTransactionOpen
+        expr: highwater_transaction_oldest_seconds{job="<job>"} > 90
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A transaction has been open for {{ $value | humanizeDuration }}"
+          description: "Consumers of committed records wait for it. Run `highwater txn list --state open`."
+      - alert: HighwaterCertificateExpiring
+        expr: highwater_tls_certificate_expiry_seconds{job="<job>"} - time() < 30 * 24 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.file }} of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Renew it: see `highwater certificates --help`."
+      - alert: HighwaterSecurityNotEnforced
+        expr: highwater_security_enforced{job="<job>"} == 0
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} has rejected no client for a day, because of security.enforce=false"
+          description: "Restart it without that setting once all clients log in."
