@@ -1,0 +1,52 @@
+# Publishes a release for a tag such as v0.2.0. This file is checked with actionlint, and has never run.
+# The image is pushed if the repository has the variable IMAGE, and the secrets REGISTRY_USER and REGISTRY_PASSWORD.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: write
+
+jobs:
+  release:
+    runs-on: ubuntu-24.04
+    container:
+      # The image gets its shells and libraries from Debian.
+      image: rust:1.95.0-bookworm
+      # For buildah.
+      options: --privileged
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Check the tag against the version
+        run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - name: Install the tools
+        run: |
+          git config --global --add safe.directory "$PWD"
+          tests/apt-install buildah busybox-static gh skopeo systemd
+          rustup target add aarch64-unknown-linux-gnu
+      - name: Build and try the packages
+        run: |
+          broker/package/build --all
+          broker/package/try tarball deb
+      - name: Push the image
+        if: vars.IMAGE != ''
+        env:
+          IMAGE: ${{ vars.IMAGE }}
+          REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          printf %s "$REGISTRY_PASSWORD" | skopeo login --username "$REGISTRY_USER" --password-stdin "${IMAGE%%/*}"
+          skopeo copy --all "oci-archive:target/package/highwater-$version-image.tar" "docker://$IMAGE:$version"
+      - name: Publish the files
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release create "$GITHUB_REF_NAME" --generate-notes target/package/highwater*
