@@ -118,6 +118,12 @@ SUBJECTS = [
     Subject("archive", ["tests/archive/run minio changes"], [f"tests/archive/run {check}" for check in ARCHIVE_CHECKS]),
     same("bucket", "tests/bucket/run", install="tests/bucket/install"),
     Subject("generated", ["tests/generated/run --short"], ["tests/generated/run"], install="INSTALL_ONLY=1 tests/generated/run --short"),
+    Subject(
+        "kubernetes",
+        ["tests/kubernetes/check-files"],
+        [f"{OTHER_CHECKOUT} tests/old-release d7336341", "tests/kubernetes/check-files && tests/kubernetes/run"],
+        install="tests/kubernetes/install --helm",
+    ),
     Subject("manual", ["tests/manual/run"], [f"{OTHER_CHECKOUT} tests/manual/run"]),
     # Packages are built from a release, which takes too long for a short form.
     Subject(
