@@ -15,19 +15,6 @@ async fn within<T>(future: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(60), future).await.expect("in time")
 }
 
-/// `docs/build/client.md` links to this test as its example.
-#[tokio::test]
-async fn an_order_arrives() -> Result<(), Box<dyn std::error::Error>> {
-    let broker = Broker::start()?;
-    let client = Client::builder(broker.address()).connect().await?;
-    client.producer().build().send(Record::new("orders").value("paid")).await?;
-
-    let mut consumer = client.consumer().topic("orders").start_from(StartFrom::Earliest).build().await?;
-    let records = consumer.poll(1, Duration::from_secs(30)).await?;
-    assert_eq!(records[0].value.as_deref(), Some(&b"paid"[..]));
-    Ok(())
-}
-
 #[test]
 fn a_dropped_broker_leaves_neither_ports_nor_data() {
     let broker = Broker::start().expect("starts");

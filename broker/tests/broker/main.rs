@@ -2,6 +2,7 @@
 //! provides it to the tests of other packages.
 
 mod command_line;
+mod example;
 mod in_process;
 mod inspect;
 mod running;

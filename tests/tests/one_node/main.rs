@@ -6,6 +6,7 @@ mod audit;
 mod authorization;
 mod bucket;
 mod client;
+mod client_examples;
 mod client_groups;
 mod client_share;
 mod client_transactions;

@@ -1,0 +1,29 @@
+//! Takes orders from a queue, a hundred at a time, until Ctrl-C. Start as many as you like:
+//!
+//! ```text
+//! highwater group alter receipts --set share.auto.offset.reset=earliest --dead-letter dlq.orders
+//! cargo run -p highwater-client --features json --example worker -- localhost:9092
+//! ```
+
+use highwater_client::{Client, ConsumerRecord, WorkError};
+
+#[derive(serde::Deserialize)]
+struct Order {
+    customer: String,
+    cents: u32,
+}
+
+#[tokio::main]
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    // A worker reports failed records only in its log.
+    tracing_subscriber::fmt().with_writer(std::io::stderr).init();
+    let bootstrap = std::env::args().nth(1).ok_or("usage: worker BOOTSTRAP")?;
+    let client = Client::builder(bootstrap).connect().await?;
+    Ok(client.share_consumer("receipts").topic("orders").work(100, tokio::signal::ctrl_c(), send_receipt).await?)
+}
+
+async fn send_receipt(record: ConsumerRecord) -> Result<(), WorkError> {
+    let order: Order = record.json().map_err(WorkError::reject)?;
+    println!("{} has paid {} cents", order.customer, order.cents);
+    Ok(())
+}
