@@ -57,7 +57,7 @@ SUBJECTS = [
             *["CLUSTER_ROUNDS=25 tests/binaries clusters --only cluster::network_and_disk"] * 4,
         ],
     ),
-    same("node", "tests/binaries one_node"),
+    Subject("node", ["tests/binaries one_node"], ["tests/binaries one_node", "tests/client/on-kafka"]),
     Subject(
         "mirror",
         ["tests/mirror/run 3.9"],
@@ -140,6 +140,7 @@ SUBJECTS = [
     Subject("crashes", ["tests/binaries storage"], ["tests/binaries --optimized storage"], computes=True),
     same("units", f"tests/binaries --all-but {OF_OTHER_SUBJECTS}", computes=True),
     same("examples", "tests/cargo test --doc", computes=True),
+    Subject("api", ["tests/client/api-pages"], ["tests/client/api-pages", "tests/client/other-systems"], computes=True),
     Subject(
         "simulation",
         ["target/debug/highwater-sim --seeds 1 --seconds 600"],

@@ -1,11 +1,12 @@
-//! The client's share consumer in a cluster that loses nodes.
+//! The client's share consumer and workers in a cluster that loses nodes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use highwater_client::{Client, Record};
+use highwater_client::{Client, ConsumerRecord, Record, StartFrom, WorkError};
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::wait;
+use tokio::sync::watch;
 
 const DEADLINE: Duration = Duration::from_secs(60);
 const EXPECTED: &[&str] = &["node is silent", "fencing a silent node", "a majority of the replicas does not answer"];
@@ -54,5 +55,52 @@ async fn every_record_is_finished_although_a_leader_and_the_coordinator_are_kill
 
     assert_eq!((accepted.len(), is_killed), (RECORDS, true));
     consumer.close().await.expect("closes");
+    cluster.finish(EXPECTED);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn workers_lose_nothing_when_a_node_is_killed_under_load() {
+    const JOBS: usize = 3000;
+    let settings = &[("offsets.topic.num.partitions", "1")];
+    let mut cluster = Cluster::start(Setup { nodes: 3, has_network: false, disk_bytes: None, settings });
+    cluster.operate(&["topic", "create", "jobs", "--partitions", "3", "--replicas", "3"]);
+    cluster.operate(&["group", "reset", "queue", "--share", "--topic", "jobs", "--to", "start", "--yes"]);
+    cluster.wait_until_healthy(DEADLINE);
+    let client = Client::builder(cluster.bootstrap()).connect().await.expect("connects");
+
+    let note = async |done: watch::Sender<BTreeSet<usize>>, record: ConsumerRecord| {
+        let number = record.json()?;
+        done.send_if_modified(|done| done.insert(number));
+        Ok::<(), WorkError>(())
+    };
+    let reaches = async |mut done: watch::Receiver<BTreeSet<usize>>, count| {
+        let reached = tokio::time::timeout(2 * DEADLINE, done.wait_for(|done| done.len() >= count)).await;
+        drop(reached.expect("in time").expect("the worker runs"));
+    };
+    let (of_queue, queue_done) = watch::channel(BTreeSet::new());
+    let (of_group, group_done) = watch::channel(BTreeSet::new());
+    let queue = client.share_consumer("queue").topic("jobs");
+    let group = client.consumer().group("group").topic("jobs").start_from(StartFrom::Earliest);
+    let queue = tokio::spawn(queue.work(20, reaches(queue_done.clone(), JOBS), move |record| note(of_queue, record)));
+    let group = tokio::spawn(group.work(20, reaches(group_done.clone(), JOBS), move |record| note(of_group, record)));
+
+    let coordinator = cluster.leaders("__consumer_offsets");
+    let producer = client.producer().build();
+    for number in 0..JOBS {
+        let record = Record::new("jobs").key((number % 50).to_string()).json(&number).expect("is JSON");
+        drop(producer.enqueue(record).await.expect("there is room"));
+        if number == 0 {
+            reaches(group_done.clone(), 1).await;
+        } else if number == JOBS / 2 {
+            reaches(queue_done.clone(), 100).await;
+            cluster.kill(&coordinator);
+        }
+    }
+    producer.close_checked(DEADLINE).await.expect("all are written");
+    queue.await.expect("gets all").expect("stops");
+    group.await.expect("gets all").expect("stops");
+
+    let committed = client.admin().group_offsets("group").await.expect("answers");
+    assert_eq!(committed.iter().map(|committed| committed.offset).sum::<i64>(), JOBS as i64);
     cluster.finish(EXPECTED);
 }

@@ -8,6 +8,7 @@ mod bucket;
 mod client;
 mod client_examples;
 mod client_groups;
+mod client_services;
 mod client_share;
 mod client_transactions;
 mod compaction;

@@ -1,0 +1,77 @@
+//! The application's own types as values.
+
+use highwater_client::registry::{Codec, Definition, Format, Part, Registry};
+use serde::{Deserialize, Serialize};
+
+use super::{Stand, start_node};
+
+#[derive(Serialize, Deserialize, prost::Message, Clone, PartialEq)]
+struct Order {
+    #[prost(string, tag = "1")]
+    city: String,
+    #[prost(int32, optional, tag = "2")]
+    cents: Option<i32>,
+}
+
+fn order() -> Order {
+    Order { city: "Zürich".to_owned(), cents: Some(7) }
+}
+
+#[tokio::test]
+async fn a_bad_record_has_its_place_and_bytes_and_the_next_ones_follow() {
+    let stand = Stand::new().await;
+    let from_windows = "\u{feff}{\"city\": \"Zürich\",\r\n\"cents\": 7}\r\n";
+    let record = || stand.record();
+    stand
+        .write([
+            record().value("{"),
+            record(),
+            record().value(from_windows),
+            record().json(&order()).expect("is JSON"),
+            record().protobuf(&order()),
+        ])
+        .await;
+    let records = stand.read(5).await;
+
+    let error = records[0].json::<Order>().expect_err("is cut off");
+    assert!(error.to_string().contains(&format!("offset 0 of {}-0", stand.name)), "{error}");
+    assert_eq!(error.record(), &records[0]);
+    assert!(records[0].protobuf::<Order>().is_err());
+
+    assert_eq!(records[1].json::<Option<Order>>().expect("may be null"), None);
+    for decoded in [records[1].json::<Order>(), records[1].protobuf()] {
+        assert!(decoded.expect_err("is null").to_string().contains("tombstone"));
+    }
+    for decoded in [records[2].json::<Order>(), records[3].json(), records[4].protobuf()] {
+        assert_eq!(decoded.expect("is an order"), order());
+    }
+}
+
+#[tokio::test]
+async fn types_pass_through_the_registry_in_each_format() {
+    let (node, _dir) = start_node();
+    let registry = Registry::builder(&format!("http://{}", node.http())).expect("a URL").build().expect("builds");
+    let avro = r#"{"type":"record","name":"Order","fields":[{"name":"city","type":"string"},{"name":"cents","type":["null","int"]}]}"#;
+    let proto = r#"syntax = "proto3"; message Other {} message Order { string city = 1; optional int32 cents = 2; }"#;
+    let codec = Codec::new(registry.clone());
+    let encoder = async |subject, format, text: &str| {
+        registry.register(subject, &Definition::new(format, text)).await.expect("is valid");
+        codec.encoder(subject, None).await.expect("exists")
+    };
+    let values = [
+        encoder("a", Format::Avro, avro).await.serialize(&order()),
+        encoder("j", Format::Json, r#"{"required":["city"]}"#).await.serialize(&order()),
+        encoder("p", Format::Protobuf, proto).await.message("Order").protobuf(&order()),
+    ];
+
+    let stand = Stand::new().await;
+    stand.write(values.map(|value| stand.record().value(value.expect("fits")))).await;
+    let records = stand.read(3).await;
+    for record in &records {
+        assert_eq!(codec.deserialize::<Order>(record, Part::Value).await.expect("fits"), order());
+        assert!(record.json::<Order>().expect_err("has a prefix").to_string().contains("registry::Codec"));
+    }
+    assert_eq!(records[2].protobuf::<Order>().expect("fits"), order());
+    let error = codec.deserialize::<u8>(&records[1], Part::Value).await.expect_err("is no number");
+    assert!(error.is_about_record() && error.to_string().contains("offset 1 of"), "{error}");
+}

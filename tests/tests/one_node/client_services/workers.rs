@@ -1,0 +1,180 @@
+//! Both kinds of worker. The test gets each call, and decides when and how it ends.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use highwater_client::{
+    Assignor, Commit, ConsumerBuilder, ConsumerRecord, GroupProtocol, Kind, ShareConsumerBuilder, WorkError,
+};
+use highwater_tests::wait;
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinHandle;
+
+use super::{DEADLINE, Stand, in_time};
+
+/// Panics in the worker if it is dropped.
+struct Call {
+    record: ConsumerRecord,
+    result: oneshot::Sender<Result<(), WorkError>>,
+}
+
+impl Call {
+    fn end(self, result: Result<(), WorkError>) {
+        self.result.send(result).expect("the worker waits for it");
+    }
+}
+
+struct Worker {
+    calls: mpsc::UnboundedReceiver<Call>,
+    stop: oneshot::Sender<()>,
+    ended: JoinHandle<highwater_client::Result<()>>,
+}
+
+impl Worker {
+    fn of_queue(queue: ShareConsumerBuilder, concurrency: usize) -> Self {
+        let (test, calls) = mpsc::unbounded_channel();
+        let (stop, stopped) = oneshot::channel();
+        Self { calls, stop, ended: tokio::spawn(queue.work(concurrency, stopped, |record| ask(test, record))) }
+    }
+
+    fn of_group(member: ConsumerBuilder, concurrency: usize) -> Self {
+        let (test, calls) = mpsc::unbounded_channel();
+        let (stop, stopped) = oneshot::channel();
+        Self { calls, stop, ended: tokio::spawn(member.work(concurrency, stopped, |record| ask(test, record))) }
+    }
+
+    /// Returns the next calls, which must be for these offsets.
+    async fn calls<const N: usize>(&mut self, offsets: [i64; N]) -> [Call; N] {
+        let mut calls = BTreeMap::new();
+        for _ in offsets {
+            let call = in_time(self.calls.recv()).await.expect("the worker runs");
+            calls.insert(call.record.offset, call);
+        }
+        assert_eq!(Vec::from_iter(calls.keys().copied()), offsets);
+        offsets.map(|offset| calls.remove(&offset).expect("is there"))
+    }
+
+    /// Stops it while these calls run, and checks that it has begun no others.
+    async fn stop_during(self, running: impl IntoIterator<Item = Call>) {
+        drop(self.stop);
+        running.into_iter().for_each(|call| call.end(Ok(())));
+        in_time(self.ended).await.expect("does not panic").expect("stops");
+        assert!(self.calls.is_empty());
+    }
+}
+
+async fn ask(test: mpsc::UnboundedSender<Call>, record: ConsumerRecord) -> Result<(), WorkError> {
+    let (result, answer) = oneshot::channel();
+    test.send(Call { record, result })?;
+    answer.await.expect("the test wants a panic")
+}
+
+async fn committed(stand: &Stand) -> Option<i64> {
+    let offsets = stand.client.admin().group_offsets(&stand.name).await.expect("answers");
+    offsets.iter().find(|committed| committed.partition == 0).map(|committed| committed.offset)
+}
+
+#[tokio::test]
+async fn a_queue_worker_settles_each_record_by_its_result() {
+    let stand = Stand::new().await;
+    stand.write(vec![stand.record(); 4]).await;
+    let mut worker = Worker::of_queue(stand.queue(), 4);
+    let [done, rejected, failed, panicked] = worker.calls([0, 1, 2, 3]).await;
+    done.end(Ok(()));
+    rejected.end(Err(WorkError::reject("never")));
+    failed.end(Err("not now".into()));
+    drop(panicked);
+    let again = worker.calls([2, 3]).await;
+    worker.stop_during(again).await;
+
+    stand.write(vec![stand.record(); 3]).await;
+    let mut worker = Worker::of_queue(stand.queue(), 2);
+    let only_two = worker.calls([4, 5]).await;
+    worker.stop_during(only_two).await;
+}
+
+#[tokio::test]
+async fn a_queue_worker_keeps_the_lock_of_a_long_call() {
+    // Both members must get the same partition.
+    let stand = Stand::with_partitions(1).await;
+    stand.set("share.record.lock.duration.ms", "5000").await;
+    stand.write(vec![stand.record(); 2]).await;
+    let mut worker = Worker::of_queue(stand.queue(), 1);
+    let long = worker.calls([0]).await;
+
+    // A lock that is taken later and not renewed ends meanwhile.
+    let mut other = stand.queue().build().await.expect("joins");
+    for attempt in [1, 2] {
+        let deliveries = in_time(other.poll(2, Duration::MAX)).await.expect("reads");
+        assert_eq!(
+            Vec::from_iter(deliveries.iter().map(|got| (got.record.offset, got.delivery_count))),
+            [(1, attempt)]
+        );
+    }
+    worker.stop_during(long).await;
+}
+
+#[tokio::test]
+async fn a_group_worker_keeps_the_order_of_keys_and_commits_only_what_is_done() {
+    let stand = Stand::new().await;
+    stand.write(["a", "b", "b", "a", "c", "b"].map(|key| stand.record().key(key))).await;
+    let mut worker = Worker::of_group(stand.member().commit(Commit::Auto(Duration::from_millis(100))), 10);
+    let [a, b, c] = worker.calls([0, 1, 4]).await;
+    c.end(Ok(()));
+    a.end(Err(WorkError::reject("never")));
+    let [a] = worker.calls([3]).await;
+    a.end(Ok(()));
+    b.end(Err("not now".into()));
+    let [b] = worker.calls([1]).await;
+    wait::until_async("the commit is at the open record", DEADLINE, async || committed(&stand).await == Some(1)).await;
+
+    b.end(Ok(()));
+    let b = worker.calls([2]).await;
+    worker.stop_during(b).await;
+    assert_eq!(committed(&stand).await, Some(5));
+}
+
+#[tokio::test]
+async fn a_record_that_always_fails_stops_a_group_worker() {
+    let stand = Stand::new().await;
+    stand.write(["1", "two", "3"].map(|value| stand.record().value(value))).await;
+    let work =
+        stand.member().work(10, std::future::pending::<()>(), async |record| Ok(record.json::<u8>().map(drop)?));
+    let error = in_time(work).await.expect_err("gives up");
+    assert!(error.kind() == Kind::Handler && error.to_string().contains("offset 1 of"), "{error}");
+    assert_eq!(committed(&stand).await, Some(1));
+}
+
+#[tokio::test]
+async fn a_rebalance_waits_for_running_calls_and_commits_them() {
+    let kinds: [fn(ConsumerBuilder) -> ConsumerBuilder; 3] = [
+        |eager| eager,
+        |member| member.assignors([Assignor::CooperativeSticky]),
+        |member| member.protocol(GroupProtocol::Consumer),
+    ];
+    futures_util::future::join_all(kinds.map(async |kind| {
+        let stand = Stand::new().await;
+        let member = kind(stand.member().commit(Commit::Auto(DEADLINE)));
+        let one_in_each = [0, 1].map(|partition| stand.record().key("a").partition(partition));
+        stand.write(one_in_each.clone()).await;
+        let mut first = Worker::of_group(member.clone(), 10);
+        let running = [first.calls([0]).await, first.calls([0]).await];
+
+        wait::until_async("the start is committed", DEADLINE, async || committed(&stand).await == Some(0)).await;
+
+        let mut second = Worker::of_group(member, 10);
+        let members = async || stand.client.admin().describe_group(&stand.name).await.expect("exists").members;
+        wait::until_async("the second has joined", DEADLINE, async || members().await.len() == 2).await;
+        running.into_iter().flatten().for_each(|call| call.end(Ok(())));
+        wait::until_async("each has a partition", DEADLINE, async || {
+            members().await.iter().all(|member| member.partitions.iter().flat_map(|(_, numbers)| numbers).count() == 1)
+        })
+        .await;
+
+        stand.write(one_in_each).await;
+        let of_first = first.calls([1]).await;
+        let of_second = second.calls([1]).await;
+        tokio::join!(first.stop_during(of_first), second.stop_during(of_second));
+    }))
+    .await;
+}
