@@ -3,6 +3,9 @@
 //! Connect a [`Client`] once and clone it freely. [`Client::producer`], [`Client::consumer`],
 //! [`Client::share_consumer`] and [`Client::admin`] create the rest. No call blocks a thread, and dropping a value does
 //! no I/O, except that a dropped [`Transaction`] starts a task that aborts it.
+//!
+//! [`ConsumerBuilder::work`] and [`ShareConsumerBuilder::work`] handle many records at once. The cargo features `json`,
+//! `protobuf` and `registry` add values of your own types, and `opentelemetry` passes traces through records.
 
 #![forbid(unsafe_code)]
 
@@ -74,10 +77,11 @@ pub use tls::Tls;
 pub use typed::DecodeError;
 
 /// Compiles the examples of the manual.
-#[cfg(doctest)]
+#[cfg(all(doctest, feature = "json"))]
 #[doc = include_str!("../../docs/build/client.md")]
 #[doc = include_str!("../../docs/build/client-producer.md")]
 #[doc = include_str!("../../docs/build/client-consumer.md")]
+#[doc = include_str!("../../docs/build/client-workers.md")]
 #[doc = include_str!("../../docs/build/queues.md")]
 #[cfg_attr(feature = "registry", doc = include_str!("../../docs/build/client-schemas.md"))]
 mod guide {}
