@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from typing import NamedTuple
 from xml.sax.saxutils import escape
 
-import headline
 import java_clients
+import many_clients
 import slow_disk
 from brokers import FLUSHED_KAFKA
 from case import CPU, MB_S, P99, Case, Results, Row
@@ -26,12 +26,12 @@ class Panel(NamedTuple):
 
 
 PANELS = [
-    Panel("Kafka's producer tool", java_clients.TOOLS, MB_S),
+    Panel("Kafka's producer tool, with a consumer", java_clients.TOOLS, MB_S),
     Panel("The broker's processor time for it", java_clients.TOOLS, CPU),
     Panel("Producer to consumer, 100 partitions", java_clients.OPEN_MESSAGING, P99),
     Panel("Kafka's consumer tool", java_clients.TOOLS, (f"consumer {MB_S[0]}", *MB_S[1:])),
     Panel("A disk of 125 MB/s, 12 partitions", slow_disk.TWELVE, MB_S),
-    Panel("Three nodes, 48 partitions", headline.REPLICATED, MB_S),
+    Panel("1,000 producers of single records", many_clients.PRODUCERS, many_clients.REQUESTS[0]),
 ]
 # The background is transparent, so all colors have a medium brightness: they show on white and on black.
 TEXT_COLOR = "#767d86"

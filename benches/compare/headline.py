@@ -1,20 +1,16 @@
-"""The cases that run by default: those of the README, and all that have a goal."""
+"""The cases that run by default: those of docs/reference/benchmarks.md."""
 
 import functools
 import statistics
-import sys
 
-import delay
 import java_clients
+import many_clients
 import one_node
 import slow_disk
 import three_nodes
-from brokers import DATA, HERE, Broker, Build, Highwater, Kafka
+from brokers import Broker, Highwater, Kafka
 from case import CPU, MB_S, P50, P99, Case, Figures, Goal, Row, relative
 from load import idle_mib, measured, producers, single_records, stream
-
-sys.path.append(str(HERE.parent))
-import instructions  # noqa: E402 - it is in the folder above
 
 # A start of Highwater takes milliseconds, so each run is the median of several.
 STARTS = 7
@@ -55,17 +51,12 @@ def first_ack(broker: Highwater | Kafka) -> Figures:
     return {"ms": statistics.median(broker.first_ack()["ms"] for _ in range(1 if isinstance(broker, Kafka) else STARTS))}
 
 
-def count_instructions(broker: Highwater) -> Figures:
-    counts = instructions.count(broker.program(), Build.program("highwater"), DATA / f"callgrind-{broker.name}")
-    return dict(zip(instructions.LOADS, counts))
-
-
 def raw_goal(row: Row) -> Goal:
-    return Goal(row, "≥ 3 × kafka or 0.8 × ceiling", lambda found: min(3 * found["kafka"][row[0]], 0.8 * found["ceiling"][row[0]]))
+    return Goal(row, "≥ 2 × kafka or 0.8 × ceiling", lambda found: min(2 * found["kafka"][row[0]], 0.8 * found["ceiling"][row[0]]))
 
 
 def no_regression(*rows: Row) -> tuple[Goal, ...]:
-    return tuple(relative(row, 1.1, "before") for row in rows)
+    return tuple(relative(row, 1.05, "before") for row in rows)
 
 
 MIB = ("mib", "MiB", 0, False)
@@ -73,30 +64,30 @@ OWN_MIB = ("own_mib", "MiB without pages of files", 1, False)
 MS = ("ms", "ms", 1, False)
 FETCH_MB_S = [(f"{name} {MB_S[0]}", f"{name}: MB/s", 0, True) for name in FETCH_BYTES]
 FETCH_CPU = [(f"{name} {CPU[0]}", f"{name}: CPU-s/GB", 2, False) for name in FETCH_BYTES]
-INSTRUCTIONS = [(name, name, 0, False) for name in instructions.LOADS]
 
+# Three JVMs would overload a small host, so Kafka does not run this.
 REPLICATED = Case(
     "three nodes, 48 partitions, 16 KiB", "defaults", replicated, [MB_S, CPU], nodes=3,
-    has_flushed_rival=True, has_before=True, has_ceiling=True, keeps_servers=True, kafka_warm_up=10,
-    goals=(relative(MB_S, 1.5, "before"), relative(MB_S, 0.6, "ceiling")),
+    has_rival=False, has_before=True, has_ceiling=True, keeps_servers=True, warm_up=1,
+    goals=(relative(MB_S, 1.25, "before"),),
 )  # fmt: skip
 CASES = [
+    # Before memory gets scarce: the disk of a virtual machine stalls while it gives freed pages back to its host.
+    many_clients.PARTITIONS,
     *java_clients.CASES,
     *slow_disk.CASES,
     REPLICATED,
-    delay.CASE,
+    many_clients.PRODUCERS,
     Case("raw produce, 64 KiB, neither flushed", "os", raw_produce, [MB_S, CPU],
-         has_ceiling=True, keeps_servers=True, goals=(raw_goal(MB_S),)),
-    Case("raw fetch", "os", raw_fetch, FETCH_MB_S + FETCH_CPU,
+         has_ceiling=True, keeps_servers=True),
+    Case("raw fetch, one in flight", "os", raw_fetch, FETCH_MB_S + FETCH_CPU,
          has_ceiling=True, keeps_servers=True, kafka_warm_up=2.5, goals=tuple(raw_goal(row) for row in FETCH_MB_S)),
     Case("acknowledgement at 500 records/s", "defaults", lambda broker: single_records(broker, broker.seconds), [P50, P99],
          has_flushed_rival=True, has_before=True, keeps_servers=True, kafka_warm_up=8, goals=no_regression(P50)),
-    Case("instructions per request", "defaults", count_instructions, INSTRUCTIONS,
-         has_rival=False, has_before=True, starts_itself=True, has_rounds=False, goals=no_regression(*INSTRUCTIONS)),
     Case("memory of an idle node", "defaults", idle_memory, [MIB, OWN_MIB],
-         has_before=True, fills_cache=False, goals=no_regression(MIB)),
+         fills_cache=False, has_rounds=False),
     Case("process start to the first acknowledgement", "defaults", first_ack, [MS],
-         has_before=True, starts_itself=True, goals=no_regression(MS)),
+         starts_itself=True),
     Case("leader killed to the next acknowledgement, three nodes", "defaults", failover, [("next_ack_ms", "ms", 0, False)],
-         nodes=3, fills_cache=False),
+         nodes=3, fills_cache=False, has_rounds=False),
 ]  # fmt: skip

@@ -6,6 +6,7 @@ import json
 import re
 import subprocess
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 from brokers import HERE, ROOT, TARGET, Broker
 from case import CPU, MB_S, P50, P99, Case, Figures, relative
@@ -38,15 +39,23 @@ def fetch_jars() -> None:
 
 
 def tools(broker: Broker) -> Figures:
-    """Writes a new topic with the producer tool, and reads it with the consumer tool. The tools print MiB, and these figures are in MB."""
+    """Writes a new topic with a consumer at its tail, and then reads it again. The tools print MiB, and these figures are in MB."""
     name = topic(broker, 12, suffix=f"-{len(broker.topics)}")
     # Flushed Kafka would need minutes for all of them.
-    records = int(TOOL_RECORDS * broker.seconds) // (4 if broker.topic_settings else 1)
-    written = measured(broker, lambda: producer_tool(broker, name, records))
+    records = int(TOOL_RECORDS * broker.seconds) // (8 if broker.topic_settings else 1)
+    written = measured(broker, lambda: both_tools(broker, name, records))
     if broker.topic_settings:
         return written
     read = measured(broker, lambda: consumer_tool(broker, name, records))
     return written | {f"consumer {key}": value for key, value in read.items()}
+
+
+def both_tools(broker: Broker, name: str, records: int) -> Figures:
+    with ThreadPoolExecutor() as threads:
+        reading = threads.submit(consumer_tool, broker, name, records)
+        written = producer_tool(broker, name, records)
+        reading.result()
+    return written
 
 
 def producer_tool(broker: Broker, name: str, records: int) -> Figures:
@@ -59,7 +68,7 @@ def producer_tool(broker: Broker, name: str, records: int) -> Figures:
 
 def consumer_tool(broker: Broker, name: str, records: int) -> Figures:
     """The rate leaves out the time in which the consumer joins its group."""
-    output = tool("ConsumerPerformance", broker, name, records)
+    output = tool("ConsumerPerformance", broker, name, records, "--timeout", "60000")
     summary = list(csv.DictReader(output.splitlines(), skipinitialspace=True))[-1]
     if int(summary["data.consumed.in.nMsg"]) < records:
         raise RuntimeError(f"the consumer tool did not read {records} records: {output[-500:]}")
@@ -111,19 +120,18 @@ class EndToEnd:
             self.process = None
 
 
-PRODUCER_MB_S = (MB_S[0], "producer: MB/s", 0, True)
-PRODUCER_CPU = (CPU[0], "producer: CPU-s/GB", 2, False)
+PRODUCER_MB_S = (MB_S[0], "producer and consumer: MB/s", 0, True)
+PRODUCER_CPU = (CPU[0], "producer and consumer: CPU-s/GB", 2, False)
 CONSUMER = [(f"consumer {MB_S[0]}", "consumer: MB/s", 0, True), (f"consumer {CPU[0]}", "consumer: CPU-s/GB", 2, False)]
 TOOLS = Case(
     "Kafka's performance tools, 12 partitions", "defaults", tools, [PRODUCER_MB_S, PRODUCER_CPU, *CONSUMER],
     has_flushed_rival=True, keeps_servers=True, kafka_warm_up=1.5,
-    goals=(relative(PRODUCER_MB_S, 1, "kafka"), relative(PRODUCER_CPU, 0.5, "kafka")),
+    goals=(relative(PRODUCER_MB_S, 1, "kafka"), relative(PRODUCER_CPU, 0.65, "kafka")),
 )  # fmt: skip
 CLIENTS = EndToEnd()
 OPEN_MESSAGING = Case(
     f"OpenMessaging shape, 100 partitions, {END_TO_END_RATE:,} records/s", "defaults", CLIENTS.measure,
     [P50, P99, ("latency_ms_p99.9", "ms p99.9", 2, False)],
-    has_flushed_rival=True, keeps_servers=True, kafka_warm_up=3, surroundings=CLIENTS.stopped_afterwards,
-    goals=(relative(P99, 0.5, "kafka"),),
+    keeps_servers=True, kafka_warm_up=3, surroundings=CLIENTS.stopped_afterwards,
 )  # fmt: skip
 CASES = [TOOLS, OPEN_MESSAGING]

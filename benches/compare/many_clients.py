@@ -3,19 +3,19 @@
 import json
 
 from brokers import Broker, Ceiling
-from case import P50, P99, Case
+from case import P50, P99, Case, fixed
 from load import create, run
 
-# A JVM needs this long to compile its hot code.
-WARM_UP_S = {"highwater": 2, "before": 2, "ceiling": 2, "kafka": 15}
+# As a multiple of `--seconds`, so that a run meets the background work of a broker.
+DURATION = 2
 
 
 def clients(broker: Broker, partitions: int, *shape: str) -> dict[str, float]:
     if isinstance(broker, Ceiling):
         shape += ("--ceiling",)
-    else:
+    elif "clients" not in broker.topics:
         create(broker, "clients", partitions)
-    times = ["--warmup", str(WARM_UP_S[broker.name]), "--seconds", str(broker.seconds)]
+    times = ["--warmup", "1", "--seconds", str(round(broker.seconds * DURATION))]
     return json.loads(run("clients", broker.address, "--partitions", str(partitions), "--pid", str(broker.pids[0]), *times, *shape))
 
 
@@ -48,12 +48,13 @@ GROUPS = [
     ("cpu_percent", "% of a core", 1, False), ("mib", "MiB", 0, False), ("commit_ms_p50", "ms p50", 2, False),
     ("commit_ms_p99", "ms p99", 2, False), ("commit_ms_max", "ms max", 2, False),
 ]  # fmt: skip
+PRODUCERS = Case("1,000 producers of single records", "defaults", producers, REQUESTS, keeps_servers=True, warm_up=0.5)
+PARTITIONS = Case(
+    "10,000 partitions, 1,000 records/s", "defaults", partitions, [P50, P99],
+    has_rival=False, has_ceiling=True, keeps_servers=True, warm_up=0.5, fills_cache=False, goals=(fixed(P99, 10),),
+)  # fmt: skip
 CASES = [
-    Case("1,000 producers of single records", "fsync", producers, REQUESTS, has_ceiling=True),
-    Case("1,000 producers of single records", "os", producers, REQUESTS, has_ceiling=True),
-    Case("1,000 consumers that tail", "os", consumers, REQUESTS),
-    Case("10,000 partitions, 1,000 records/s", "fsync", partitions, REQUESTS, has_ceiling=True),
-    Case("10,000 partitions, 1,000 records/s", "os", partitions, REQUESTS, has_ceiling=True),
+    Case("1,000 consumers that tail", "os", consumers, REQUESTS, keeps_servers=True, warm_up=0.5),
     # Highwater flushes commits in either mode.
     Case("1,000 groups of 10 members, 10,000 commits/s", "os", groups, GROUPS, has_ceiling=True),
 ]

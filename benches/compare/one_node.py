@@ -8,8 +8,8 @@ import time
 
 import memory
 from brokers import DATA, Ceiling
-from case import CPU, MB_S, P50, P99, Case
-from load import WARM_UP_S, bare, create, duration, idle_mib, idle_partitions, measured, produce, read, single_records, stream, write
+from case import CPU, MB_S, P50, Case
+from load import WARM_UP_S, bare, create, duration, measured, produce, read, stream, write
 
 
 def fetch(size):
@@ -22,15 +22,15 @@ def fetch(size):
 
 
 def fill_for_fetches(broker):
-    # It is read repeatedly. There is little of it, because the first pass sends one fetch at a time.
+    # It is read repeatedly. There is little of it, because the first pass also decodes the responses.
     fill(broker, 0.1, "65536", 1, seconds=0.05)
     os.sync()
 
 
 def fetches(broker, size, seconds):
     if isinstance(broker, Ceiling):
-        return bare("fetch", broker, seconds, size, 4)
-    return read(broker, "--fetch-bytes", size, "--depth", "4", "--for", duration(seconds))
+        return bare("fetch", broker, seconds, size, 1)
+    return read(broker, "--fetch-bytes", size, "--depth", "1", "--for", duration(seconds))
 
 
 def fill(broker, gib, batch, partitions, seconds=1.0):
@@ -61,11 +61,6 @@ def cold_fetch(broker):
     return found | {"dd": disk, "percent": found["mb_per_second"] / disk * 100, "gb": written * 1.024**3}
 
 
-def ack_latency(broker):
-    single_records(broker, 5)
-    return single_records(broker, broker.seconds)
-
-
 def fresh_partitions(broker):
     """Measures the first write to each of 1,000 partitions, one after the other."""
     create(broker, "bench", 1000)
@@ -84,33 +79,12 @@ def restart(broker, gib=100):
 
 
 COLD = [MB_S, CPU, ("dd", "MB/s of dd", 0, True), ("percent", "% of dd", 0, True), ("gb", "GB read", 0, True)]
-THROUGHPUT = [
-    Case("produce 16 KiB, acks=1, depth 5", "os", produce("16384", "1"), [MB_S, CPU]),
-    Case("produce 64 KiB, acks=1, depth 5", "os", produce("65536", "1"), [MB_S, CPU]),
-    Case("produce 900 KB, acks=1, depth 5", "os", produce("900000", "1"), [MB_S, CPU]),
-    Case("produce 16 KiB, acks=all, depth 5", "fsync", produce("16384", "all"), [MB_S, CPU]),
-    Case("produce 64 KiB, acks=all, depth 5", "fsync", produce("65536", "all"), [MB_S, CPU]),
-    Case("produce 900 KB, acks=all, depth 5", "fsync", produce("900000", "all"), [MB_S, CPU]),
-    Case("produce 64 KiB, acks=all, depth 64", "fsync", produce("65536", "all", 64), [MB_S, CPU]),
-    Case("produce 64 KiB, acks=all, depth 64, 16 partitions", "fsync", produce("65536", "all", 64, 16), [MB_S, CPU]),
-    Case("produce 64 KiB, acks=all, depth 64, 1,000 partitions", "fsync", produce("65536", "all", 64, 1000), [MB_S, CPU]),
-    Case("fetch 64 KiB", "os", fetch("65536"), [MB_S, CPU]),
-    Case("fetch 1 MiB", "os", fetch("1048576"), [MB_S, CPU]),
-]
-PLAIN = [
-    *(case._replace(has_ceiling=True) for case in THROUGHPUT),
+CASES = [
+    Case("produce 900 KB, acks=all, depth 5", "fsync", produce("900000", "all"), [MB_S, CPU], has_ceiling=True),
+    Case("produce 64 KiB, acks=1, depth 5, TLS", "os", produce("65536", "1"), [MB_S, CPU], has_tls=True),
+    Case("fetch 1 MiB, TLS", "os", fetch("1048576"), [MB_S, CPU], has_tls=True),
     Case("fetch from the disk", "os", cold_fetch, COLD),
     Case("first write to each of 1,000 partitions", "fsync", fresh_partitions, [P50, ("latency_ms_max", "ms max", 2, False)]),
-    Case("ack at 500/s, acks=all", "fsync", ack_latency, [P50, P99]),
-    Case("ack at 500/s, acks=all, unsynced", "os", ack_latency, [P50, P99]),
-    Case("resident memory, idle", "fsync", lambda broker: {"mib": idle_mib(broker)}, [("mib", "MiB", 0, False)]),
-    Case("exec to first ack, empty directory, acks=all", "fsync", lambda broker: broker.first_ack(), [("ms", "ms", 0, False)],
-         starts_itself=True),
     Case("restart after a kill, 100 GiB of log or what the disk holds", "os", restart,
          [("s", "s to ready", 2, False), ("gib", "GiB", 0, True)], has_rival=False),
-    Case("10,000 idle partitions", "fsync", lambda broker: idle_partitions(broker, 10_000),
-         [("cpu_percent", "% of a core", 1, False), ("mib", "MiB", 0, False)], has_rival=False),
 ]  # fmt: skip
-# The same load through TLS.
-ENCRYPTED = ["produce 16 KiB, acks=1, depth 5", "produce 64 KiB, acks=1, depth 5", "fetch 64 KiB", "fetch 1 MiB"]
-CASES = PLAIN + [case._replace(name=f"{case.name}, TLS", has_tls=True) for case in THROUGHPUT if case.name in ENCRYPTED]

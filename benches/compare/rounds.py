@@ -38,7 +38,8 @@ class Rounds:
         wanted = {Highwater: True, Kafka: case.has_rival, Before: case.has_before, Ceiling: case.has_ceiling}
         kinds = [kind for kind, is_wanted in wanted.items() if is_wanted and kind.name not in self.options.without]
         kafka_nodes = case.nodes if Kafka in kinds else 0
-        memory.take_all_but(self.options.memory_gib + (kafka_nodes - 1) * KAFKA_GIB)
+        if case.fills_cache:
+            memory.take_all_but(self.options.memory_gib + (kafka_nodes - 1) * KAFKA_GIB)
 
         if case.keeps_servers:
             self.run_on_kept_servers(kinds)

@@ -48,4 +48,4 @@ FIGURES = [
     ("plain mb_per_second", "16 producers, no transactions: MB/s", 0, True),
     ("percent", "% of the throughput without transactions", 0, True),
 ]
-CASES = [Case("transactions on 3 nodes", flush, transactions, FIGURES, nodes=3) for flush in ("fsync", "os")]
+CASES = [Case("transactions on 3 nodes", "defaults", transactions, FIGURES, nodes=3)]
