@@ -259,6 +259,9 @@ impl DiskFile for OsFile {
     }
 
     fn is_resident(&self, position: u64, length: u64) -> bool {
+        if length > 2 * PROBE_STEP && map::is_surely_cached(&self.file, position, length) {
+            return true;
+        }
         let mut byte = [0];
         let end = position + length;
         let mut at = position;

@@ -9,13 +9,15 @@
 
 use std::fs::File;
 use std::io;
-use std::os::fd::BorrowedFd;
+use std::os::fd::{AsRawFd, BorrowedFd};
 use std::sync::OnceLock;
 
 use memmap2::{MmapOptions, MmapRaw};
 
 /// The kernel's default for `vm.max_map_count`.
 const DEFAULT_MAX_MAPS: usize = 65_530;
+/// The number of `cachestat`, which is the same on x86-64 and ARM64.
+const SYS_CACHESTAT: libc::c_long = 451;
 
 /// A read-only map of a file. It outlives the file's descriptor and name.
 #[derive(Debug)]
@@ -73,6 +75,18 @@ pub(crate) fn is_resident(file: &File, position: u64, length: u64) -> io::Result
     Ok(pages.iter().all(|page| page & 1 == 1))
 }
 
+/// Whether the kernel counts all pages of a range as cached, which takes one call and no map. `false` says nothing: Linux
+/// before 6.5 lacks the call, a sandbox may forbid it, and some file systems count no pages.
+pub(crate) fn is_surely_cached(file: &File, position: u64, length: u64) -> bool {
+    let range = [position, length];
+    // The first is the number of cached pages.
+    let mut counts = [0_u64; 5];
+    // SAFETY: the kernel reads two numbers of 64 bits and writes five, and both arrays outlive the call.
+    let answer = unsafe { libc::syscall(SYS_CACHESTAT, file.as_raw_fd(), range.as_ptr(), counts.as_mut_ptr(), 0) };
+    let page = rustix::param::page_size() as u64;
+    answer == 0 && counts[0] == (position + length).div_ceil(page) - position / page
+}
+
 #[cfg(test)]
 mod tests {
     use std::io::Write;
@@ -112,5 +126,6 @@ mod tests {
             assert!(is_resident(&file, position, length).expect("asks"), "{length} bytes at {position}");
         }
         assert!(!is_resident(&file, 90_000, 100_000).expect("asks"), "there are no pages after the end");
+        assert!(!is_surely_cached(&file, 90_000, 100_000));
     }
 }
