@@ -66,15 +66,18 @@ impl Caller {
 
     /// Admits the sender of a request to the registry, where the certificate of a node is a login, too.
     pub(super) async fn admit_to_registry(request: &Parts, port: &Port) -> Result<Self, HttpError> {
-        let has_other_login = request.headers.contains_key(AUTHORIZATION);
-        let Some(Administrator { principal }) = request.extensions.get().filter(|_| !has_other_login) else {
+        if request.headers.contains_key(AUTHORIZATION) {
+            return Self::admit(request, port, true).await;
+        }
+        let Some(Administrator { principal }) = request.extensions.get() else {
             return Self::admit(request, port, true).await;
         };
 
         browser::check(&port.shell()?.config, request)?;
         let address = remote(request).address;
         let session = Arc::new(Session::certified(address.ip(), principal.clone(), true));
-        Ok(Self { session, ..Self::new(port, address, None)? }.sender_of(request))
+        let caller = Self { session, ..Self::new(port, address, None)? };
+        Ok(caller.sender_of(request))
     }
 
     /// Lets what a request uses count against the share of this user.
