@@ -289,7 +289,7 @@ def metrics(node: Node) -> Case:
     def scrape(host: str) -> None:
         Http(node.http, host).read("/metrics")
 
-    return Case("metrics_pages probe_bytes", "64 scrapers of 500 partitions", 64, lambda: scrape(HOST), lambda: scrape(MODEST_HOST))
+    return Case("metrics_pages metrics_threads probe_bytes", "64 scrapers of 500 partitions", 64, lambda: scrape(HOST), lambda: scrape(MODEST_HOST))
 
 
 CASES = [

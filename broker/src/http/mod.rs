@@ -52,7 +52,7 @@ use self::session::BrowserSessions;
 use crate::api::leaders::leaderless::leaderless_reason;
 use crate::base::budget::Budget;
 use crate::base::limits::METRICS_PAGES;
-use crate::base::sharing::{Hold, Pool};
+use crate::base::sharing::{Hold, Party, Pool};
 use crate::config::{Config, HttpSettings};
 use crate::metrics::lag::GroupLags;
 use crate::metrics::{self, transactions};
@@ -80,6 +80,8 @@ pub(crate) struct Port {
     memory: Arc<HttpMemory>,
     probe_memory: Arc<HttpMemory>,
     metrics_pages: Arc<Pool>,
+    /// One, so that scrapers leave the other cores to clients.
+    metrics_threads: Arc<Pool>,
     /// When the log last said that requests are rejected.
     rejection_reported: Arc<Mutex<Option<Instant>>>,
     /// Limits the logins in progress.
@@ -108,6 +110,7 @@ impl Port {
             memory: HttpMemory::for_callers(&budget),
             probe_memory: HttpMemory::for_probes(&budget),
             metrics_pages: budget.pools.add("metrics_pages", METRICS_PAGES, Hold::Brief),
+            metrics_threads: budget.pools.add("metrics_threads", 1, Hold::Brief),
             rejection_reported: Arc::default(),
             entrance: Arc::new(Entrance::new(None, None)),
             sessions: Arc::default(),
@@ -138,7 +141,12 @@ pub(crate) async fn serve(socket: TcpListener, certificate: Option<Arc<Certifica
 
 fn router(port: &Port) -> Router {
     let probes = Router::new()
-        .route("/metrics", get(metrics).layer(middleware::from_fn_with_state(port.clone(), admission::take_turns)))
+        .route(
+            "/metrics",
+            get(metrics)
+                .with_state(port.clone())
+                .layer(middleware::from_fn_with_state(port.clone(), admission::take_turns)),
+        )
         .route("/healthz", get(async || "ok\n"))
         .route("/livez", get(async || "ok\n"))
         .route("/readyz", get(ready))
@@ -173,12 +181,18 @@ fn guarded(routes: Router<Port>, port: &Port) -> Router {
         .with_state(port.clone())
 }
 
-async fn metrics(State(started): State<StartedShell>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
-    let shell = Arc::clone(started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?);
+async fn metrics(State(port): State<Port>) -> Result<impl IntoResponse, (StatusCode, &'static str)> {
+    let shell = Arc::clone(port.started.get().ok_or((StatusCode::SERVICE_UNAVAILABLE, STARTING))?);
     let (groups, transactions) = tokio::join!(GroupLags::collect(&shell), transactions::collect(&shell));
+    // Callers have taken turns for their pages already.
+    let thread = port.metrics_threads.take(Party::new("", (), ()), 1).await;
     // The age of a record may have to be read from the disk.
-    let text = tokio::task::spawn_blocking(move || metrics::text(&shell, &groups, &transactions)).await;
-    text.map(|text| ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
+    let text = tokio::task::spawn_blocking(move || {
+        let _thread = thread;
+        metrics::text(&shell, &groups, &transactions)
+    });
+    text.await
+        .map(|text| ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
         .map_err(|_| (StatusCode::INTERNAL_SERVER_ERROR, "failed to collect metrics: see the log\n"))
 }
 
