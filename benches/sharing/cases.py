@@ -30,6 +30,8 @@ class Case:
     threads: int
     greedy: Callable[[], object]
     modest: Callable[[], object]
+    # Between two of its calls, in seconds.
+    pause: float = 0.05
 
 
 def words(count: int) -> list[bytes]:
@@ -127,7 +129,8 @@ def bucket(node: Node) -> Case:
     def modest() -> None:
         Http(node.http).read(f"/v1/topics/modest/partitions/{next(turns)}/records/0/value")
 
-    return Case("bucket_cache_bytes bucket_downloads bucket_copy_bytes", "a worker on 48 tiered partitions", 1, greedy, modest)
+    # Each read keeps a block of 5 MiB for 5 s, so a quicker reader would fill its own share.
+    return Case("bucket_cache_bytes bucket_downloads bucket_copy_bytes", "a worker on 48 tiered partitions", 1, greedy, modest, pause=0.6)
 
 
 def letters(node: Node) -> Case:

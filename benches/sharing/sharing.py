@@ -21,7 +21,6 @@ from node import started
 
 # In seconds: the head start of the greedy caller, and the pauses of the others.
 HEAD_START = 3
-MODEST_PAUSE = 0.05
 PRODUCER_PAUSE = 0.01
 REFUSAL_PAUSE = 0.1
 
@@ -87,7 +86,7 @@ def measure(case: Case, producer: Kafka, seconds: float) -> list[float]:
     try:
         time.sleep(HEAD_START)
         with ThreadPoolExecutor() as threads:
-            modest = threads.submit(p99_ms, case.modest, seconds, MODEST_PAUSE)
+            modest = threads.submit(p99_ms, case.modest, seconds, case.pause)
             beside = p99_ms(produce, seconds, PRODUCER_PAUSE)
             return [modest.result(), alone, beside]
     finally:
