@@ -130,7 +130,8 @@ SUBJECTS = [
         "install",
         [],
         [
-            "broker/package/build && broker/package/try tarball deb",
+            "tests/apt-install buildah busybox-static && nice broker/package/build --all && broker/package/try tarball deb",
+            "tests/portable/run",
             *(f"{OTHER_CHECKOUT} broker/package/try {way}" for way in ("install", "client", "crates")),
         ],
     ),
