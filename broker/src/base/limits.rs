@@ -73,6 +73,8 @@ pub(crate) const OWN_WORK_MS: u64 = 5000;
 pub(crate) const USAGE_WAIT: Duration = Duration::from_secs(2);
 /// How often a node checks whether a balance is due.
 pub(crate) const AUTO_BALANCE_CHECK: Duration = Duration::from_secs(1);
+/// How long a balance that is due waits for nodes that are away.
+pub(crate) const AUTO_BALANCE_WAIT: Duration = Duration::from_secs(600);
 /// How often a node checks whether the cluster has removed it.
 pub(crate) const REMOVAL_CHECK: Duration = Duration::from_millis(250);
 /// How long a start waits for the configured topics.

@@ -6,6 +6,7 @@ use highwater_tests::certificates::Certificates;
 use highwater_tests::cluster::{Cluster, Setup};
 use highwater_tests::recorder::Recorder;
 use highwater_tests::size::{Size, skips};
+use highwater_tests::wait;
 use highwater_tests::workload::{Workload, partitions};
 use serde_json::Value;
 
@@ -162,7 +163,18 @@ fn a_node_joins_with_tls_and_gets_its_share_automatically() {
     }
     cluster.start_missing();
     cluster.operate(&["topic", "create", "t", "-p", "8", "-r", "3"]);
+    cluster.wait_until_healthy(WITHIN);
+
+    // One node is away, as in the rolling restart with which Kubernetes adds a node.
+    cluster.kill(&[2]);
+    cluster.leave_out(2);
     add(&mut cluster, 3, 0);
+    wait::until("the controller puts the balance off", WITHIN, || {
+        [0, 1, 3]
+            .into_iter()
+            .any(|node| cluster.process(node).wait_for_log("the balance waits", Duration::ZERO).is_some())
+    });
+    cluster.take_in(2);
     let done = cluster.process(3).wait_for_log("no planned moves are left", WITHIN);
     assert!(done.is_some(), "the cluster balances itself");
     assert_eq!(column(&cluster, "replicas"), [6, 6, 6, 6]);

@@ -11,7 +11,7 @@ use highwater_protocol::error_code::ErrorCode;
 use tokio::time::Instant;
 
 use crate::base::actions::Actions;
-use crate::base::limits::{AUTO_BALANCE_CHECK, CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
+use crate::base::limits::{AUTO_BALANCE_CHECK, AUTO_BALANCE_WAIT, CONTROLLER_WAIT, IMAGE_CHECK, USAGE_WAIT};
 use crate::shell::Shell;
 
 /// Returns the answers of the nodes that answer in time. They list all replicas, or those of moving partitions. Afterwards, this
@@ -49,6 +49,7 @@ pub(crate) async fn plan(shell: &Shell, leaving: Option<i32>) -> Result<Operatio
 
 /// Balances the cluster whenever that is due and this node leads the controller.
 pub(crate) async fn balance_automatically(shell: Arc<Shell>) {
+    let mut waits_since = None;
     loop {
         tokio::time::sleep(AUTO_BALANCE_CHECK).await;
         let image = shell.image();
@@ -58,7 +59,22 @@ pub(crate) async fn balance_automatically(shell: Arc<Shell>) {
             && shell.setting("cluster.balance") == "auto"
             // Nodes that are added together are balanced together.
             && image.brokers.values().all(|broker| broker.is_fenced || shell.node.is_stable(broker.node_id));
-        if is_due && let Ok(operation) = plan(&shell, None).await {
+        if !is_due {
+            waits_since = None;
+            continue;
+        }
+
+        // A plan leaves the partitions of such a node where they are. During a rolling restart, that may be all of them.
+        if let Some(away) = image.brokers.values().find(|broker| broker.is_fenced) {
+            if waits_since.is_none() {
+                tracing::info!(node_id = away.node_id, "the balance waits for a node that is away");
+            }
+            if waits_since.get_or_insert_with(Instant::now).elapsed() < AUTO_BALANCE_WAIT {
+                continue;
+            }
+        }
+
+        if let Ok(operation) = plan(&shell, None).await {
             tracing::info!(moves = operation.moves().len(), "balancing the cluster, because a node has joined");
             let mut actions = Actions::default();
             let reply = shell.ask_controller(Request::Operate(operation), CONTROLLER_WAIT, &mut actions);
