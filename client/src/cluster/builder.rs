@@ -119,7 +119,7 @@ impl ClientBuilder {
     }
 
     /// Sets whether producers ask the broker to create missing topics. The default is `true`, as in Kafka's producers.
-    /// [`ProducerBuilder::create_topics`] overrides it for one producer.
+    /// [`ProducerBuilder::create_topics`](crate::ProducerBuilder::create_topics) overrides it for one producer.
     pub fn create_topics(mut self, create: bool) -> Self {
         self.creates_topics = create;
         self
