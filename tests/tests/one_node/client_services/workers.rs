@@ -54,7 +54,7 @@ impl Worker {
         offsets.map(|offset| calls.remove(&offset).expect("is there"))
     }
 
-    /// Stops it while these calls run, and checks that it has begun no others.
+    /// Stops the worker while these calls run, and checks that it started no others.
     async fn stop_during(self, running: impl IntoIterator<Item = Call>) {
         drop(self.stop);
         running.into_iter().for_each(|call| call.end(Ok(())));
