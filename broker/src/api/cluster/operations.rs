@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use highwater_core::controller::Request;
-use highwater_core::controller::operations::{Operation, Plan, Rejection, Removal, plan_balance, plan_removal};
+use highwater_core::controller::image::Image;
+use highwater_core::controller::operations::{Operation, Plan, Rejection, Removal, Usage, plan_balance, plan_removal};
 use highwater_node::NodeUsage;
 use highwater_protocol::error_code::ErrorCode;
 use tokio::time::Instant;
@@ -37,7 +38,10 @@ pub(crate) async fn usage(shell: &Shell, of_all_replicas: bool) -> BTreeMap<i32,
 pub(crate) async fn plan(shell: &Shell, leaving: Option<i32>) -> Result<Operation, Rejection> {
     Operation::Cancel(()).check(&shell.image())?;
     let usage = NodeUsage::joined(&usage(shell, true).await);
-    let image = shell.image();
+    plan_from(shell.image(), usage, leaving).await
+}
+
+async fn plan_from(image: Arc<Image>, usage: Usage, leaving: Option<i32>) -> Result<Operation, Rejection> {
     let planned = tokio::task::spawn_blocking(move || match leaving {
         Some(node_id) => {
             plan_removal(&image, &usage, node_id).map(|moves| Operation::Remove(Removal { node_id, moves }))
@@ -52,29 +56,25 @@ pub(crate) async fn balance_automatically(shell: Arc<Shell>) {
     let mut waits_since = None;
     loop {
         tokio::time::sleep(AUTO_BALANCE_CHECK).await;
-        let image = shell.image();
-        let is_due = image.operations.wants_balance
-            && image.operations.moves.is_empty()
-            && shell.node.controller().serving().is_some()
-            && shell.setting("cluster.balance") == "auto"
-            // Nodes that are added together are balanced together.
-            && image.brokers.values().all(|broker| broker.is_fenced || shell.node.is_stable(broker.node_id));
-        if !is_due {
+        if !is_balance_due(&shell) {
             waits_since = None;
             continue;
         }
 
-        // A plan leaves the partitions of such a node where they are. During a rolling restart, that may be all of them.
-        if let Some(away) = image.brokers.values().find(|broker| broker.is_fenced) {
-            if waits_since.is_none() {
-                tracing::info!(node_id = away.node_id, "the balance waits for a node that is away");
-            }
-            if waits_since.get_or_insert_with(Instant::now).elapsed() < AUTO_BALANCE_WAIT {
+        // A plan leaves the partitions of an absent node where they are. During a rolling restart, that may be all of them.
+        let may_wait = waits_since.is_none_or(|since: Instant| since.elapsed() < AUTO_BALANCE_WAIT);
+        let (image, usage) = match survey(&shell, may_wait).await {
+            Ok(survey) => survey,
+            Err(AbsentNode(node_id)) => {
+                if waits_since.is_none() {
+                    tracing::info!(node_id, "the balance waits for a node that is away");
+                    waits_since = Some(Instant::now());
+                }
                 continue;
             }
-        }
+        };
 
-        if let Ok(operation) = plan(&shell, None).await {
+        if let Ok(operation) = plan_from(image, usage, None).await {
             tracing::info!(moves = operation.moves().len(), "balancing the cluster, because a node has joined");
             let mut actions = Actions::default();
             let reply = shell.ask_controller(Request::Operate(operation), CONTROLLER_WAIT, &mut actions);
@@ -83,4 +83,34 @@ pub(crate) async fn balance_automatically(shell: Arc<Shell>) {
             drop(reply.await);
         }
     }
+}
+
+fn is_balance_due(shell: &Shell) -> bool {
+    let image = shell.image();
+    image.operations.wants_balance
+        && image.operations.moves.is_empty()
+        && shell.node.controller().serving().is_some()
+        && shell.setting("cluster.balance") == "auto"
+        // Nodes that are added together are balanced together.
+        && image.brokers.values().all(|broker| broker.is_fenced || shell.node.is_stable(broker.node_id))
+}
+
+/// The id of a node that is fenced, or that did not answer.
+struct AbsentNode(i32);
+
+/// Returns what a plan starts from. With `needs_all_nodes`, it fails if the plan would leave a node out.
+async fn survey(shell: &Shell, needs_all_nodes: bool) -> Result<(Arc<Image>, Usage), AbsentNode> {
+    // This saves the other nodes a list of all their replicas each second.
+    if needs_all_nodes && let Some(fenced) = shell.image().brokers.values().find(|broker| broker.is_fenced) {
+        return Err(AbsentNode(fenced.node_id));
+    }
+
+    let answers = usage(shell, true).await;
+    let image = shell.image();
+    // Heartbeats do not prove that a node answers. After a restart with a new address, DNS may still give the old one.
+    let absent = image.brokers.values().find(|broker| broker.is_fenced || !answers.contains_key(&broker.node_id));
+    if needs_all_nodes && let Some(absent) = absent {
+        return Err(AbsentNode(absent.node_id));
+    }
+    Ok((image, NodeUsage::joined(&answers)))
 }
