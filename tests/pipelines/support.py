@@ -44,11 +44,11 @@ def check_equal(what: str, actual: dict[Any, Any], expected: dict[Any, Any]) -> 
     check(not wrong, f"{what}: {len(wrong)} of {len(expected)} differ: {examples}")
 
 
-def check_page(name: str, *files: Path) -> None:
-    """Checks that docs/pipelines/NAME.md shows each file in full, in a fenced block."""
-    page = (ROOT / f"docs/pipelines/{name}.md").read_text()
+def check_page(page: Path, *files: Path) -> None:
+    """Checks that the page shows each file in full, in a fenced block."""
+    text = page.read_text()
     for file in files:
-        check(f"\n{file.read_text()}```\n" in page, f"docs/pipelines/{name}.md differs from {file}: copy the file into the page")
+        check(f"\n{file.read_text()}```\n" in text, f"{page} differs from {file}: copy the file into the page")
 
 
 def configured(file: Path, replacements: dict[str, object]) -> str:

@@ -133,7 +133,7 @@ def main(run: Pipeline) -> str:
     check_archive(run, traffic)
     topics.open_database(str(run.folder / "other.db")).close()
     run.check_rejected("that live.py or batch.py has written", sys.executable, HERE / "view.py", "other.db")
-    check_page("batch-and-live", HERE / "schema.sql")
+    check_page(HERE / "README.md", HERE / "schema.sql")
     looks = f"{traffic.looks} looks ({traffic.merged_looks} with both layers)"
     return f"{traffic.total} views, 0 missing and 0 counted twice at {looks}; the replay counted {replayed_views}"
 

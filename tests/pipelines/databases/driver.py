@@ -236,7 +236,7 @@ def main(run: Pipeline, exactly_once: bool) -> str:
     repeated = sum(check_topic(run, table) for table in tables)
     check(not (exactly_once and repeated), f"{repeated} changes were repeated")
     run.check_rejected("is not a change record", sys.executable, HERE / "mirror.py", "-b", run.address, "other.db", "connect-status")
-    check_page("databases", HERE / "worker.properties", *HERE.glob("postgresql.*"), *HERE.glob("mariadb.*"))
+    check_page(HERE / "README.md", HERE / "worker.properties", *HERE.glob("postgresql.*"), *HERE.glob("mariadb.*"))
     rows, changes = sum(len(table.versions) for table in tables), sum(len(table.changes) for table in tables)
     return f"{rows} rows of {len(tables)} tables equal their copy; {changes} changes in order, 0 missing, {repeated} repeated"
 

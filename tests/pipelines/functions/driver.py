@@ -134,7 +134,7 @@ def main(run: Pipeline) -> str:
         say(f"{function.name} has no lag")
 
     results = [check_function(function, records) for function in functions]
-    check_page("functions", HERE / "main.py")
+    check_page(HERE / "README.md", HERE / "main.py")
     return f"{len(records)} records, each key in order; {'; '.join(results)}"
 
 

@@ -127,7 +127,7 @@ def main(run: Pipeline) -> str:
     check(not (run.folder / "large.json").exists(), "the position moved past a document that the broker rejected")
     stores.products.insert_one({"updated_at": "yesterday"})
     run.check_rejected("is not a date", *tails[1].command)
-    check_page("legacy", HERE / "mysql.sql")
+    check_page(HERE / "README.md", HERE / "mysql.sql")
     rows, documents = (len(stores.expected[topic]) for topic in TOPICS)
     return f"{rows} rows and {documents} documents equal their topics; {2 * stores.versions} versions, 0 missing, {repeated} repeated"
 

@@ -164,7 +164,7 @@ def main(run: Pipeline) -> str:
     pager = run.start("pager", *alerts.command, "--command", "cat >> pager")
     run.wait_for("the same alerts for a second command", lambda: pager.output() == mailbox)
     check_searches(run, files)
-    check_page("logs", HERE / "rsyslog.conf", HERE / "syslog-ng.conf")
+    check_page(HERE / "README.md", HERE / "rsyslog.conf", HERE / "syslog-ng.conf")
     written = sum(len(file.lines) for file in files)
     return f"{written} lines in order, 0 missing, {records - written} repeated; {len(delays)} alerts, the slowest after {max(delays):.1f} s"
 

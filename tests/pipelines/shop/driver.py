@@ -20,6 +20,7 @@ from support import INSTALLED, ROOT, Pipeline, check, check_equal, check_page, c
 from broker import free_port
 
 HERE = Path(__file__).resolve().parent
+PAGE = ROOT / "docs/pipelines/shop.md"
 SITE_PORT, FUNCTION_PORT = free_port(), free_port()
 ORIGIN = f"http://127.0.0.1:{SITE_PORT}"
 NOW = datetime.now(UTC).replace(microsecond=0)
@@ -31,7 +32,7 @@ CHROMIUM_FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--disable-
 
 def from_page(start: str) -> list[str]:
     """Returns the arguments of the page's command `highwater START…`."""
-    page = configured(ROOT / "docs/pipelines/shop.md", {"127.0.0.1:8081": f"127.0.0.1:{FUNCTION_PORT}", "\\\n": ""})
+    page = configured(PAGE, {"127.0.0.1:8081": f"127.0.0.1:{FUNCTION_PORT}", "\\\n": ""})
     (line,) = (line for line in page.splitlines() if line.startswith(f"    highwater {start}"))
     return [word for word in shlex.split(line, comments=True)[1:] if word != "&"]
 
@@ -190,7 +191,7 @@ class Shop:
 
 
 def main(run: Pipeline) -> str:
-    check_page("shop", HERE / "site/track.js", HERE / "main.py", HERE / "report.sql", HERE / "count.sql", HERE / "site/follow.js")
+    check_page(PAGE, HERE / "site/track.js", HERE / "main.py", HERE / "report.sql", HERE / "count.sql", HERE / "site/follow.js")
     shop = Shop(run)
     shop.lose_an_answer()
     shop.kill_function_after_write()

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, TopicPartition
 from orders import PARTITIONS, Orders
-from support import INSTALLED, JAVA, ROOT, Failure, Pipeline, check, check_equal, pipeline, say
+from support import INSTALLED, JAVA, Failure, Pipeline, check, check_equal, pipeline, say
 
 HERE = Path(__file__).resolve().parent
 END = "end"
@@ -225,8 +225,8 @@ def quixstreams(run: Pipeline) -> str:
 def check_excerpts() -> None:
     """Checks that each block of code on the page is a part of a job, apart from its indentation."""
     jobs = " ".join(word for file in (*HERE.glob("*/Totals.java"), HERE / "quix_totals.py") for word in file.read_text().split())
-    for block in re.findall(r"```\w+\n(.*?)```", (ROOT / "docs/pipelines/windows.md").read_text(), re.DOTALL):
-        check(" ".join(block.split()) in jobs, f"no job has this code of docs/pipelines/windows.md: copy it again\n{block}")
+    for block in re.findall(r"```\w+\n(.*?)```", (HERE / "README.md").read_text(), re.DOTALL):
+        check(" ".join(block.split()) in jobs, f"no job has this code of README.md: copy it again\n{block}")
 
 
 def main() -> None:
