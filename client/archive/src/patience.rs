@@ -71,7 +71,8 @@ impl Outage {
 
     /// Notes a failure, and returns the pause before the next attempt. Fails if the outage has lasted too long.
     pub(crate) fn note(&mut self, patience: &Patience, cause: &dyn Display) -> Result<Duration> {
-        let (what, lasted) = (self.what, self.since.get_or_insert_with(Instant::now).elapsed());
+        let what = self.what;
+        let lasted = self.since.get_or_insert_with(Instant::now).elapsed();
         if let Some(max_wait) = patience.max_wait.filter(|max_wait| lasted >= *max_wait) {
             let waited = human_duration(max_wait);
             return Err(Error::TimedOut(format!("waited {waited} for {what}, the limit of --max-wait: {cause}")));

@@ -79,7 +79,8 @@ impl ClientProperties {
         let mut of_registry = Vec::new();
         for (position, (key, value)) in of_file.iter().chain(&of_flags).enumerate() {
             if let Some(name) = name_for_registry(key) {
-                let (value, is_flag) = (providers.resolve(key, value), position >= of_file.len());
+                let value = providers.resolve(key, value);
+                let is_flag = position >= of_file.len();
                 of_registry.push(RegistryProperty { name: name.to_owned(), value, is_flag });
             }
         }

@@ -40,7 +40,8 @@ impl Progress {
             return (Self::default(), Line { end, thread: None });
         }
         let counts = Arc::new(Counts::default());
-        let (counted, started) = (Arc::clone(&counts), Instant::now());
+        let counted = Arc::clone(&counts);
+        let started = Instant::now();
         let thread = std::thread::spawn(move || {
             while ended.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
                 let [done, left] = [&counted.done, &counted.left].map(|count| count.load(Ordering::Relaxed));

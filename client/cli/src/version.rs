@@ -17,7 +17,8 @@ pub struct VersionArguments {
 
 /// Runs `version`.
 pub(crate) fn run(arguments: VersionArguments) -> Result<(), Failure> {
-    let (os, architecture) = (std::env::consts::OS, std::env::consts::ARCH);
+    let os = std::env::consts::OS;
+    let architecture = std::env::consts::ARCH;
     if arguments.json {
         return output::object(&json!({ "version": VERSION, "os": os, "architecture": architecture }));
     }

@@ -105,7 +105,9 @@ fn records_that_are_written_in_both_forms() {
         let start = r#""topic":"t","partition":0,"offset":"7","timestamp":5,"key":null"#;
         assert_eq!(String::from_utf8_lossy(&written), format!(r#"{{{start},{of_http},"headers":[["h","1"]]}}"#));
 
-        let (partition, offset, timestamp) = (Some(0), Some(7), Some(5));
+        let partition = Some(0);
+        let offset = Some(7);
+        let timestamp = Some(5);
         let record =
             CliRecord { topic: "t".into(), partition, offset, timestamp, value, headers, ..CliRecord::default() };
         let mut written = Vec::new();

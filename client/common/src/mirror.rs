@@ -111,7 +111,8 @@ pub fn warnings(mirror: &Mirror) -> Vec<String> {
     for (state, partitions) in by_state.iter().rev() {
         let Some(((topic, first), advice)) = partitions.first().zip(advice(*state, name)) else { continue };
         let error = first.error.as_ref().map(|error| format!(": {}", error.trim_end_matches('.'))).unwrap_or_default();
-        let (state, count) = (state.name(), wording::count(partitions.len(), "partition"));
+        let state = state.name();
+        let count = wording::count(partitions.len(), "partition");
         let example = format!("{}-{}", topic.name, first.partition);
         warnings.push(format!("mirror {name} is {state} in {count}, such as {example}{error}. {advice}"));
     }
@@ -130,7 +131,8 @@ pub fn warnings(mirror: &Mirror) -> Vec<String> {
 /// Says that a mirror cannot copy something that it needs, if that is so.
 pub fn blocked(mirror: &Mirror) -> Option<String> {
     let finding = mirror.findings.iter().find(|one| one.severity == Severity::Blocking || one.kind == "source")?;
-    let (name, message) = (&mirror.name, finding.message.trim_end_matches('.'));
+    let name = &mirror.name;
+    let message = finding.message.trim_end_matches('.');
     Some(format!("mirror {name} is blocked: {message}. See `highwater mirror status {name}`"))
 }
 

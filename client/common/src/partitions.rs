@@ -15,7 +15,8 @@ impl Partitions {
         let mut found = Vec::new();
         for part in text.split(',') {
             let (first, last) = part.split_once('-').unwrap_or((part, part));
-            let (first, last) = (number(first)?, number(last)?);
+            let first = number(first)?;
+            let last = number(last)?;
             let room = MAX_COUNT.saturating_sub(found.len());
             if first > last || usize::try_from(last.saturating_sub(first)).map_or(true, |more| more >= room) {
                 return Err(wrong());

@@ -25,7 +25,9 @@ pub fn state(is_silent: bool) -> &'static str {
 /// Returns the brokers that are fenced or do not answer, each with the reason.
 pub async fn silent_brokers(client: &Client, cluster: &ClusterDescription) -> BTreeMap<i32, String> {
     let ask = |broker: &Broker| {
-        let (id, address, is_fenced) = (broker.id, broker.address(), cluster.fenced.contains(&broker.id));
+        let id = broker.id;
+        let address = broker.address();
+        let is_fenced = cluster.fenced.contains(&broker.id);
         async move {
             if is_fenced {
                 return Some((id, "the controller does not receive its heartbeats".to_owned()));

@@ -48,7 +48,8 @@ pub fn state(subscription: &Subscription) -> DeliveryState {
 
 /// Says what is wrong and what to do, if a subscription is stopped or blocked.
 pub fn advice(subscription: &Subscription) -> Option<String> {
-    let (name, state) = (&subscription.name, state(subscription));
+    let name = &subscription.name;
+    let state = state(subscription);
     let blocks = subscription.setting("exhausted") == Some("block");
     let advice = match state {
         DeliveryState::Stopped => "It continues by itself once that is put right",
@@ -104,7 +105,8 @@ pub async fn replay_offsets(
 ) -> Result<Vec<CommittedOffset>, Error> {
     // With an end beyond an open transaction, its records would be skipped.
     let isolation = subscription.setting("isolation").map_or(Ok(Isolation::ReadCommitted), str::parse)?;
-    let (admin, mut offsets) = (admin.clone().isolation(isolation), Vec::new());
+    let admin = admin.clone().isolation(isolation);
+    let mut offsets = Vec::new();
     for topic in subscription.topics() {
         match reset_offsets(&admin, topic, None, from).await {
             // It was deleted. If it is created again, it begins at its first record.
@@ -131,7 +133,9 @@ pub fn check_replay(from: Position, offsets: &[CommittedOffset]) -> Result<(), S
 ///
 /// The work continues if the future is dropped, so that a closed connection does not leave the subscription paused.
 pub async fn replay(admin: &Admin, name: &str, offsets: &[CommittedOffset]) -> Result<(), ReplayError> {
-    let (admin, name, offsets) = (admin.clone(), name.to_owned(), offsets.to_vec());
+    let admin = admin.clone();
+    let name = name.to_owned();
+    let offsets = offsets.to_vec();
     let work = tokio::spawn(async move { pause_and_reset(&admin, &name, &offsets).await });
     work.await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }

@@ -52,7 +52,8 @@ pub enum Type {
 impl Schema {
     /// Returns the ids of all fields, also of nested ones.
     pub fn field_ids(&self) -> Vec<i32> {
-        let (mut fields, mut ids) = (Vec::from_iter(&self.fields), Vec::new());
+        let mut fields = Vec::from_iter(&self.fields);
+        let mut ids = Vec::new();
         while let Some(field) = fields.pop() {
             ids.push(field.id);
             match &field.kind {

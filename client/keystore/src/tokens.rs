@@ -129,10 +129,12 @@ impl<'a> SignedToken<'a> {
         if key.algorithm.as_ref().is_some_and(|only| *only != self.header.alg) {
             return None;
         }
-        let (message, signature) = (self.signed.as_bytes(), &self.signature);
+        let message = self.signed.as_bytes();
+        let signature = &self.signature;
         let verified = match (&key.public, self.algorithm) {
             (PublicKey::Rsa(key), Algorithm::Rsa(_)) if key.n.len() * 8 < SHORTEST_RSA_BITS => {
-                let (bits, advice) = (key.n.len() * 8, format!("it needs one of at least {SHORTEST_RSA_BITS} bits"));
+                let bits = key.n.len() * 8;
+                let advice = format!("it needs one of at least {SHORTEST_RSA_BITS} bits");
                 return Some(Err(format!("the identity provider's RSA key of {bits} bits can be broken: {advice}")));
             }
             (PublicKey::Rsa(key), Algorithm::Rsa(parameters)) => key.verify(parameters, message, signature),

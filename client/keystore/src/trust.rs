@@ -196,7 +196,8 @@ impl Trust {
         let revocation = RevocationOptionsBuilder::new(&revoked).ok();
         let revocation = revocation.map(|lists| lists.with_status_policy(UnknownStatusPolicy::Allow).build());
         let verify = |certificate: &CertificateDer<'_>, algorithms: &[&dyn SignatureVerificationAlgorithm]| {
-            let (certificate, roots) = (EndEntityCert::try_from(certificate)?, &self.roots.roots);
+            let certificate = EndEntityCert::try_from(certificate)?;
+            let roots = &self.roots.roots;
             certificate.verify_for_usage(algorithms, roots, intermediates, now, usage, revocation, None).map(drop)
         };
 

@@ -32,7 +32,8 @@ pub fn parse(text: &str) -> Result<Vec<Property>, String> {
             continue;
         }
 
-        let (mut joined, mut last) = (first.to_owned(), first);
+        let mut joined = first.to_owned();
+        let mut last = first;
         while ends_in_backslash(last) {
             joined.pop();
             last = lines.next().map_or("", |(next, _)| next);
@@ -85,7 +86,8 @@ fn split(line: &str) -> (&str, &str) {
 
 fn unescaped(text: &str) -> Option<String> {
     // As in Java, where `\u` stands for half of a rare letter.
-    let (mut plain, mut letters) = (Vec::new(), text.chars());
+    let mut plain = Vec::new();
+    let mut letters = text.chars();
     while let Some(mut letter) = letters.next() {
         if letter == '\\' {
             letter = match letters.next() {

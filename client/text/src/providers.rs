@@ -66,7 +66,8 @@ impl Providers {
     pub fn resolve(&self, setting: &str, value: &str) -> Result<String, String> {
         let wrong = |reason: String| format!("{setting}: {reason}");
         let is_secret = ["password", "jaas.config"].iter().any(|word| setting.to_lowercase().contains(word));
-        let (mut resolved, mut done) = (String::new(), 0);
+        let mut resolved = String::new();
+        let mut done = 0;
         for (count, found) in PLACEHOLDER.captures_iter(value).enumerate() {
             if count == MAX_PLACEHOLDERS {
                 return Err(wrong(format!("the value has more than {MAX_PLACEHOLDERS} placeholders")));

@@ -177,10 +177,12 @@ impl<'a> Parser<'a> {
     }
 
     fn object(&mut self, depth: usize) -> Result<Value, SchemaError> {
-        let (mut members, mut places) = (Vec::new(), HashMap::new());
+        let mut members = Vec::new();
+        let mut places = HashMap::new();
         self.position += 1;
         while self.has_next(members.is_empty(), b'}')? {
-            let (key, value) = (self.key()?, self.value(depth)?);
+            let key = self.key()?;
+            let value = self.value(depth)?;
             match places.entry(key.clone()) {
                 Entry::Occupied(place) => members[*place.get()] = (key, value),
                 Entry::Vacant(place) => {

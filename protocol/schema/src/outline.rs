@@ -93,7 +93,8 @@ pub(crate) struct TooLarge;
 impl Walk {
     /// Returns the deepest outline that is within the limits. Types that refer to each other can have any number of paths.
     pub(crate) fn deepest(outline: &dyn Fn(&mut Walk) -> Result<Outline, TooLarge>) -> Result<Outline, RecordError> {
-        let (types, steps_left) = (limits::OUTLINE_TYPES, limits::OUTLINE_STEPS);
+        let types = limits::OUTLINE_TYPES;
+        let steps_left = limits::OUTLINE_STEPS;
         for levels in (1..=limits::OUTLINE_LEVELS).rev() {
             if let Ok(outline) = outline(&mut Walk { path: Vec::new(), levels, types_left: types, steps_left }) {
                 return Ok(outline);

@@ -41,7 +41,10 @@ impl Archiver<'_> {
 
     /// A commit rewrites every manifest that has one of its files, so many merges share one.
     async fn merge_small_files(&mut self) -> Result<()> {
-        let (mut result, mut old, mut new, mut bytes) = (Ok(()), Vec::new(), Vec::new(), 0);
+        let mut result = Ok(());
+        let mut old = Vec::new();
+        let mut new = Vec::new();
+        let mut bytes = 0;
         let mut merges = self.table.small_files().await?.into_iter();
         loop {
             let merge = merges.next().filter(|_| !*self.stop.borrow());

@@ -208,7 +208,9 @@ impl Archiver<'_> {
 
     /// Reads records and stores the files that get full, until it is time for something else.
     async fn collect(&mut self, reader: &mut Reader, pending: &mut Pending, from: Option<&Offsets>) -> Result<Pause> {
-        let (started, mut ticked, mut records) = (Instant::now(), Instant::now(), 0);
+        let started = Instant::now();
+        let mut ticked = Instant::now();
+        let mut records = 0;
         let pause = loop {
             let step = tokio::select! {
                 biased;

@@ -95,7 +95,8 @@ impl Pending {
             self.schema = table.schema().clone();
         }
 
-        let (store, mut left) = (table.files(), files.iter().collect());
+        let store = table.files();
+        let mut left = files.iter().collect();
         patience.retry(TABLE, async || self.upload(&mut left, &store).await).await?;
         Ok(Outcome::Committed)
     }
@@ -126,7 +127,8 @@ impl Pending {
 
     /// Returns as many of the writer's files as are stored at a time.
     fn take_files(&mut self) -> Vec<ParquetFile> {
-        let (mut files, mut bytes) = (Vec::new(), 0);
+        let mut files = Vec::new();
+        let mut bytes = 0;
         while files.len() < UPLOADS
             && bytes < UPLOAD_BYTES
             && let Some(file) = self.writer.take_file()

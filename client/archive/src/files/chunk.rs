@@ -21,7 +21,8 @@ pub(super) fn empty_leaves(schema: &SchemaDescriptor) -> Leaves {
 
 pub(super) fn write(leaf: &Leaf, writer: &mut ColumnWriter<'_>) -> Result<()> {
     for Batch { cells, values } in batches(leaf) {
-        let (definitions, repetitions) = (Some(&leaf.definitions[cells.clone()]), Some(&leaf.repetitions[cells]));
+        let definitions = Some(&leaf.definitions[cells.clone()]);
+        let repetitions = Some(&leaf.repetitions[cells]);
         let numbers = &leaf.values[values.clone()];
         let doubles = numbers.iter().map(|bits| f64::from_bits(bits.cast_unsigned()));
         match writer {
@@ -79,7 +80,8 @@ struct Batch {
 }
 
 fn batches(leaf: &Leaf) -> Vec<Batch> {
-    let (mut batches, mut batch) = (Vec::new(), Batch { cells: 0..0, values: 0..0 });
+    let mut batches = Vec::new();
+    let mut batch = Batch { cells: 0..0, values: 0..0 };
     for (definition, repetition) in leaf.definitions.iter().zip(&leaf.repetitions) {
         let Batch { cells, values } = &batch;
         let is_large = !leaf.bytes.is_empty() && start(leaf, values.end) - start(leaf, values.start) >= BATCH_BYTES;
@@ -111,9 +113,12 @@ fn read_as<T: DataType>(
     leaf: usize,
     convert: impl Fn(&T::T) -> Value<'_>,
 ) -> Result<usize> {
-    let (defined, mut all_rows) = (leaves.leaves[leaf].defined, 0);
+    let defined = leaves.leaves[leaf].defined;
+    let mut all_rows = 0;
     loop {
-        let (mut definitions, mut repetitions, mut values) = (Vec::new(), Vec::new(), Vec::new());
+        let mut definitions = Vec::new();
+        let mut repetitions = Vec::new();
+        let mut values = Vec::new();
         let (rows, _, cells) =
             reader.read_records(BATCH_CELLS, Some(&mut definitions), Some(&mut repetitions), &mut values)?;
         if cells == 0 {

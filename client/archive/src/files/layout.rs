@@ -47,7 +47,8 @@ fn parquet_type(field: &Field) -> Result<ParquetType> {
         Type::Uuid => leaf(Physical::FIXED_LEN_BYTE_ARRAY, Some(LogicalType::Uuid)).with_length(16),
         Type::Fixed(length) => leaf(Physical::FIXED_LEN_BYTE_ARRAY, None).with_length(length.cast_signed()),
         Type::Decimal { precision, scale } => {
-            let (digits, scale) = (precision.cast_signed(), scale.cast_signed());
+            let digits = precision.cast_signed();
+            let scale = scale.cast_signed();
             let logical = Some(LogicalType::decimal(scale, digits));
             let leaf = match decimal_bytes(*precision) {
                 Some(length) => leaf(Physical::FIXED_LEN_BYTE_ARRAY, logical).with_length(length as i32),

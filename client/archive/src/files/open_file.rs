@@ -38,7 +38,8 @@ pub(super) struct OpenFile(SerializedFileWriter<Vec<u8>>);
 impl ParquetFile {
     /// Returns what a table notes of the file, once it is stored there.
     pub fn data_file(&self, location: String) -> DataFile {
-        let (bytes, columns) = (self.bytes.len() as u64, self.columns.clone());
+        let bytes = self.bytes.len() as u64;
+        let columns = self.columns.clone();
         DataFile { location, day: self.day, records: self.records, bytes, columns }
     }
 }
@@ -114,7 +115,8 @@ impl OpenFile {
         let field_id = self.schema().column(index).self_type().get_basic_info().id();
         let mut metrics = ColumnMetrics { field_id, ..ColumnMetrics::default() };
 
-        let (mut numbers, mut width) = (Vec::new(), size_of::<i64>());
+        let mut numbers = Vec::new();
+        let mut width = size_of::<i64>();
         for chunk in self.0.flushed_row_groups().iter().map(|group| group.column(index)) {
             metrics.values += chunk.num_values().cast_unsigned();
             metrics.bytes += chunk.compressed_size().cast_unsigned();

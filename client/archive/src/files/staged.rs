@@ -32,7 +32,8 @@ impl Staged {
 
     /// Returns the bytes that it takes.
     pub(super) fn push(&mut self, record: &Record<'_>, admission: Admission<'_>) -> usize {
-        let (start, out) = (self.newest.len(), &mut self.newest);
+        let start = self.newest.len();
+        let out = &mut self.newest;
         out.put_i32_le(record.partition);
         out.put_i64_le(record.offset);
         out.put_i64_le(record.timestamp);
@@ -82,7 +83,9 @@ impl Staged {
 fn read(mut input: &[u8], visit: &mut dyn FnMut(&Record<'_>, Admission<'_>)) {
     let mut headers = Vec::new();
     while !input.is_empty() {
-        let (partition, offset, timestamp) = (input.get_i32_le(), input.get_i64_le(), input.get_i64_le());
+        let partition = input.get_i32_le();
+        let offset = input.get_i64_le();
+        let timestamp = input.get_i64_le();
         let source = Some(input.get_u32_le()).filter(|source| *source != NONE);
         let key_source = Some(input.get_u32_le()).filter(|source| *source != NONE);
         let [error, key, value] = [(); 3].map(|()| get_bytes(&mut input));

@@ -121,7 +121,8 @@ impl Log {
     }
 
     fn evidence_of_replacement(&self, offsets: &Offsets) -> Option<String> {
-        let (old, new) = (&offsets.topic_id, id_of(&self.topic));
+        let old = &offsets.topic_id;
+        let new = id_of(&self.topic);
         // A cluster gives its topics ids when it is upgraded to Kafka 2.8.
         if !old.is_empty() && *old != new {
             let new = if new.is_empty() { "no id".to_owned() } else { format!("the id {new}") };
@@ -155,7 +156,8 @@ impl Log {
 
     /// Moves each position to an offset that the log has. Returns the ranges that were truncated, and those that were deleted.
     fn move_into_log(&self, offsets: &mut Offsets) -> (Vec<LostRange>, Vec<LostRange>) {
-        let (mut truncated, mut deleted) = (Vec::new(), Vec::new());
+        let mut truncated = Vec::new();
+        let mut deleted = Vec::new();
         for (&partition, &start) in &self.starts {
             // All records of a partition that was added belong into the table.
             let position = offsets.next.entry(partition).or_insert(Position { offset: 0, epoch: NO_EPOCH });

@@ -182,7 +182,8 @@ impl Reader {
 
     /// Whether a batch continues the one before it. A fetch checks that itself from Kafka 2.7 on, and topics have ids from 2.8 on.
     async fn follows(&mut self, batch: &ConsumerBatch) -> Result<bool> {
-        let (partition, position) = (batch.partition(), self.offsets.next[&batch.partition()]);
+        let partition = batch.partition();
+        let position = self.offsets.next[&batch.partition()];
         if !self.offsets.topic_id.is_empty() || position.epoch == NO_EPOCH || position.epoch == batch.leader_epoch() {
             return Ok(true);
         }

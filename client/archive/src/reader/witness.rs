@@ -25,11 +25,13 @@ pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Wit
     let mut consumer = Consumer::exactly_from(&source.client, (&topic.name, topic.id), &positions, fetch());
     let mut unseen: BTreeMap<_, _> = witnesses.into_iter().map(|one| (one.partition, one)).collect();
 
-    let (mut differing, mut heard) = (Vec::new(), Instant::now());
+    let mut differing = Vec::new();
+    let mut heard = Instant::now();
     while !unseen.is_empty() {
         match timeout(IDLE, consumer.next_batch()).await.ok().flatten() {
             Some(Ok(batch)) => {
-                let (expected, found) = (unseen.remove(&batch.partition()), witness_of(&batch));
+                let expected = unseen.remove(&batch.partition());
+                let found = witness_of(&batch);
                 let differs = |one: &Witness| found.is_some_and(|found| found.offset == one.offset && found != *one);
                 differing.extend(expected.filter(differs));
                 consumer.pause(&topic.name, batch.partition())?;

@@ -27,7 +27,8 @@ impl Columns {
         let mut wider = self.clone();
         widen_struct(&mut wider.schema.fields, wanted, true, &mut wider.last_field_id);
 
-        let (count, limit) = (wider.count(), limits::COLUMNS);
+        let count = wider.count();
+        let limit = limits::COLUMNS;
         if count > limit && count > self.count() {
             return Err(format!("the table would have {count} columns, and the limit is {limit}"));
         }

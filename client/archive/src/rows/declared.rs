@@ -64,7 +64,8 @@ impl FromStr for DeclaredColumn {
             format!("{text:?} is no column; write name:type or name:type=/pointer, such as user:long=/user/id")
         })?;
         if name.is_empty() || name.len() > limits::COLUMN_NAME_BYTES {
-            let (bytes, limit) = (name.len(), limits::COLUMN_NAME_BYTES);
+            let bytes = name.len();
+            let limit = limits::COLUMN_NAME_BYTES;
             return Err(format!("the name of a column has {bytes} bytes; give it one of 1 to {limit}"));
         }
 

@@ -69,7 +69,8 @@ impl Format {
     /// Returns the columns that it has before any record, beside `kafka_*`.
     pub(super) fn fields(&self) -> Result<Vec<(String, Outline)>, String> {
         let Self::Json(columns) = self else { return Ok(Vec::new()) };
-        let (mut names, mut fields) = (json_names(), vec![(VALUE_COLUMN.to_owned(), Outline::Json)]);
+        let mut names = json_names();
+        let mut fields = vec![(VALUE_COLUMN.to_owned(), Outline::Json)];
         for column in columns {
             let name = names.choose(&column.name, &Type::String);
             if name != column.name {

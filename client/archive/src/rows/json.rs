@@ -136,7 +136,9 @@ struct Parser<'a> {
 
 impl Parser<'_> {
     fn value(&mut self, depth: usize) -> Result<(), Mistake> {
-        let (first, start, index) = (self.peek(), self.position as u32, self.tokens.len());
+        let first = self.peek();
+        let start = self.position as u32;
+        let index = self.tokens.len();
         if index == limits::JSON_VALUES {
             return Err(Mistake::Exceeds(limits::JSON_VALUES, "keys and values"));
         }
@@ -152,7 +154,8 @@ impl Parser<'_> {
             _ if self.take_word(b"null") => (Kind::Null, false),
             _ => return Err(Mistake::Lacks("a value")),
         };
-        let (end, count) = (self.position as u32, (self.tokens.len() - index) as u32);
+        let end = self.position as u32;
+        let count = (self.tokens.len() - index) as u32;
         self.tokens[index] = Token { kind, has_escapes, start, end, count };
         Ok(())
     }

@@ -203,7 +203,8 @@ impl Node {
         let step = match (&field.kind, outline.map(|outline| as_stored(outline, &field.kind))) {
             (Type::Struct(fields), Some(Outline::Struct(wanted))) => {
                 let wanted: HashMap<_, _> = wanted.iter().map(|(name, outline)| (name, outline)).collect();
-                let (mut keys, mut nodes) = (Keys::default(), Vec::new());
+                let mut keys = Keys::default();
+                let mut nodes = Vec::new();
                 for (field, leaves) in with_leaves(fields, first_leaf) {
                     let source = names::source(field, false).filter(|source| wanted.contains_key(source));
                     let outline = source.as_ref().map(|source| wanted[source]);
@@ -228,7 +229,8 @@ impl Node {
             (kind, _) => Step::Conflict(kind.to_string()),
         };
 
-        let (name, leaves) = (field.name.clone(), first_leaf..first_leaf + leaves::count(field));
+        let name = field.name.clone();
+        let leaves = first_leaf..first_leaf + leaves::count(field);
         Self { name, leaves, is_required: field.is_required, definition, repetition: repetition + 1, step }
     }
 

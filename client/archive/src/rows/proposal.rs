@@ -44,7 +44,9 @@ struct Observed {
 
 /// Returns a column for each of the most frequent keys, also in inner objects. It ignores values that are no JSON objects.
 pub fn propose(sample: &[&[u8]]) -> Vec<DeclaredColumn> {
-    let (mut root, mut paths, mut tokens) = (Observed::default(), 0, Vec::new());
+    let mut root = Observed::default();
+    let mut paths = 0;
+    let mut tokens = Vec::new();
     for value in sample {
         if let Ok(json) = Json::parse(value.strip_prefix(BYTE_ORDER_MARK).unwrap_or(value), &mut tokens) {
             root.observe(json, 0, &mut paths);
@@ -69,7 +71,8 @@ pub fn propose(sample: &[&[u8]]) -> Vec<DeclaredColumn> {
 
 /// Returns the columns that no JSON value of the sample has anything for. Without any JSON, there is nothing to tell.
 pub fn unmatched<'a>(mut columns: Vec<&'a DeclaredColumn>, sample: &[&[u8]]) -> Vec<&'a DeclaredColumn> {
-    let (mut has_json, mut tokens) = (false, Vec::new());
+    let mut has_json = false;
+    let mut tokens = Vec::new();
     for value in sample {
         if let Ok(json) = Json::parse(value.strip_prefix(BYTE_ORDER_MARK).unwrap_or(value), &mut tokens) {
             has_json = true;

@@ -62,7 +62,8 @@ fn permission(name: &str) -> Result<Permission, String> {
 
 /// Runs `acl allow` and `acl deny`.
 pub(super) async fn create(arguments: ChangeArguments, permission: Permission) -> Result<(), Failure> {
-    let (user, pairs) = (&arguments.access.user, arguments.access.pairs()?);
+    let user = &arguments.access.user;
+    let pairs = arguments.access.pairs()?;
     let host = arguments.host.unwrap_or(AclHost::All);
     let acls = arguments.access.rules(permission, host)?;
     let admin = arguments.connect.client().await?.admin();

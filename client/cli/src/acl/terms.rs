@@ -109,7 +109,8 @@ pub(crate) fn user(principal: &str) -> &str {
 
 /// Returns a command that the reader can copy.
 pub(super) fn command(verb: &str, user: &str, operation: Operation, resource: &Resource, options: &str) -> String {
-    let (user, resource) = (quoted(user), resource.to_string());
+    let user = quoted(user);
+    let resource = resource.to_string();
     format!("`highwater acl {verb} {user} {} {}{options}`", operation_name(operation), quoted(&resource))
 }
 
@@ -206,7 +207,8 @@ fn fits_one(mut tried: impl Iterator<Item = Result<Operation, String>>) -> Resul
 }
 
 fn operation(word: &str, kind: ResourceType) -> Result<Operation, String> {
-    let (simple, of_kind) = (simple(kind), operations(kind));
+    let simple = simple(kind);
+    let of_kind = operations(kind);
     let meant = simple.iter().find(|(name, _)| name.eq_ignore_ascii_case(word)).map(|(_, operation)| *operation);
     let meant = meant.or_else(|| Operation::from_name(word));
     meant.filter(|operation| *operation == Operation::All || of_kind.contains(operation)).ok_or_else(|| {

@@ -41,7 +41,8 @@ pub(crate) async fn run(arguments: ExportArguments) -> Result<(), Failure> {
     let of_topic = |name: &str, entries: Vec<_>| lines(&ConfigResource::Topic(name.to_owned()), &entries, "settings.");
     let of_topics = requests::topic_settings(&admin, &names, of_topic).await?;
     for topic in topics {
-        let (name, partitions) = (key(&topic.name), topic.partitions.len());
+        let name = key(&topic.name);
+        let partitions = topic.partitions.len();
         let replicas = replicas::targets(&topic, &moves).iter().map(Vec::len).max().unwrap_or(1);
         let own = &of_topics[&topic.name];
         tables.push(format!("[topics.{name}]\npartitions = {partitions}\nreplicas = {replicas}\n{own}"));
@@ -96,7 +97,8 @@ fn without_groups(error: highwater_client::Error) -> highwater_client::Result<Ve
 fn acl_table(acl: &Acl) -> Option<String> {
     let permission = if acl.permission == Permission::Allow { "allow" } else { "deny" };
     let user = Some(acl::user(&acl.principal)).filter(|user| acl::check_user(user).is_ok()).unwrap_or(&acl.principal);
-    let (user, on) = (quoted(user), quoted(&acl::Resource::from(acl).to_string()));
+    let user = quoted(user);
+    let on = quoted(&acl::Resource::from(acl).to_string());
     let host = if acl.host == WILDCARD { String::new() } else { format!("host = {}\n", quoted(&acl.host)) };
     let operation = quoted(&acl::operation_name(acl.operation));
     let table = format!("[[acls]]\nuser = {user}\n{permission} = {operation}\non = {on}\n{host}");

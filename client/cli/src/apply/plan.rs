@@ -197,8 +197,10 @@ impl<'a> Comparison<'a> {
         let existing: BTreeMap<_, _> =
             self.admin.list_quotas().await?.into_iter().map(|one| (one.entity, one.limits)).collect();
         for entity in wanted.quotas.keys().chain(existing.keys()).collect::<BTreeSet<_>>() {
-            let (before, after) = (existing.get(entity), wanted.quotas.get(entity));
-            let (mut details, mut limits) = (Vec::new(), BTreeMap::new());
+            let before = existing.get(entity);
+            let after = wanted.quotas.get(entity);
+            let mut details = Vec::new();
+            let mut limits = BTreeMap::new();
             for (own, kafkas) in quota_limits::LIMITS {
                 let from = before.and_then(|limits| limits.get(kafkas)).copied();
                 let to = after.and_then(|(_, limits)| limits.get(kafkas)).copied();
@@ -269,7 +271,8 @@ impl<'a> Comparison<'a> {
         wanted: &'a Settings,
         own: &BTreeMap<String, String>,
     ) {
-        let (mut details, mut changes) = (Vec::new(), Vec::new());
+        let mut details = Vec::new();
+        let mut changes = Vec::new();
         for (key, (_, to)) in wanted.iter().filter(|(key, (_, to))| own.get(*key) != Some(to)) {
             details.push(Detail::new(key, own.get(key), Some(to)));
             changes.push(ConfigChange::Set(key.clone(), to.clone()));
@@ -401,7 +404,8 @@ impl<'a> Comparison<'a> {
     }
 
     async fn create_topic(&mut self, name: &str, wanted: &'a WantedTopic) {
-        let (mut topic, mut details) = (NewTopic::new(name), Vec::new());
+        let mut topic = NewTopic::new(name);
+        let mut details = Vec::new();
         if let Some((_, partitions)) = wanted.partitions {
             topic = topic.partitions(partitions);
             details.push(Detail::new("partitions", None, Some(partitions)));
@@ -433,7 +437,8 @@ impl<'a> Comparison<'a> {
         current: Option<&CurrentSettings>,
         wanted: &'a WantedTopic,
     ) -> Result<(), Failure> {
-        let (name, mut partitions) = (&now.name, now.partitions.len());
+        let name = &now.name;
+        let mut partitions = now.partitions.len();
         if let Some(current) = current
             && are_known(&wanted.settings, &self.topic_settings, &mut self.plan.mistakes)
         {
@@ -464,7 +469,8 @@ impl<'a> Comparison<'a> {
         }
         let targets = replicas::targets(now, &self.admin.reassignments().await?);
         let Some(before) = targets.iter().map(Vec::len).find(|count| *count != replicas) else { return Ok(()) };
-        let (topic, alive) = (now.name.clone(), replicas::live_brokers(self.admin).await?.len());
+        let topic = now.name.clone();
+        let alive = replicas::live_brokers(self.admin).await?.len();
         if replicas > alive {
             let alive = wording::count(alive, "node");
             self.reject(Some(at), format!("topic {topic} cannot have {replicas} replicas on {alive}"));

@@ -50,7 +50,8 @@ pub(super) fn batches(changes: &[Change]) -> Vec<Batch<'_>> {
     steps.sort_by_key(|(_, step)| phase(step));
     let mut batches: Vec<Batch<'_>> = Vec::new();
     for (position, step) in steps {
-        let (phase, partitions) = (phase(step), new_partitions(step));
+        let phase = phase(step);
+        let partitions = new_partitions(step);
         match batches.last_mut().filter(|batch| batch.has_room(phase, partitions)) {
             Some(batch) => {
                 batch.steps.push(step);

@@ -134,7 +134,8 @@ pub(crate) async fn run(arguments: ArchiveArguments) -> Result<(), Failure> {
     let (progress, line) = Progress::start("records", None);
     source.patience = arguments.patience(progress.clone());
     let (stop, stopped) = watch::channel(false);
-    let (options, report) = (arguments.options(), |event| report::print(&event, arguments.json, &progress));
+    let options = arguments.options();
+    let report = |event| report::print(&event, arguments.json, &progress);
     let result = tokio::select! {
         result = archiver::run(&source, table, &options, stopped, &report) => {
             result.map_err(|error| report::with_advice(error, options.decisions))

@@ -57,7 +57,8 @@ fn commit_object(commit: &Commit) -> Value {
 }
 
 fn commit_sentence(commit: &Commit) -> String {
-    let (records, files) = (count(commit.records, "record"), count(commit.files, "file"));
+    let records = count(commit.records, "record");
+    let files = count(commit.files, "file");
     let sentence = format!("committed {records} in {files} of {}", human_size(commit.bytes.cast_signed()));
     match commit.misfits {
         0 => sentence,

@@ -84,7 +84,9 @@ pub(super) fn run(arguments: &ConsumeArguments) -> Result<(), Failure> {
         let threads: Vec<_> = shares
             .into_iter()
             .map(|share| {
-                let (client, topic, progress) = (&client, &topic, progress.clone());
+                let client = &client;
+                let topic = &topic;
+                let progress = progress.clone();
                 scope.spawn(move || {
                     let mut load = Load::connect(client, arguments, topic, share, end)?;
                     load.progress = progress;
@@ -161,7 +163,9 @@ impl<'a> Load<'a> {
         let wire = Wire::connect(client, &share.leader)?;
         let version = wire.version(ApiKey::Fetch, i16::MAX)?;
         let scratch = vec![0; SCRATCH_BYTES];
-        let (partitions, tally, progress) = (share.partitions, Tally::new()?, Progress::default());
+        let partitions = share.partitions;
+        let tally = Tally::new()?;
+        let progress = Progress::default();
         Ok(Self { arguments, topic, partitions, wire, version, end, scratch, tally, progress })
     }
 
@@ -177,7 +181,8 @@ impl<'a> Load<'a> {
     fn walk(&mut self) -> Result<Plan, Failure> {
         let mut plan = Vec::new();
         for partition in self.partitions.clone() {
-            let (mut offset, last) = (self.offset(partition, EARLIEST)?, self.offset(partition, LATEST)?);
+            let mut offset = self.offset(partition, EARLIEST)?;
+            let last = self.offset(partition, LATEST)?;
             let mut progressed = Instant::now();
             while offset < last && (self.arguments.once || plan.is_empty() || Instant::now() < self.end) {
                 let mut request = self.request(partition, offset)?;
@@ -301,7 +306,8 @@ impl<'a> Load<'a> {
         let frame = self.wire.frame()?;
         let response: highwater_protocol::message::FetchResponse = wire::decode(frame, self.version)?;
         wire::check(response.error_code, "fetching")?;
-        let (mut fetched, mut next) = (Fetched::default(), offset);
+        let mut fetched = Fetched::default();
+        let mut next = offset;
         for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             wire::check(partition.error_code, &format!("fetching partition {}", partition.partition_index))?;
             let records = partition.records.as_ref().and_then(|records| records.bytes()).cloned().unwrap_or_default();

@@ -76,14 +76,16 @@ pub(super) fn run(arguments: &E2eArguments) -> Result<(), Failure> {
 
 /// Deletes the topic afterwards if this run created it.
 async fn run_in_topic(arguments: &E2eArguments) -> Result<(), Failure> {
-    let (connect, name) = (&arguments.connect, &arguments.topic);
+    let connect = &arguments.connect;
+    let name = &arguments.topic;
     let is_new = topic::create(connect, name, arguments.partitions, arguments.replication).await?;
     if is_new { topic::delete_after(connect, name, measure(arguments)).await } else { measure(arguments).await }
 }
 
 async fn measure(arguments: &E2eArguments) -> Result<(), Failure> {
     // Reader and writer have their own connections, so that a waiting fetch does not delay writes.
-    let (writer, reader) = (arguments.connect.client().await?, arguments.connect.client().await?);
+    let writer = arguments.connect.client().await?;
+    let reader = arguments.connect.client().await?;
     let consumer = reader.consumer().topic(&arguments.topic).start_from(StartFrom::Latest);
     let consumer = arguments.connect.consumer(consumer, std::convert::identity)?.build().await?;
     let producer = arguments.connect.producer(writer.producer())?.acks(match arguments.acks {
@@ -184,7 +186,8 @@ async fn send(arguments: &E2eArguments, producer: &Producer, run: Run) -> Result
 /// Reads until all sent records have arrived. `sent` is `u64::MAX` while records are still being sent.
 async fn read(mut consumer: Consumer, run: Run, sent: Arc<AtomicU64>, progress: Progress) -> Result<Tally, Failure> {
     let mut tally = Tally::new()?;
-    let (mut seen, mut give_up_at): (u64, Option<Instant>) = (0, None);
+    let mut seen: u64 = 0;
+    let mut give_up_at: Option<Instant> = None;
     while seen < sent.load(Ordering::Acquire) {
         let records = consumer.poll(MAX_POLL_RECORDS, POLL).await?;
         let now = Instant::now();

@@ -107,7 +107,8 @@ impl ProduceArguments {
 /// Runs `bench produce`.
 pub(super) fn run(arguments: &ProduceArguments) -> Result<(), Failure> {
     let arguments = &arguments.with_properties()?;
-    let (connect, name) = (&arguments.connect, &arguments.topic);
+    let connect = &arguments.connect;
+    let name = &arguments.topic;
     let is_new = crate::block_on(topic::create(connect, name, arguments.partitions, arguments.replication))?;
     if is_new && arguments.delete {
         let arguments = arguments.clone();
@@ -138,7 +139,10 @@ fn measure(arguments: &ProduceArguments, is_new: bool) -> Result<(), Failure> {
     let sent = std::thread::scope(|scope| {
         let threads: Vec<_> = (0..shares.len())
             .map(|number| {
-                let (client, topic, shares, progress) = (&client, &topic, &shares, progress.clone());
+                let client = &client;
+                let topic = &topic;
+                let shares = &shares;
+                let progress = progress.clone();
                 let batch = (batch.clone(), records);
                 scope.spawn(move || {
                     let mut load = Load::connect(client, arguments, topic, shares, batch, number, begin)?;
@@ -250,7 +254,8 @@ impl<'a> Load<'a> {
         number: usize,
         begin: Instant,
     ) -> Result<Self, Failure> {
-        let (connections, share) = (shares.len(), &shares[number]);
+        let connections = shares.len();
+        let share = &shares[number];
         let wire = Wire::connect(client, &share.leader)?;
         let version = wire.version(ApiKey::Produce, i16::MAX)?;
         let prepared: Result<Vec<EncodedRequest>, Failure> =

@@ -26,7 +26,8 @@ pub(super) async fn delete_after(
     name: &str,
     benchmark: impl Future<Output = Result<(), Failure>>,
 ) -> Result<(), Failure> {
-    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupted = async || {
         tokio::select! {
             _ = interrupt.recv() => Failure::Interrupted(2),

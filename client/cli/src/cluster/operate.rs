@@ -345,7 +345,8 @@ impl Options {
 const MOVE_COLUMNS: [&str; 5] = ["TOPIC", "PARTITION", "FROM", "TO", "SIZE"];
 
 fn move_row(one: &PartitionMove) -> Vec<String> {
-    let (topic, partition) = (one.partition.topic.clone(), one.partition.partition.to_string());
+    let topic = one.partition.topic.clone();
+    let partition = one.partition.partition.to_string();
     vec![topic, partition, output::numbers(&one.from), output::numbers(&one.to), units::human_size(one.bytes)]
 }
 

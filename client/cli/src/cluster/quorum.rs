@@ -39,7 +39,8 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
             -1 => "never".to_owned(),
             at => format!("{} ms ago", now.saturating_sub(at).max(0)),
         };
-        let (log_end, lag) = (member.log_end.to_string(), lag(member).to_string());
+        let log_end = member.log_end.to_string();
+        let lag = lag(member).to_string();
         vec![member.broker.to_string(), role(member).to_owned(), log_end, lag, heard, state(member).to_owned()]
     };
     output::line(&format!("epoch {}, committed up to {}", quorum.epoch, quorum.high_watermark))?;

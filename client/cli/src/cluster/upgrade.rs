@@ -71,7 +71,9 @@ struct KafkaFeature {
 
 impl Levels {
     async fn read(admin: &Admin) -> Result<Self, Failure> {
-        let (mut brokers, mut silent, mut all_features) = (Vec::new(), Vec::new(), Vec::new());
+        let mut brokers = Vec::new();
+        let mut silent = Vec::new();
+        let mut all_features = Vec::new();
         let cluster = admin.describe_cluster().await?;
         let ask = async |id| {
             let answer = tokio::time::timeout(ANSWER_TIMEOUT, admin.describe_broker_features(id)).await;
@@ -132,7 +134,9 @@ pub(super) async fn run(upgrade: Upgrade) -> Result<(), Failure> {
 async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
     let levels = Levels::read(&admin).await?;
-    let (level, highest, obstacle) = (levels.level, levels.highest(), levels.obstacle());
+    let level = levels.level;
+    let highest = levels.highest();
+    let obstacle = levels.obstacle();
     // Old releases cannot describe nodes, and the client asks one broker after the other.
     let mut nodes = Vec::new();
     for _ in &levels.brokers {

@@ -27,7 +27,8 @@ pub(super) async fn until(
     mut left: impl AsyncFnMut(&Nodes, Option<String>) -> Option<String>,
 ) -> Result<Nodes, Failure> {
     let clear = if std::io::stderr().is_terminal() { CLEAR } else { "" };
-    let (mut answered, mut written) = (Instant::now(), None::<Instant>);
+    let mut answered = Instant::now();
+    let mut written = None::<Instant>;
     let mut estimate = Estimate::default();
     let result = loop {
         match admin.describe_nodes().await {

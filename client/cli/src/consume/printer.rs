@@ -67,7 +67,8 @@ impl Printer {
             }
         };
         written.map_err(|why| {
-            let (partition, offset) = (record.partition.unwrap_or(-1), record.offset.unwrap_or(-1));
+            let partition = record.partition.unwrap_or(-1);
+            let offset = record.offset.unwrap_or(-1);
             Failure::Error(format!("{}-{partition} at offset {offset}: {why}", record.topic))
         })
     }

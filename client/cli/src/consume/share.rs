@@ -33,7 +33,8 @@ pub(super) async fn run(
     if limits.records == 0 {
         return Ok(());
     }
-    let (admin, topics) = (client.admin(), arguments.topics.all());
+    let admin = client.admin();
+    let topics = arguments.topics.all();
     check_group(&admin, group).await?;
     for topic in &topics {
         admin.describe_topic(topic).await.map_err(|error| error.needing(Operation::Read))?;
@@ -207,7 +208,9 @@ impl Worker {
 
     /// Prints and accepts records, up to the first one that does not fit the format, or whose schema cannot be fetched.
     async fn print(&mut self, records: &[ShareRecord]) -> Result<(), Failure> {
-        let (mut out, mut printed, mut result) = (Vec::new(), 0, Ok(()));
+        let mut out = Vec::new();
+        let mut printed = 0;
+        let mut result = Ok(());
         for delivery in records {
             let length = out.len();
             result = self.printer.print(delivery.record.clone(), &mut out).await;

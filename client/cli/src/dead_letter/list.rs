@@ -36,7 +36,8 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let selection = if arguments.all { Selection::All } else { arguments.letters.selection() };
     let mut reader = letters.read(&selection).await?;
     let limit = arguments.num.unwrap_or(if arguments.json { usize::MAX } else { TABLE_ROWS });
-    let (mut rows, mut count) = (Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut count = 0;
     while count <= limit
         && let Some(found) = reader.next().await?
     {

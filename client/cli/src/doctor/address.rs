@@ -126,7 +126,8 @@ async fn explain(error: &Error, address: SocketAddr, patience: Duration) -> Find
 /// Recognises the other ports of a node. A server answers the preface of HTTP/2 with its settings (RFC 9113, 3.4).
 async fn other_protocol(address: SocketAddr) -> Option<&'static str> {
     let answer = |request: &'static [u8]| async move {
-        let (mut stream, mut start) = (TcpStream::connect(address).await.ok()?, [0; 9]);
+        let mut stream = TcpStream::connect(address).await.ok()?;
+        let mut start = [0; 9];
         stream.write_all(request).await.ok()?;
         stream.read_exact(&mut start).await.ok().map(|_| start)
     };

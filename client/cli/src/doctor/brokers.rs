@@ -76,7 +76,8 @@ pub(super) async fn advertised(
 
 /// Sums up the steps to a broker in one finding.
 fn judge(broker: &Broker, all: &[Broker], first: &Reached, steps: Vec<Finding>, reached: Option<&Reached>) -> Finding {
-    let (id, address) = (broker.id, broker.address());
+    let id = broker.id;
+    let address = broker.address();
     let advertises = format!("node {id} advertises {address}");
     if let Some(twin) = all.iter().find(|other| other.id != id && other.address() == address) {
         let advice = "Give each node an address of its own with --advertise: a shared one, such as a load balancer's, cannot work";

@@ -26,10 +26,12 @@ pub(super) async fn coordinator(
     brokers: &Brokers,
     group: &str,
 ) -> Result<Finding, Finding> {
-    let (group_id, member_id) = (group.to_owned(), "highwater-doctor".to_owned());
+    let group_id = group.to_owned();
+    let member_id = "highwater-doctor".to_owned();
     let request = HeartbeatRequest { group_id, generation_id: -1, member_id, group_instance_id: None };
     let answers = join_all(brokers.values().map(|broker| broker.probe.call(&request, i16::MAX))).await;
-    let (mut is_unavailable, mut is_complete) = (false, brokers.len() == first.metadata.brokers.len());
+    let mut is_unavailable = false;
+    let mut is_complete = brokers.len() == first.metadata.brokers.len();
     for (id, answer) in brokers.keys().zip(answers) {
         match answer.map(|answer| ErrorCode::from_number(answer.error_code)) {
             Ok(ErrorCode::GroupAuthorizationFailed) => return Err(super::denied(prober, &format!("group:{group}"))),

@@ -64,7 +64,8 @@ pub(crate) async fn run(arguments: DoctorArguments) -> Result<(), Failure> {
 async fn examine(prober: &Prober, builder: ClientBuilder, arguments: &DoctorArguments) -> Vec<Finding> {
     let attempts = prober.bootstrap().iter().map(|address| address::reach(prober, address, arguments.timeout));
     let (findings, reached): (Vec<_>, Vec<_>) = join_all(attempts).await.into_iter().unzip();
-    let (mut findings, reached): (_, Vec<_>) = (findings.concat(), reached.into_iter().flatten().collect());
+    let mut findings = findings.concat();
+    let reached: Vec<_> = reached.into_iter().flatten().collect();
     let Some(first) = reached.first() else { return findings };
     // One bootstrap address is enough for a client.
     for finding in findings.iter_mut().filter(|finding| finding.outcome == Outcome::Problem) {

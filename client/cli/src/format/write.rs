@@ -32,7 +32,8 @@ fn write_piece(piece: &Piece, record: &CliRecord, count: i64, out: &mut Vec<u8>)
         Piece::Headers(inner) => {
             for header in &record.headers {
                 // A header is written like a record that has only key and value.
-                let (key, value) = (Some(header.key.clone()), header.value.clone());
+                let key = Some(header.key.clone());
+                let value = header.value.clone();
                 let record = CliRecord { key, value, ..CliRecord::default() };
                 inner.iter().try_for_each(|piece| write_piece(piece, &record, count, out))?;
             }

@@ -192,7 +192,8 @@ fn compose(ComposeArguments { nodes, image, name, tls, bucket }: &ComposeArgumen
         |separator: &str, text: &dyn Fn(u16) -> String| (1..=*nodes).map(text).collect::<Vec<_>>().join(separator);
     let folder = bucket.folder().map(|path| format!(", \"{path}:{path}\"")).unwrap_or_default();
     let service = |id: u16| {
-        let (host, port) = (format!("{name}-{id}"), port(id));
+        let host = format!("{name}-{id}");
+        let port = port(id);
         let http = if id == 1 { ", \"${HTTP_PORT:-8080}:8080\"" } else { "" };
         let certificate = if *tls { format!(", \"${{TLS:-./tls}}/{host}:/run/tls:ro\"") } else { String::new() };
         format!(

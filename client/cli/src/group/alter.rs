@@ -51,7 +51,8 @@ struct Changes {
 
 /// Runs `group alter`. The group need not exist.
 pub(super) async fn run(arguments: AlterArguments) -> Result<(), Failure> {
-    let (admin, group) = (arguments.connect.client().await?.admin(), arguments.group.get());
+    let admin = arguments.connect.client().await?.admin();
+    let group = arguments.group.get();
     match admin.describe_subscription(group).await {
         Ok(_) => {
             return Err(Failure::Usage(format!("{group} is a push subscription: use `highwater subscription alter`")));

@@ -112,7 +112,8 @@ async fn share_offsets(admin: &Admin, group: &str) -> Result<Vec<CommittedOffset
 pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let admin = client.admin();
-    let (group, is_share) = (arguments.group.get(), check_group(&admin, &arguments).await?);
+    let group = arguments.group.get();
+    let is_share = check_group(&admin, &arguments).await?;
     let before = if is_share { share_offsets(&admin, group).await? } else { admin.group_offsets(group).await? };
     let mut after = Vec::new();
     for name in arguments.topics.list(&admin, group, &before).await? {

@@ -73,7 +73,8 @@ pub(super) struct Change {
 }
 
 fn time(text: &str) -> Result<i64, String> {
-    let (text, now_ms) = (text.trim(), crate::now_ms());
+    let text = text.trim();
+    let now_ms = crate::now_ms();
     instant(&format!("-{text}"), now_ms).or_else(|_| instant(text, now_ms)).map(|time| time.max(0))
 }
 

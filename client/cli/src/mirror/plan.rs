@@ -14,7 +14,8 @@ pub(super) fn print(target: &Target, plan: &MirrorPlan, dry_run: bool) -> Result
     if target.json {
         return output::object(&object(target, plan, dry_run));
     }
-    let (mirror, source) = (target.subject(&[]), output::escaped(&plan.source_cluster_id));
+    let mirror = target.subject(&[]);
+    let source = output::escaped(&plan.source_cluster_id);
     if !dry_run {
         findings::warn(&plan.findings);
         eprintln!("created {mirror}, which copies from cluster {source}: {}", sum(plan));

@@ -112,7 +112,8 @@ pub(super) async fn loss(admin: &Admin, target: &Target, topics: &[String]) -> R
 
 async fn attempt_until_timeout(admin: &Admin, arguments: &PromoteArguments) -> Result<Promotion, Failure> {
     let PromoteArguments { target, topics, timeout, force, dry_run, .. } = arguments;
-    let (started, mut said) = (Instant::now(), None::<Instant>);
+    let started = Instant::now();
+    let mut said = None::<Instant>;
     loop {
         let attempt = admin.promote_mirror(&target.name, topics, *force, *dry_run).await;
         let has_time = !dry_run && started.elapsed() < *timeout;

@@ -55,7 +55,8 @@ pub(super) async fn list(arguments: ListArguments) -> Result<(), Failure> {
 
 /// Runs `mirror status`.
 pub(super) async fn run(StatusArguments { target, partitions, wait }: StatusArguments) -> Result<(), Failure> {
-    let (admin, started) = (target.client().await?.admin(), Instant::now());
+    let admin = target.client().await?.admin();
+    let started = Instant::now();
     let mirror = loop {
         let has_time = wait.is_some_and(|wait| started.elapsed() < wait);
         match admin.describe_mirror(&target.name).await {

@@ -56,7 +56,8 @@ pub(super) async fn run(arguments: RecoverArguments) -> Result<(), Failure> {
         ));
     }
     let admin = arguments.connect.client().await?.admin();
-    let (mut plans, mut lost) = (Vec::new(), 0);
+    let mut plans = Vec::new();
+    let mut lost = 0;
     for remains in partitions_in_need(&admin, &arguments).await? {
         match remains.plan(arguments.from, arguments.empty) {
             Ok(plan) => plans.push(plan),
@@ -174,7 +175,8 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
     };
     let faults: Faults = unusable.into_iter().map(|one| ((one.partition, one.node), one.fault)).collect();
 
-    let (mut found, mut silent) = (Vec::new(), BTreeMap::new());
+    let mut found = Vec::new();
+    let mut silent = BTreeMap::new();
     for topic in topics {
         if let Some(wanted) = arguments.partition
             && topic.partitions.iter().all(|one| one.index != wanted)

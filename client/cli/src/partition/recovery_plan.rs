@@ -57,7 +57,8 @@ impl Remains {
     /// Chooses what to do. `from` and `may_empty` are the flags `--from` and `--empty`.
     pub(super) fn plan(self, from: Option<i32>, may_empty: bool) -> Result<RecoveryPlan, Failure> {
         let name = &self.partition;
-        let (survivors, conflicting) = (self.survivors(), self.conflicting());
+        let survivors = self.survivors();
+        let conflicting = self.conflicting();
         let with_records: Vec<i32> = survivors.iter().map(|(broker, ..)| *broker).collect();
         let (action, chosen) = match (from, with_records.first()) {
             (_, None) if self.backup.is_some() => (Action::Restore, self.broker_to_start_on(from, true)?),
@@ -165,7 +166,8 @@ impl RecoveryPlan {
 
     /// Says what was done.
     pub(super) fn result(&self) -> String {
-        let (name, chosen) = (&self.remains.partition, self.chosen);
+        let name = &self.remains.partition;
+        let chosen = self.chosen;
         match self.action {
             Action::Continue => format!("recovered {name} with the replica on node {chosen}"),
             Action::StartEmpty => format!("started {name} empty on node {chosen}"),
@@ -178,7 +180,8 @@ impl RecoveryPlan {
 
     /// Explains which records survive.
     pub(super) fn description(&self) -> String {
-        let (name, chosen) = (&self.remains.partition, self.chosen);
+        let name = &self.remains.partition;
+        let chosen = self.chosen;
         match self.action {
             Action::Continue => self.describe_continuation(),
             Action::Restore => self.describe_restore(),
@@ -206,7 +209,8 @@ impl RecoveryPlan {
     }
 
     fn describe_continuation(&self) -> String {
-        let (remains, chosen) = (&self.remains, self.chosen);
+        let remains = &self.remains;
+        let chosen = self.chosen;
         let (own, others): (Vec<_>, Vec<_>) =
             remains.survivors().into_iter().partition(|(broker, ..)| *broker == chosen);
         let mut text = format!("{}:", remains.partition);

@@ -60,7 +60,8 @@ impl Schemas {
 impl Encoders {
     pub(super) async fn of(&mut self, topic: &Arc<str>) -> Result<&[Option<Encoder>; 2], Failure> {
         if !self.topics.contains_key(topic) {
-            let (codec, schemas) = (self.codecs.of(topic).await?, &self.schemas);
+            let codec = self.codecs.of(topic).await?;
+            let schemas = &self.schemas;
             let key = encoder(codec, schemas.key_schema.as_ref(), schemas.key_message.as_deref()).await?;
             let value = encoder(codec, schemas.schema.as_ref(), schemas.message.as_deref()).await?;
             self.topics.insert(Arc::clone(topic), [key, value]);

@@ -294,7 +294,8 @@ impl RecordSender<'_> {
     async fn send_file(&mut self, file: &Path, layout: &Layout) -> Result<(), Failure> {
         let mut input = Input::open(file, layout)?;
         while let Some(record) = input.next()? {
-            let (name, source) = (input.record_name(), Source::of(&record));
+            let name = input.record_name();
+            let source = Source::of(&record);
             let mut record = with_arguments(self.arguments, record);
             if self.arguments.schemas.parts().value && matches!(layout, Layout::Lines { .. }) {
                 match record.value.as_deref().map(<[u8]>::trim_ascii) {

@@ -23,7 +23,8 @@ pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failur
         let deleted = report.topics.iter().map(|TopicBackup { name, id, partitions, saved_at_ms, earliest_ms, .. }| {
             json!({ "topic": name, "id": id, "partitions": partitions, "deleted_at_ms": saved_at_ms, "earliest_ms": earliest_ms })
         });
-        let (clusters, deleted): (Value, Value) = (clusters.collect(), deleted.collect());
+        let clusters: Value = clusters.collect();
+        let deleted: Value = deleted.collect();
         let warnings = warning_objects(report);
         return output::object(
             &json!({ "bucket": report.bucket, "clusters": clusters, "deleted_topics": deleted, "warnings": warnings }),
@@ -125,7 +126,8 @@ pub(super) fn object(report: &BackupReport, result: &str) -> Result<(), Failure>
     let topics = report.topics.iter().map(|TopicBackup { name, partitions, bytes, saved_at_ms, .. }| {
         json!({ "topic": name, "partitions": partitions, "bytes": bytes, "saved_at_ms": saved_at_ms })
     });
-    let (topics, warnings): (Value, _) = (topics.collect(), warning_objects(report));
+    let topics: Value = topics.collect();
+    let warnings = warning_objects(report);
     output::object(&json!({ "result": result, "bucket": report.bucket, "topics": topics, "warnings": warnings }))
 }
 

@@ -22,7 +22,9 @@ pub(super) async fn until_served(client: &Client, topics: &[TopicBackup]) -> Res
         |topic: &TopicBackup| (0..topic.partitions).map(|at| TopicPartition::new(&topic.name, at)).collect::<Vec<_>>();
     let mut left: Vec<TopicPartition> = topics.iter().flat_map(partitions).collect();
     let clear = if std::io::stderr().is_terminal() { CLEAR } else { "" };
-    let (total, mut answered, mut written) = (left.len(), Instant::now(), Instant::now());
+    let total = left.len();
+    let mut answered = Instant::now();
+    let mut written = Instant::now();
     let mut reason = String::new();
 
     while !left.is_empty() {

@@ -233,7 +233,8 @@ impl Reader<'_> {
             return Ok((name.clone(), Link::Draft(*draft)));
         }
 
-        let (text, place) = (read(path)?, Place::of_file(path));
+        let text = read(path)?;
+        let place = Place::of_file(path);
         self.open.push((file.clone(), place.name.clone()));
         let links = self.links(path, &place, &text)?;
         self.open.pop();

@@ -133,7 +133,8 @@ impl<'a> Comparison<'a> {
     }
 
     async fn versions(&mut self) -> Result<(), Failure> {
-        let (registry, file) = (self.registry, &self.wanted.contents);
+        let registry = self.registry;
+        let file = &self.wanted.contents;
         let referenced: BTreeSet<_> = file.schemas.all().flat_map(referenced).collect();
         let requests =
             stream::iter(file.schemas.subjects()).map(|subject| states(registry, file, subject, &referenced));
@@ -143,7 +144,9 @@ impl<'a> Comparison<'a> {
         let (mut ordered, cyclic) = ordered(file);
         put_highest_ids_first(file, &mut ordered);
         cyclic.iter().for_each(|one| self.reject(one, "its references form a cycle: remove one of them"));
-        let (mut ids, mut changed, mut last_deletions) = (BTreeMap::new(), BTreeSet::new(), Vec::new());
+        let mut ids = BTreeMap::new();
+        let mut changed = BTreeSet::new();
+        let mut last_deletions = Vec::new();
         for one in ordered {
             let first: &SubjectVersion = ids.entry((context_of(&one.subject), one.id)).or_insert(one);
             match &states[&(one.subject.as_str(), one.version)] {
@@ -238,7 +241,8 @@ impl<'a> Comparison<'a> {
             let Some(SubjectVersion { version, .. }) = &candidate.existing else { continue };
             let latest = contents::live_numbers(self.registry, subject).await?.pop_last();
             if let Some(latest) = latest.filter(|latest| latest != version) {
-                let (place, subject) = (&candidate.place.name, output::escaped(subject));
+                let place = &candidate.place.name;
+                let subject = output::escaped(subject);
                 eprintln!("{place}: warning: this is version {version} of {subject}, and the latest stays {latest}");
             }
         }
@@ -246,7 +250,8 @@ impl<'a> Comparison<'a> {
         candidates.retain(|candidate| candidate.existing.is_none());
         self.check_modes(candidates.iter().map(|candidate| candidate.subject.as_str()).collect(), false).await?;
         for candidate in candidates {
-            let (subject, place) = (candidate.subject.clone(), &candidate.place.name);
+            let subject = candidate.subject.clone();
+            let place = &candidate.place.name;
             let mistake = |problem| output::escaped(&format!("{place}: not compatible with {subject}: {problem}"));
             self.plan.mistakes.extend(candidate.problems.iter().map(mistake));
             candidate.warnings.iter().for_each(|warning| eprintln!("{place}: warning: {}", output::escaped(warning)));
@@ -269,7 +274,8 @@ async fn states<'a>(
     let mut ids: BTreeSet<i32> = stored.values().map(|stored| stored.id).collect();
     let mut highest = stored.keys().next_back().copied().unwrap_or_default();
 
-    let (mut states, mut has_other_history) = (Vec::new(), false);
+    let mut states = Vec::new();
+    let mut has_other_history = false;
     for one in file.schemas.of(subject) {
         let same_number = stored.get(&one.version).copied();
         has_other_history |= same_number.is_some_and(|stored| stored.id != one.id);
@@ -313,7 +319,8 @@ fn put_highest_ids_first(file: &Contents, ordered: &mut [&SubjectVersion]) {
         }
     }
 
-    let (mut waiting, mut first): (Vec<_>, _) = (highest.into_values().collect(), BTreeSet::new());
+    let mut waiting: Vec<_> = highest.into_values().collect();
+    let mut first = BTreeSet::new();
     while let Some(one) = waiting.pop() {
         if first.insert((one.subject.clone(), one.version)) {
             waiting.extend(referenced(one).filter_map(|(subject, version)| file.find(&subject, version)));
@@ -401,7 +408,8 @@ fn referenced(one: &SubjectVersion) -> impl Iterator<Item = (String, i32)> {
 fn ordered(file: &Contents) -> (Vec<&SubjectVersion>, Vec<&SubjectVersion>) {
     let mut queues: Vec<VecDeque<_>> =
         file.schemas.subjects().map(|subject| file.schemas.of(subject).collect()).collect();
-    let (mut ordered, mut placed) = (Vec::new(), BTreeSet::new());
+    let mut ordered = Vec::new();
+    let mut placed = BTreeSet::new();
     loop {
         let before = ordered.len();
         for queue in &mut queues {

@@ -111,7 +111,10 @@ pub(super) async fn register(arguments: FileArguments) -> Result<(), Failure> {
             Some(existing) => (existing.clone(), "exists", "is already"),
             None => (candidate.register(&registry).await?, "registered", "is now"),
         };
-        let (file, subject, id, version) = (&candidate.place.name, &candidate.subject, version.id, version.version);
+        let file = &candidate.place.name;
+        let subject = &candidate.subject;
+        let id = version.id;
+        let version = version.version;
         if arguments.json {
             objects.push(json!({ "file": file, "subject": subject, "version": version, "id": id, "result": result }));
         } else {
@@ -122,7 +125,9 @@ pub(super) async fn register(arguments: FileArguments) -> Result<(), Failure> {
 }
 
 pub(super) async fn check(arguments: FileArguments) -> Result<(), Failure> {
-    let (drafts, has_subject, nothing) = (arguments.drafts()?, arguments.subject().is_some(), Contents::default());
+    let drafts = arguments.drafts()?;
+    let has_subject = arguments.subject().is_some();
+    let nothing = Contents::default();
     let candidates = match (has_subject, arguments.references.is_empty()) {
         (true, _) => review::review(&arguments.target.open().await?, &drafts, &nothing).await?,
         (false, true) => review::parse(None, &drafts, &nothing).await?,

@@ -71,7 +71,9 @@ pub(super) async fn parse(
 ) -> Result<Vec<Candidate>, Failure> {
     let mut candidates: Vec<Candidate> = Vec::new();
     for (position, draft) in drafts.0.iter().enumerate() {
-        let (mut references, mut sources, mut awaits_import) = (Vec::new(), Sources::new(), false);
+        let mut references = Vec::new();
+        let mut sources = Sources::new();
+        let mut awaits_import = false;
         let mut names = BTreeSet::<Arc<str>>::new();
         for (name, link) in &draft.links {
             let (subject, number, needed) = match resolve(link, drafts, position)? {
@@ -232,7 +234,8 @@ async fn compare_here(
     }
 
     let of_drafts = earlier.iter().rev().map(|one| (&one.place.name, &one.schema));
-    let (mut steps, wrong) = (Steps::default(), |error: SchemaError| Failure::error(error.to_string()));
+    let mut steps = Steps::default();
+    let wrong = |error: SchemaError| Failure::error(error.to_string());
     for (name, old) in of_drafts.chain(parsed.iter().map(|(name, schema)| (name, schema))).take(count) {
         for role in roles {
             let problems = candidate.schema.compare(old, *role, policy, &mut steps).map_err(wrong)?;

@@ -31,7 +31,8 @@ impl Search {
         for folder in &root.import_paths {
             folder.read_dir().map_err(|error| input::unreadable(folder, &error))?;
         }
-        let (import_paths, base) = (root.import_paths.clone(), root.base.clone());
+        let import_paths = root.import_paths.clone();
+        let base = root.base.clone();
         Ok(Self { format, import_paths, root_folder: folder_of(&root.path), base, files: None })
     }
 
@@ -42,7 +43,8 @@ impl Search {
         from: &Path,
         missing: impl Fn(String) -> Failure,
     ) -> Result<PathBuf, Failure> {
-        let (beside, imports) = ([folder_of(from)], self.import_paths.as_slice());
+        let beside = [folder_of(from)];
+        let imports = self.import_paths.as_slice();
         let folders = match self.format {
             Format::Avro => return self.find_type(name, missing),
             Format::Protobuf => {
@@ -95,7 +97,8 @@ impl Search {
             [name, short].iter().any(|name| stem.eq_ignore_ascii_case(&name.replace('_', "")))
         };
 
-        let (mut defining, mut broken) = (Vec::new(), None);
+        let mut defining = Vec::new();
+        let mut broken = None;
         for (path, text) in self.files.iter().flatten().filter(|(_, text)| text.contains(short)) {
             match needed_names(Format::Avro, text) {
                 Ok(_) if defines(text, name) => defining.push(path.clone()),
@@ -131,7 +134,10 @@ impl Search {
         let mut folders: Vec<_> = self.import_paths.iter().map(|folder| (folder.clone(), true)).collect();
         folders.push((self.root_folder.clone(), false));
 
-        let (mut found, mut seen, mut entries, mut bytes) = (Vec::new(), BTreeSet::new(), 0, 0);
+        let mut found = Vec::new();
+        let mut seen = BTreeSet::new();
+        let mut entries = 0;
+        let mut bytes = 0;
         while let Some((folder, is_deep)) = folders.pop() {
             let unreadable = |error| input::unreadable(&folder, &error);
             for entry in folder.read_dir().map_err(unreadable)? {

@@ -108,7 +108,8 @@ fn one_of(words: &[&str], text: &str) -> Result<String, String> {
 }
 
 pub(super) async fn config(arguments: ConfigArguments) -> Result<(), Failure> {
-    let (registry, scope) = (arguments.target.open().await?, arguments.scope.as_deref());
+    let registry = arguments.target.open().await?;
+    let scope = arguments.scope.as_deref();
     let level = arguments.compatibility.map(|level| ("compatibility".to_owned(), level.into()));
     let changes: Config = arguments.set.into_iter().chain(level).collect();
     if arguments.reset {
@@ -140,7 +141,8 @@ pub(super) async fn mode(arguments: ModeArguments) -> Result<(), Failure> {
         registry.set_mode(scope, arguments.set.as_deref(), arguments.force).await?;
     }
 
-    let (own, in_force) = (registry.mode(scope, false).await?, registry.mode(scope, true).await?);
+    let own = registry.mode(scope, false).await?;
+    let in_force = registry.mode(scope, true).await?;
     if arguments.json {
         return output::object(&json!({ "subject": scope, "mode": in_force, "own": own }));
     }

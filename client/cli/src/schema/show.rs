@@ -164,7 +164,10 @@ fn indented(json: &str) -> String {
         return json.trim_end().to_owned();
     }
 
-    let (mut out, mut depth, mut is_in_string, mut is_escaped) = (String::new(), 0usize, false, false);
+    let mut out = String::new();
+    let mut depth = 0usize;
+    let mut is_in_string = false;
+    let mut is_escaped = false;
     let new_line = |depth: usize| format!("\n{}", "  ".repeat(depth.min(MAX_INDENT)));
     let mut letters = json.chars().peekable();
     while let Some(letter) = letters.next() {

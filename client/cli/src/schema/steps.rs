@@ -39,7 +39,8 @@ impl Plan {
             let is_first = importing(done.checked_sub(1)) != importing(Some(done));
             let is_last = importing(Some(done + 1)) != importing(Some(done));
             if let Err(why) = change.step.make(registry, is_first, is_last).await {
-                let (count, name) = (wording::count(total, "change"), output::escaped(&change.name));
+                let count = wording::count(total, "change");
+                let name = output::escaped(&change.name);
                 return Err(Failure::error(format!(
                     "made {done} of {count}; run this again for the rest: {name}: {why}"
                 )));

@@ -53,7 +53,8 @@ pub struct ImportArguments {
 pub(super) async fn export(arguments: ExportArguments) -> Result<(), Failure> {
     let Contents { configs, modes, schemas } = Contents::read(&arguments.target.open().await?).await?;
     let lines: Vec<String> = schemas.all().map(|version| json!(version).to_string()).collect();
-    let (configs, modes) = (json!(configs), json!(modes));
+    let configs = json!(configs);
+    let modes = json!(modes);
     output::line(&format!("{{\"configs\":{configs},\n\"modes\":{modes},\n\"schemas\":[\n{}\n]}}", lines.join(",\n")))?;
     eprintln!("exported {}", wording::count(lines.len(), "version"));
     Ok(())
@@ -88,7 +89,9 @@ fn read(file: &Path) -> Result<Contents, Failure> {
     let text = read_bytes(file, MAX_FILE_BYTES).and_then(|bytes| highwater_text::file::decode(&bytes));
     let text = text.map_err(|error| input::unreadable(file, &error))?;
     serde_json::from_str(&text).map_err(|error| {
-        let (line, column, why) = (error.line(), error.column(), error.to_string());
+        let line = error.line();
+        let column = error.column();
+        let why = error.to_string();
         let why = output::escaped(why.rsplit_once(" at line ").map_or(&why, |(why, _)| why));
         Failure::Usage(format!("{}:{line}:{column}: this is not what `schema export` prints: {why}", file.display()))
     })

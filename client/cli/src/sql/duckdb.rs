@@ -72,7 +72,8 @@ impl DuckDb {
             }
         }
 
-        let (version, program) = (&self.version, self.program.to_string_lossy());
+        let version = &self.version;
+        let program = self.program.to_string_lossy();
         let command = format!("{} -c '{statements}'", shlex::try_quote(&program).unwrap_or_default());
         Err(Failure::error(format!(
             "DuckDB needs the extensions {names} to read the table: run `{command}`. If this host has no internet, run that \

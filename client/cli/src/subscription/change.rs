@@ -117,7 +117,8 @@ async fn with_letter_topic(
 impl Change {
     fn report(&self, result: &str, altered: Option<AlteredSubscription>) -> Result<(), Failure> {
         let (secret, changed) = altered.map(|altered| (altered.secret, altered.changed)).unwrap_or_default();
-        let (name, secret) = (output::escaped(&self.name), secret.filter(|_| !self.dry_run));
+        let name = output::escaped(&self.name);
+        let secret = secret.filter(|_| !self.dry_run);
         let object = json!({
             "subscription": self.name, "result": result, "changed": changed, "secret": secret, "dry_run": self.dry_run,
         });

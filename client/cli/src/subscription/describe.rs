@@ -46,7 +46,8 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let subscription = client.admin().describe_subscription(&arguments.name).await?;
     warn_of_silent_nodes(&subscription);
-    let (mut offsets, topics) = (offsets(&client.admin(), &arguments.name).await, subscription.topics());
+    let mut offsets = offsets(&client.admin(), &arguments.name).await;
+    let topics = subscription.topics();
     offsets.retain(|one| topics.contains(&one.topic.as_str()));
     let oldest = oldest::timestamps(&client, &offsets).await;
 

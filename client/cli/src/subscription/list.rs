@@ -32,7 +32,9 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for (subscription, offsets) in subscriptions.iter().zip(offsets) {
         let lag = offsets.iter().filter_map(|one| one.lag).reduce(i64::saturating_add);
-        let (state, topics, url) = (state(subscription).name(), subscription.topics(), subscription.setting("url"));
+        let state = state(subscription).name();
+        let topics = subscription.topics();
+        let url = subscription.setting("url");
         if arguments.json {
             output::object(&json!({
                 "subscription": subscription.name, "state": state, "lag": lag, "topics": topics, "url": url,

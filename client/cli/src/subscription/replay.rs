@@ -36,12 +36,14 @@ fn position(text: &str) -> Result<Position, String> {
 
 /// Runs `subscription replay`.
 pub(super) async fn run(arguments: ReplayArguments) -> Result<(), Failure> {
-    let (admin, name) = (arguments.connect.client().await?.admin(), &arguments.name);
+    let admin = arguments.connect.client().await?.admin();
+    let name = &arguments.name;
     let subscription = admin.describe_subscription(name).await?;
     let before = super::describe::offsets(&admin, name).await;
     let after = replay_offsets(&admin, &subscription, arguments.from).await?;
     check_replay(arguments.from, &after).map_err(Failure::Usage)?;
-    let (mut rows, mut skipped) = (Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut skipped = 0;
     for one in &after {
         let old = before.iter().find(|old| (&old.topic, old.partition) == (&one.topic, one.partition));
         let old = old.and_then(|old| old.start);

@@ -62,7 +62,8 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
     let admin = client.admin();
     let topic = admin.describe_topic(name).await?;
     let is_all = arguments.partitions == arguments.configs;
-    let (mut partitions, mut remote) = (None, Remote::default());
+    let mut partitions = None;
+    let mut remote = Remote::default();
     if is_all || arguments.partitions {
         remote = Remote::of_topics(&admin, std::slice::from_ref(&topic)).await;
         partitions = Some(offsets(client, &topic, &remote).await?);

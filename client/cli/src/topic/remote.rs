@@ -46,7 +46,8 @@ pub(super) fn print(partitions: &[&RemotePartition]) -> Result<(), Failure> {
     let (failed, reasons): (Vec<i32>, Vec<&String>) =
         partitions.iter().filter_map(|one| Some((one.partition, one.failure.as_ref()?))).unzip();
     if let Some(reason) = reasons.first() {
-        let (failed, reason) = (wording::ranges(&failed), output::escaped(reason));
+        let failed = wording::ranges(&failed);
+        let reason = output::escaped(reason);
         eprintln!("highwater: work in the bucket fails for partitions {failed}: {reason}");
     }
     Ok(())

@@ -44,7 +44,8 @@ pub(super) async fn run(arguments: TrimArguments) -> Result<(), Failure> {
     let all = || topic.partitions.iter().map(|partition| partition.index).collect();
     let partitions = arguments.partitions.map_or_else(all, |chosen| chosen.0);
     let resolved = resolve(&client.admin(), name, &partitions, [arguments.offset]).await?;
-    let (mut rows, mut failed) = (Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut failed = 0;
     for (partition, offsets) in partitions.into_iter().zip(resolved) {
         // One request per partition, so that a failure does not hide the result of others.
         let trimmed = match offsets {

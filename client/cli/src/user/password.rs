@@ -21,7 +21,8 @@ pub struct PasswordArguments {
 
 /// Runs `user password`.
 pub(super) async fn run(arguments: PasswordArguments) -> Result<(), Failure> {
-    let (client, user) = (arguments.connect.client().await?, &arguments.user);
+    let client = arguments.connect.client().await?;
+    let user = &arguments.user;
     let before = client.admin().describe_user(user).await?;
     let password = arguments.password.choose()?;
     let mechanisms = arguments.password.mechanisms();

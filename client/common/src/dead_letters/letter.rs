@@ -41,7 +41,8 @@ impl Letter {
             Some(id) => Some(id.trim().parse().ok()?),
             None => None,
         };
-        let (group, topic) = (text(letter::GROUP)?, text(letter::TOPIC)?);
+        let group = text(letter::GROUP)?;
+        let topic = text(letter::TOPIC)?;
         let partition = text(letter::PARTITION)?.trim().parse().ok().filter(|partition| *partition >= 0)?;
         let offset = text(letter::OFFSET)?.trim().parse().ok().filter(|offset| *offset >= 0)?;
         let delivery_count = text(letter::DELIVERY_COUNT).and_then(|count| count.trim().parse().ok());

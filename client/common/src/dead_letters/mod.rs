@@ -115,7 +115,8 @@ impl DeadLetters {
 
     /// Returns the first `limit` letters of [`Self::read`].
     pub async fn list(&self, selection: &Selection, limit: usize) -> Result<Vec<Letter>, LetterError> {
-        let (mut reader, mut letters) = (self.read(selection).await?, Vec::new());
+        let mut reader = self.read(selection).await?;
+        let mut letters = Vec::new();
         while letters.len() < limit
             && let Some(more) = reader.next().await?
         {

@@ -78,7 +78,8 @@ impl DeadLetters {
         if let Some(start) = reader.start().filter(|_| keeps_progress) {
             self.save_progress(start).await?;
         }
-        let (letters, queue) = (self.clone(), self.client.queue(&self.group));
+        let letters = self.clone();
+        let queue = self.client.queue(&self.group);
         Ok(Resender { letters, reader, queue, sources, may_copy, keeps_progress, error: None, is_stopped: false })
     }
 

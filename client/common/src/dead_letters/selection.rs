@@ -54,7 +54,8 @@ impl FromStr for LetterRange {
         let parse = || {
             let (partition, offsets) = text.split_once(':')?;
             let (first, last) = offsets.split_once('-').unwrap_or((offsets, offsets));
-            let (first, last) = (first.trim().parse().ok()?, last.trim().parse().ok()?);
+            let first = first.trim().parse().ok()?;
+            let last = last.trim().parse().ok()?;
             Some(Self { partition: partition.trim().parse().ok()?, first, last })
         };
         let range = parse().filter(|range| range.partition >= 0 && (0..=range.last).contains(&range.first));

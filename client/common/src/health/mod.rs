@@ -101,7 +101,8 @@ impl std::fmt::Display for Problem {
 impl Health {
     /// Returns the health of a cluster that cannot be asked.
     pub fn unreachable(reason: String) -> Self {
-        let (kind, advice) = (Cause::Unchecked, "See `highwater doctor`".to_owned());
+        let kind = Cause::Unchecked;
+        let advice = "See `highwater doctor`".to_owned();
         let problem = Problem { kind, brokers: Vec::new(), cause: reason, effects: Vec::new(), advice };
         Self { problems: vec![problem], ..Self::default() }
     }
@@ -161,7 +162,8 @@ fn unusual_mode(id: i32, mode: NodeMode) -> Option<String> {
 
 /// Returns the problems of the disks of a broker, and its warnings. What the broker does not report is skipped.
 async fn details(client: &Client, broker: i32) -> (Vec<Problem>, Vec<String>) {
-    let (admin, names) = (client.admin(), [FREE_SPACE_FLOOR.to_owned(), ENFORCE.to_owned()]);
+    let admin = client.admin();
+    let names = [FREE_SPACE_FLOOR.to_owned(), ENFORCE.to_owned()];
     let found = admin.describe_configs(&ConfigResource::Broker(broker), Some(&names), false).await;
     let settings: BTreeMap<String, String> =
         found.unwrap_or_default().into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();

@@ -8,7 +8,8 @@ use crate::wording;
 pub(super) fn warnings(topics: &[Topic], brokers: usize) -> Vec<String> {
     let warning = |topic: &Topic| {
         let of_two: Vec<_> = topic.partitions.iter().filter(|partition| partition.replicas.len() == 2).collect();
-        let (name, index) = (&topic.name, of_two.first()?.index);
+        let name = &topic.name;
+        let index = of_two.first()?.index;
         let advice = if brokers < 3 {
             "add a third node".to_owned()
         } else {

@@ -96,7 +96,8 @@ fn time_range(text: &str, now_ms: i64) -> Result<OffsetRange, String> {
         return Ok(OffsetRange { begin: Position::Time(begin), end: None });
     }
     for (at, _) in text.rmatch_indices(':') {
-        let (first, last) = (text.get(..at).unwrap_or_default(), text.get(at + 1..).unwrap_or_default());
+        let first = text.get(..at).unwrap_or_default();
+        let last = text.get(at + 1..).unwrap_or_default();
         let begin = if first.is_empty() { Ok(None) } else { instant(first, now_ms).map(Some) };
         let Ok(begin) = begin else { continue };
         let end = match last {

@@ -113,7 +113,8 @@ impl Directory {
         self.check_no_catalog().await?;
         let number = base.number() + 1;
         let metadata = next_metadata(base, updates);
-        let (location, bytes) = (self.location_of(number, &metadata), Bytes::from(metadata.to_bytes()));
+        let location = self.location_of(number, &metadata);
+        let bytes = Bytes::from(metadata.to_bytes());
         if !self.files.create(&location, bytes.clone()).await? {
             return Ok(None);
         }

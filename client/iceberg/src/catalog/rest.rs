@@ -232,7 +232,9 @@ fn texts(object: &Value) -> Properties {
 
 /// Returns the parts of the namespace, and the name of the table.
 fn split_name(text: &str) -> Result<(Vec<String>, String)> {
-    let (mut namespace, mut name, mut quote) = (Vec::new(), String::new(), None);
+    let mut namespace = Vec::new();
+    let mut name = String::new();
+    let mut quote = None;
     for character in text.trim().chars() {
         match (character, quote) {
             ('"' | '`', None) => quote = Some(character),

@@ -185,7 +185,8 @@ impl Files {
 
     /// Returns what follows the table's location in that of a file.
     pub(crate) fn name_of<'a>(&self, location: &'a str) -> Option<&'a str> {
-        let (own, file) = (self.address(), Address::parse(location)?);
+        let own = self.address();
+        let file = Address::parse(location)?;
         let name = file.path.strip_prefix(own.path)?;
         let name = if own.path.is_empty() { name } else { name.strip_prefix('/')? };
         let is_plain = name.split('/').all(|part| !["", ".", ".."].contains(&part));
@@ -210,7 +211,8 @@ impl Files {
         let reply = match &self.bucket {
             Some(bucket) => bucket.run(address.path, request).await?.map_err(cause_in_bucket),
             None => {
-                let (root, path) = (PathBuf::from(self.address().path), PathBuf::from(address.path));
+                let root = PathBuf::from(self.address().path);
+                let path = PathBuf::from(address.path);
                 let task = tokio::task::spawn_blocking(move || folder::run(&root, &path, request));
                 task.await.unwrap_or_else(|error| Err(io::Error::other(error))).map_err(cause_in_folder)
             }

@@ -30,7 +30,8 @@ pub(crate) struct Layout {
 
 impl Layout {
     pub(crate) fn new(mut schema: Value) -> Self {
-        let (text, mut names) = (schema.to_string(), HashMap::new());
+        let text = schema.to_string();
+        let mut names = HashMap::new();
         normalize(&mut schema, &mut names);
         Self { text, codec: parse(&schema).expect("our own schema is valid"), names }
     }
@@ -46,7 +47,8 @@ impl Layout {
         put_long(&mut file, 0);
         file.extend(marker);
 
-        let (mut block, mut count) = (Vec::new(), 0);
+        let mut block = Vec::new();
+        let mut count = 0;
         for (index, record) in records.iter().enumerate() {
             self.codec.encode(record, None, &mut block).map_err(|error| error.to_string())?;
             count += 1;
@@ -70,10 +72,13 @@ impl Layout {
         let array = parse(&json!({"type": "array", "items": schema}))?;
         let codec = header.get(b"avro.codec".as_slice()).copied().unwrap_or(b"null");
 
-        let (mut blocks, mut bytes) = (Vec::new(), 0);
+        let mut blocks = Vec::new();
+        let mut bytes = 0;
         while !input.is_empty() {
             // With its count before it and a zero after it, a block is an array.
-            let (count, mut payload, mut json) = (take_length(&mut input)?, Vec::new(), Vec::new());
+            let count = take_length(&mut input)?;
+            let mut payload = Vec::new();
+            let mut json = Vec::new();
             put_long(&mut payload, count);
             payload.extend(decompress_block(codec, take_bytes(&mut input)?)?);
             payload.extend((count > 0).then_some(0));

@@ -75,7 +75,8 @@ impl Table {
 
     /// Returns files before the files that name them, so that a deletion that fails can be repeated.
     async fn files_only_in(&self, gone: &[&Snapshot], keepers: &[&Snapshot]) -> Result<Vec<String>> {
-        let (mut gone_manifests, mut kept_manifests) = (HashMap::new(), HashMap::new());
+        let mut gone_manifests = HashMap::new();
+        let mut kept_manifests = HashMap::new();
         let by_name = |manifest: Manifest| (self.name(&manifest.manifest_path), manifest);
         for snapshot in gone {
             gone_manifests.extend(unless_missing(self.read_list(snapshot).await)?.into_iter().map(by_name));
@@ -135,7 +136,8 @@ fn due_snapshots(metadata: &Metadata, now_ms: i64) -> Vec<&Snapshot> {
     let age_ms = max_age_ms(metadata).unwrap_or(SNAPSHOT_TIME.as_millis() as i64);
     let protected = protected_snapshots(metadata, now_ms, age_ms.min(READER_TIME.as_millis() as i64));
 
-    let (mut surplus, mut bytes) = (HashSet::new(), 0);
+    let mut surplus = HashSet::new();
+    let mut bytes = 0;
     for snapshot in metadata.ancestry(metadata.current_snapshot_id) {
         bytes += SNAPSHOT_BYTES + snapshot.summary.get(OFFSETS).map_or(0, String::len);
         if bytes > SNAPSHOTS_BYTES && max_age_ms(metadata).is_none() {

@@ -95,7 +95,8 @@ impl Table {
 
     /// Brings `contents` up to date, and returns the manifests of the current snapshot.
     async fn read_contents(&mut self) -> Result<Vec<Manifest>> {
-        let (spec_id, manifests) = (self.day_spec()?.id, self.manifests().await?);
+        let spec_id = self.day_spec()?.id;
+        let manifests = self.manifests().await?;
         let mut current = HashMap::new();
         for manifest in &manifests {
             let contents = match self.contents.remove(&manifest.manifest_path) {
@@ -114,8 +115,11 @@ impl Table {
     async fn contents_of(&self, manifest: &Manifest) -> Result<Contents> {
         let mut contents = Contents::default();
         for entry in self.read_entries(manifest).await? {
-            let (day, listed) = (entry.day(), entry.data_file);
-            let (location, records, bytes) = (listed.file_path, listed.record_count, listed.file_size_in_bytes);
+            let day = entry.day();
+            let listed = entry.data_file;
+            let location = listed.file_path;
+            let records = listed.record_count;
+            let bytes = listed.file_size_in_bytes;
             if manifest.has_deletes() {
                 contents.days_with_deletes.insert(day);
             } else if Files::is_own_data(&location) && bytes < SMALL_FILE_BYTES {
@@ -145,7 +149,8 @@ fn merges_of(files: &[&SmallFile]) -> Vec<Merge> {
     files.drain(..waiting.count());
     files.sort_by_key(|small| (small.sequence_number, &small.file.location));
 
-    let (mut merges, mut bytes) = (Vec::<Merge>::new(), 0);
+    let mut merges = Vec::<Merge>::new();
+    let mut bytes = 0;
     for SmallFile { file, .. } in files {
         bytes += file.bytes;
         match merges.last_mut() {

@@ -210,7 +210,9 @@ impl Table {
         let mut files = catalog.files(&version)?;
         files.stamp = Stamp::of_table(&version.metadata.table_uuid);
         let state = State::new(place, version)?;
-        let (place, hinted, contents) = (place.clone(), String::new(), HashMap::new());
+        let place = place.clone();
+        let hinted = String::new();
+        let contents = HashMap::new();
         Ok(Some(Self { place, catalog, files, state, hinted, contents, expiry: None, searched_ms: None }))
     }
 

@@ -97,7 +97,8 @@ impl Table {
     }
 
     fn next_snapshot(&self, added: &[DataFile], removed: Option<&[DataFile]>) -> Snapshot {
-        let (metadata, uuid) = (self.metadata(), Uuid::new_v4());
+        let metadata = self.metadata();
+        let uuid = Uuid::new_v4();
         let (high, low) = uuid.as_u64_pair();
         let snapshot_id = ((high ^ low) >> 1) as i64;
         Snapshot {
@@ -125,10 +126,13 @@ fn summary(parent: Option<&Snapshot>, added: &[DataFile], removed: Option<&[Data
     let sums = |files: &[DataFile]| {
         [files.len() as u64, files.iter().map(|file| file.records).sum(), files.iter().map(|file| file.bytes).sum()]
     };
-    let (plus, minus) = (sums(added), sums(removed.unwrap_or_default()));
+    let plus = sums(added);
+    let minus = sums(removed.unwrap_or_default());
     let names = [("data-files", "deleted"), ("records", "deleted"), ("files-size", "removed")];
     for (index, (name, verb)) in names.into_iter().enumerate() {
-        let (total_name, plus, minus) = (format!("total-{name}"), plus[index], minus[index]);
+        let total_name = format!("total-{name}");
+        let plus = plus[index];
+        let minus = minus[index];
         let total = total(&total_name).and_then(|total| total.checked_add(plus)?.checked_sub(minus));
         set(format!("added-{name}"), Some(plus));
         set(format!("{verb}-{name}"), removed.map(|_| minus));

@@ -21,7 +21,8 @@ impl Signer {
         credentials: Credentials,
         variable: Variables<'_>,
     ) -> Result<Self, String> {
-        let (bucket, prefix) = ("unused".to_owned(), String::new());
+        let bucket = "unused".to_owned();
+        let prefix = String::new();
         let settings =
             S3Settings { bucket, prefix, region, endpoint: None, credentials, user: User::Command, encryption: None };
         Ok(Self { source: S3::open(settings, variable)?, service: service.to_owned() })

@@ -133,7 +133,8 @@ impl<'a, const PRINTS: bool> Decoder<'a, PRINTS> {
             let end = count.saturating_add(index);
             while index < end {
                 self.put(if index == 0 { b"" } else { b"," });
-                let (input_bytes, item_start) = (self.input.len(), self.json_bytes());
+                let input_bytes = self.input.len();
+                let item_start = self.json_bytes();
                 self.value(id, depth).map_err(|mismatch| mismatch.in_item(index))?;
                 index += 1;
                 if self.input.len() == input_bytes {
@@ -259,7 +260,8 @@ impl<'a, const PRINTS: bool> Decoder<'a, PRINTS> {
             Some(Logical::Decimal { scale, .. }) => self.print_decimal(bytes, scale)?,
             Some(Logical::BigDecimal) => {
                 let rest = std::mem::replace(&mut self.input, bytes);
-                let (digits, scale) = (self.bytes()?, self.int()?);
+                let digits = self.bytes()?;
+                let scale = self.int()?;
                 self.input = rest;
                 self.print_decimal(digits, scale)?;
             }

@@ -246,7 +246,8 @@ impl<'a> Encoder<'a> {
     /// Returns the one branch that takes an object without a wrapper. It writes nothing.
     fn only_fit(&mut self, id: TypeId, branches: &[TypeId], json: &'a Json) -> Result<Choice<'a>, Mismatch> {
         let start = self.out.len();
-        let (mut fits, mut mismatches) = (Vec::new(), Vec::new());
+        let mut fits = Vec::new();
+        let mut mismatches = Vec::new();
         for choice in self.candidates(branches, json) {
             match self.branch(branches, choice) {
                 // A branch that only lacks a wrapper further in may be the one that is meant.
@@ -397,7 +398,8 @@ impl<'a> Encoder<'a> {
         match tries.pop() {
             Some((_, mismatch)) if tries.is_empty() => mismatch,
             Some((branch, mismatch)) if is_object => {
-                let (union, label) = (describe(self.types, id), self.types[branch].label());
+                let union = describe(self.types, id);
+                let label = self.types[branch].label();
                 Mismatch::new(format!(
                     "the object fits no branch of {union}. As {label}: {:.500}",
                     mismatch.to_string()

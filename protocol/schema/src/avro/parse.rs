@@ -363,7 +363,8 @@ impl<'a> Parser<'a> {
     }
 
     fn check_length(&self, place: &Json, name: &str) -> Result<(), SchemaError> {
-        let (length, limit) = (name.len(), limits::AVRO_NAME_BYTES);
+        let length = name.len();
+        let limit = limits::AVRO_NAME_BYTES;
         if length <= limit {
             return Ok(());
         }

@@ -269,7 +269,8 @@ impl<'a> Builder<'a> {
             "contains" => {
                 let bound =
                     |keyword| place.json.get(keyword).filter(|_| place.draft >= Draft::V2019).map(count).transpose();
-                let (min, max) = (bound("minContains")?.unwrap_or(1), bound("maxContains")?);
+                let min = bound("minContains")?.unwrap_or(1);
+                let max = bound("maxContains")?;
                 (Kind::Contains { min, max }, vec![self.schema(place, json)?])
             }
 
@@ -321,7 +322,9 @@ impl<'a> Builder<'a> {
 
     fn properties(&mut self, place: Place<'a>) -> Read<'a, (Kind, Vec<Id>)> {
         let sorted = |keyword| place.json.get(keyword).map_or(Ok(Vec::new()), members);
-        let (mut names, mut patterns, mut schemas) = (Vec::new(), Vec::new(), Vec::new());
+        let mut names = Vec::new();
+        let mut patterns = Vec::new();
+        let mut schemas = Vec::new();
         for (name, json) in sorted("properties")? {
             names.push(name.clone());
             schemas.push(self.schema(place, json)?);

@@ -10,7 +10,8 @@ use crate::outline::{Outline, TooLarge, Walk};
 /// Returns the outline of a value that one of these schemas describes.
 pub(super) fn of_any(schemas: &[Subschema<'_>], walk: &mut Walk) -> Result<Outline, TooLarge> {
     walk.count_type()?;
-    let (mut parts, mut types) = (Vec::new(), Types::NONE);
+    let mut parts = Vec::new();
+    let mut types = Types::NONE;
     for schema in schemas {
         // One that names no type, such as `{"minimum": 0}`, only refines another.
         let own = gather(*schema, 0, &mut parts, walk)?;

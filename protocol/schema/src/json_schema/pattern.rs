@@ -202,7 +202,8 @@ fn contains(class: &Class, letter: char) -> bool {
 
 /// `None` for an assertion that JavaScript does not have.
 fn holds(look: Look, text: &[u8], position: usize) -> Option<bool> {
-    let (before, after) = (text[..position].last(), text.get(position));
+    let before = text[..position].last();
+    let after = text.get(position);
     let is_word = |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_alphanumeric() || *byte == b'_');
     match look {
         Look::Start => Some(before.is_none()),
@@ -224,7 +225,9 @@ fn memory_bytes(tree: &Hir) -> usize {
 
 /// Turns `(?=a)` into `(?P<__ahead0>a)`. `None` if the brackets do not pair up.
 fn name_look_around(text: &str) -> Option<String> {
-    let (mut named, mut depth, mut is_in_class) = (String::new(), 0_usize, false);
+    let mut named = String::new();
+    let mut depth = 0_usize;
+    let mut is_in_class = false;
     let mut letters = text.chars();
     while let (rest, Some(letter)) = (letters.as_str(), letters.next()) {
         named.push(letter);

@@ -28,8 +28,10 @@ impl Words {
 
     /// The reader's rule does not follow from the writer's rules, of which `similar` comes closest.
     pub(super) fn rule(self, kind: &Kind, similar: Option<&Kind>) -> Problem {
-        let (reader, writer) = (self.reader(), self.writer());
-        let (read, written) = (kind.to_string(), similar.map(Kind::to_string));
+        let reader = self.reader();
+        let writer = self.writer();
+        let read = kind.to_string();
+        let written = similar.map(Kind::to_string);
         match written {
             None => {
                 let what = format!("the {reader} schema has {read}, and the {writer} one does not");
@@ -92,7 +94,8 @@ impl Words {
     }
 
     pub(super) fn no_branch(self, kind: &Kind, types: Types) -> Problem {
-        let (reader, writer) = (self.reader(), self.writer());
+        let reader = self.reader();
+        let writer = self.writer();
         let what =
             format!("no branch of {kind} in the {reader} schema takes all that the {writer} one allows as {types}");
         self.problem(
@@ -104,7 +107,10 @@ impl Words {
 
     /// Branches count from 0.
     pub(super) fn overlap(self, one: usize, other: usize) -> Problem {
-        let (reader, writer, first, second) = (self.reader(), self.writer(), one.min(other) + 1, one.max(other) + 1);
+        let reader = self.reader();
+        let writer = self.writer();
+        let first = one.min(other) + 1;
+        let second = one.max(other) + 1;
         let what = format!(
             "a value of the {writer} schema may fit both branch {first} and branch {second} of oneOf in the {reader} one"
         );

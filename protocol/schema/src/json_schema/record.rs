@@ -7,7 +7,8 @@ use crate::{RecordError, limits};
 /// The payload without a byte-order mark, if it is JSON within the limits.
 pub(super) fn text(payload: &[u8]) -> Result<&str, RecordError> {
     if payload.len() > limits::JSON_BYTES {
-        let (bytes, limit) = (payload.len(), limits::JSON_BYTES);
+        let bytes = payload.len();
+        let limit = limits::JSON_BYTES;
         return Err(RecordError(format!("the JSON has {bytes} bytes, and the limit is {limit}")));
     }
     let text = str::from_utf8(payload).map_err(|error| RecordError(format!("it is not JSON in UTF-8: {error}")))?;
@@ -39,7 +40,8 @@ pub(super) fn append_on_one_line(text: &str, out: &mut Vec<u8>) {
 
 /// Each byte of valid JSON, and whether a string is open after it.
 fn bytes(text: &str) -> impl Iterator<Item = (u8, bool)> {
-    let (mut is_in_string, mut is_escaped) = (false, false);
+    let mut is_in_string = false;
+    let mut is_escaped = false;
     text.bytes().map(move |byte| {
         is_in_string ^= byte == b'"' && !is_escaped;
         is_escaped = byte == b'\\' && !is_escaped;

@@ -76,7 +76,8 @@ impl<'a> Validator<'a> {
 
     /// Adds to `evaluated` only if the schema accepts the value.
     fn node(&mut self, schema: Subschema<'a>, value: &Value, evaluated: &mut Evaluated) -> Verdict<'a> {
-        let (types, rules) = (Types::of(value), &schema.node.rules);
+        let types = Types::of(value);
+        let rules = &schema.node.rules;
         self.take(1 + rules.len())?;
         if !schema.node.types.overlaps(types) {
             self.failure = Some(Failure { value, schema, rule: None });
@@ -271,7 +272,9 @@ impl<'a> Validator<'a> {
         value: &Value,
         evaluated: &mut Evaluated,
     ) -> Verdict<'a> {
-        let (mut fitting, mut of_its_type, mut failure) = (0, 0, None);
+        let mut fitting = 0;
+        let mut of_its_type = 0;
+        let mut failure = None;
         for branch in rule.schemas.iter().map(|id| schema.at(*id)) {
             if self.node(branch, value, evaluated)? {
                 fitting += 1;

@@ -146,7 +146,8 @@ pub(super) fn order(one: &Number, other: &Number) -> Ordering {
 
 /// Computes in decimal, where 19.99 is a multiple of 0.01. `divisor` is above 0.
 pub(super) fn is_multiple(number: &Number, divisor: &Number) -> bool {
-    let ((digits, exponent), (divisor, divisor_exponent)) = (decimal(number), decimal(divisor));
+    let (digits, exponent) = decimal(number);
+    let (divisor, divisor_exponent) = decimal(divisor);
     // 64 factors of 10 bring all the twos and fives that the divisor can have.
     let remainder = (divisor_exponent..exponent).take(64).fold(digits % divisor, |rest, _| rest * 10 % divisor);
     digits == 0 || (exponent >= divisor_exponent && remainder == 0)

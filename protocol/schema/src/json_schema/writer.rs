@@ -151,8 +151,8 @@ impl<'a> Writer<'a> {
         let mut types = self.types;
         for limited in [Types::NUMBER, Types::STRING, Types::ARRAY, Types::OBJECT] {
             let by_number = |one: &&Limit, other: &&Limit| order(&one.number, &other.number);
-            let (lower, upper) =
-                (self.limits(limited, false).max_by(by_number), self.limits(limited, true).min_by(by_number));
+            let lower = self.limits(limited, false).max_by(by_number);
+            let upper = self.limits(limited, true).min_by(by_number);
             if lower
                 .zip(upper)
                 .is_some_and(|(lower, upper)| !lower.allows(&upper.number) || !upper.allows(&lower.number))

@@ -14,7 +14,8 @@ pub(super) fn compare(new: &Types, old: &Types, role: Role, steps: &mut Steps) -
     comparison.own_messages();
 
     while let Some((new_index, old_index)) = comparison.pairs.pop_front() {
-        let (new, old) = (&new.messages[new_index], &old.messages[old_index]);
+        let new = &new.messages[new_index];
+        let old = &old.messages[old_index];
         steps.take(1 + new.fields.len() + old.fields.len())?;
         comparison.fields(new, old);
         comparison.oneofs(new, old);
@@ -34,7 +35,8 @@ struct Comparison<'a> {
 
 impl Comparison<'_> {
     fn package(&mut self) {
-        let (new, old) = (&self.new.package, &self.old.package);
+        let new = &self.new.package;
+        let old = &self.old.package;
         let named =
             |package: &str| if package.is_empty() { "no package".to_owned() } else { format!("the package {package}") };
         if new != old {
@@ -117,7 +119,8 @@ impl Comparison<'_> {
             return true;
         }
 
-        let (new_type, old_type) = (&self.new.messages[new.target], &self.old.messages[old.target]);
+        let new_type = &self.new.messages[new.target];
+        let old_type = &self.old.messages[old.target];
         if new.is_map {
             return new_type.fields.iter().zip(&old_type.fields).all(|(new, old)| self.same_type(new, old));
         }

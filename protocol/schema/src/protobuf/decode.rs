@@ -204,7 +204,8 @@ impl Decoder<'_> {
     }
 
     fn any(&mut self, entries: &[Entry<'_>]) -> Result<(), Fault> {
-        let (url, value) = (text(last(entries, 0))?, last(entries, 1));
+        let url = text(last(entries, 0))?;
+        let value = last(entries, 1);
         if url.is_empty() && bytes(value).is_empty() {
             self.out.extend_from_slice(b"{}");
             return Ok(());
@@ -280,7 +281,8 @@ fn read_entries<'a>(
                 continue;
             };
             let field = &message.fields[index];
-            let (actual, expected) = (value.wire_type(), field.wire_type());
+            let actual = value.wire_type();
+            let expected = field.wire_type();
             let is_packed = field.is_list() && actual == wire::BYTES && expected != wire::START_GROUP;
             if actual != expected && !is_packed {
                 let reason = format!("the record has the wire type {actual}, and the schema has {expected}");
@@ -312,8 +314,10 @@ fn drop_replaced(message: &MessageType, entries: &mut Vec<Entry<'_>>) {
 }
 
 fn time(shape: Shape, entries: &[Entry<'_>]) -> Result<String, String> {
-    let (seconds, nanos) = (bits(last(entries, 0)) as i64, bits(last(entries, 1)) as i32);
-    let (timestamp, duration) = (Timestamp { seconds, nanos }, Duration { seconds, nanos });
+    let seconds = bits(last(entries, 0)) as i64;
+    let nanos = bits(last(entries, 1)) as i32;
+    let timestamp = Timestamp { seconds, nanos };
+    let duration = Duration { seconds, nanos };
     match shape {
         Shape::Timestamp if record::is_valid_timestamp(timestamp) => Ok(timestamp.to_string()),
         Shape::Duration if record::is_valid_duration(duration) => Ok(duration.to_string()),

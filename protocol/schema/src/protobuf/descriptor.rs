@@ -277,7 +277,8 @@ pub(super) fn keyword(kind: Type) -> String {
 }
 
 pub(super) fn check_name(name: &str) -> Result<(), String> {
-    let (bytes, parts) = (limits::PROTOBUF_NAME_BYTES, limits::NESTING);
+    let bytes = limits::PROTOBUF_NAME_BYTES;
+    let parts = limits::NESTING;
     let name = name.strip_prefix('.').unwrap_or(name);
     if name.len() <= bytes && name.split('.').count() <= parts {
         return Ok(());

@@ -88,13 +88,15 @@ impl ProtobufSchema {
         let print = |file: &File, entries| {
             unified.clone().and_then(|()| print::print(file, &linker, entries).map_err(SchemaError::new))
         };
-        let (descriptor, stored) = (file.encode_to_vec(), print(&file, Entries::InPlace));
+        let descriptor = file.encode_to_vec();
+        let stored = print(&file, Entries::InPlace);
         if let (Err(error), Checks::All) = (&stored, checks) {
             return Err(error.clone());
         }
         let with_entries = print(&file, Entries::AsBlocks);
         print::normalize(&mut file);
-        let (normalized, unordered) = (print(&file, Entries::InPlace), print(&file, Entries::Anywhere));
+        let normalized = print(&file, Entries::InPlace);
+        let unordered = print(&file, Entries::Anywhere);
         Ok(ProtobufSchema { types, stored, with_entries, normalized, unordered, descriptor })
     }
 

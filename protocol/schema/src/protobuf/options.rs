@@ -46,11 +46,14 @@ pub(super) fn decode(bytes: &[u8], message_name: &str, linker: &Linker<'_>) -> R
 /// By number.
 pub(super) fn settings(message: &DynamicMessage) -> Vec<Setting<'_>> {
     let fields = message.fields().map(|(field, value)| {
-        let (name, is_group, number) = (field.name().to_owned(), field.is_group(), field.number());
+        let name = field.name().to_owned();
+        let is_group = field.is_group();
+        let number = field.number();
         Setting { name, is_extension: false, kind: field.kind(), value, is_group, number }
     });
     let extensions = message.extensions().map(|(field, value)| {
-        let (name, number) = (field.full_name().to_owned(), field.number());
+        let name = field.full_name().to_owned();
+        let number = field.number();
         Setting { name, is_extension: true, kind: field.kind(), value, is_group: false, number }
     });
     let mut settings: Vec<Setting<'_>> = fields.chain(extensions).collect();
@@ -110,7 +113,8 @@ fn print_message(out: &mut String, message: &DynamicMessage, depth: usize) -> Re
 
 fn unify_message(message: &mut DynamicMessage, linker: &Linker<'_>) -> Result<(), String> {
     if let Some(unknown) = message.unknown_fields().next() {
-        let (name, number) = (message.descriptor().full_name().to_owned(), unknown.number());
+        let name = message.descriptor().full_name().to_owned();
+        let number = unknown.number();
         return Err(format!("{name} has no field {number}; import the file that defines this option"));
     }
 

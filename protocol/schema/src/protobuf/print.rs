@@ -140,7 +140,8 @@ impl Printer<'_> {
     fn members(&mut self, scope: &mut Scope<'_>, message: &Message, extensions: &[Field]) -> Result<(), String> {
         let defined =
             |fields: &[Field]| -> HashSet<usize> { fields.iter().flat_map(|field| scope.defined_by(field)).collect() };
-        let (by_fields, by_extensions) = (defined(&message.fields), defined(extensions));
+        let by_fields = defined(&message.fields);
+        let by_extensions = defined(extensions);
         let mut statements = statements(&message.fields).into_iter().peekable();
         let mut extensions = extensions;
 

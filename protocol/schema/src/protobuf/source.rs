@@ -133,7 +133,8 @@ fn respell_entries(message: &mut Message) {
     let mut entries: HashMap<String, &mut Message> = entries.map(|entry| (entry.name.clone(), entry)).collect();
     for field in &mut message.fields {
         let start = field.type_name.rfind('.').map_or(0, |dot| dot + 1);
-        let (written, name) = (&field.type_name[start..], entry_name(&field.name));
+        let written = &field.type_name[start..];
+        let name = entry_name(&field.name);
         if written.eq_ignore_ascii_case(&name)
             && let Some(entry) = entries.remove(written)
         {

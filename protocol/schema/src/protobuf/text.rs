@@ -28,8 +28,11 @@ impl<'a> Prepared<'a> {
     pub(super) fn new(original: &'a str) -> Result<Prepared<'a>, SchemaError> {
         let mut prepared = Prepared { original, text: String::with_capacity(original.len()), insertions: Vec::new() };
         let mut statement = Statement::Other;
-        let (mut before_last, mut last) = ("", "");
-        let (mut position, mut depth, mut name_bytes) = (0, 0_usize, 0);
+        let mut before_last = "";
+        let mut last = "";
+        let mut position = 0;
+        let mut depth = 0_usize;
+        let mut name_bytes = 0;
 
         while let Some(token) = first_token(&original[position..]) {
             let mistake = move |message: String| SchemaError::at(original, position, message);

@@ -182,8 +182,9 @@ impl Types {
     ) -> Vec<usize> {
         let mut indexes = Vec::new();
         for (place, message) in messages.iter().enumerate() {
-            let (index, name, position) =
-                (self.messages.len(), join(scope, &message.name), [position, &[place]].concat());
+            let index = self.messages.len();
+            let name = join(scope, &message.name);
+            let position = [position, &[place]].concat();
             indexes.push(index);
             self.indexes.insert(name.clone(), (Type::Message, index));
             self.messages.push(Arc::new(MessageType {
@@ -240,7 +241,9 @@ impl Types {
 
         let message = self.message_mut(owner);
         if let Some(other) = message.fields.last().filter(|other| other.number == field.number as u32) {
-            let (message, other, number) = (&message.name, &other.name, field.number);
+            let message = &message.name;
+            let other = &other.name;
+            let number = field.number;
             return Err(format!("{other} and {name} both extend {message} with the number {number}; change one"));
         }
         let index = message.fields.len();

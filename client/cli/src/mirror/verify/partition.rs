@@ -64,7 +64,8 @@ async fn compare(
     here: &mut Reader<'_>,
     progress: &Progress,
 ) -> Result<(), String> {
-    let (mut theirs, mut ours) = (source.next().await?, here.next().await?);
+    let mut theirs = source.next().await?;
+    let mut ours = here.next().await?;
     loop {
         let [their_offset, our_offset] =
             [&theirs, &ours].map(|record| record.as_ref().map_or(i64::MAX, |it| it.offset));

@@ -153,7 +153,9 @@ impl<'a> Reader<'a> {
 
     /// Fetches until the position has moved.
     async fn fetch(&mut self) -> Result<(), String> {
-        let (started, place, from) = (Instant::now(), self.side.place(), self.left.start);
+        let started = Instant::now();
+        let place = self.side.place();
+        let from = self.left.start;
         while started.elapsed() < TIMEOUT {
             let consumer = self.consumer.as_mut().expect("a range with offsets was opened");
             let polled = consumer.poll(POLL_RECORDS, POLL_INTERVAL).await;

@@ -24,7 +24,8 @@ pub(super) fn print(outcomes: &[Outcome<'_>], is_json: bool) -> Result<(), Failu
     if failed > 0 {
         return Err(Failure::error(format!("{} could not be compared", count(failed, "partition"))));
     }
-    let (equal, later) = (count(equal(outcomes), "record"), later(outcomes));
+    let equal = count(equal(outcomes), "record");
+    let later = later(outcomes);
     eprintln!("no difference in {equal} of {}", count(outcomes.len(), "partition"));
     if later > 0 {
         eprintln!("the source has {} more, which were not copied or not committed yet", count(later, "offset"));

@@ -54,7 +54,8 @@ fn fault_of(bucket: &NodeBucket, cluster_id: &str) -> Option<Fault> {
 }
 
 fn describe(remote: &Remote, cluster_id: &str, fault: Fault, nodes: Vec<i32>) -> Problem {
-    let (who, first) = (named(&nodes), &remote.buckets[&nodes[0]]);
+    let who = named(&nodes);
+    let first = &remote.buckets[&nodes[0]];
     let url = first.url.as_deref().unwrap_or_default();
     let (cause, advice) = match fault {
         Fault::NoBucket => (

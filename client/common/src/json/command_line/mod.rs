@@ -109,7 +109,8 @@ pub fn write_decoded(
 
 impl<'a> OutputObject<'a> {
     fn new(record: &'a CliRecord, [of_key, of_value]: &'a [Decoding; 2]) -> serde_json::Result<Self> {
-        let (key, value) = (fields(record.key.as_ref(), of_key)?, fields(record.value.as_ref(), of_value)?);
+        let key = fields(record.key.as_ref(), of_key)?;
+        let value = fields(record.value.as_ref(), of_value)?;
         Ok(Self {
             topic: (!record.topic.is_empty()).then(|| record.topic.to_string()),
             partition: record.partition,

@@ -199,7 +199,8 @@ fn text(raw: &RawValue) -> Result<Option<Bytes>, String> {
 
 /// Removes whitespace between the parts of JSON. Numbers and the order of fields stay as they are.
 pub fn compact(json: &str) -> String {
-    let (mut is_in_string, mut is_escaped) = (false, false);
+    let mut is_in_string = false;
+    let mut is_escaped = false;
     let is_kept = |letter: &char| {
         let is_kept = is_in_string || !letter.is_ascii_whitespace();
         if *letter == '"' && !is_escaped {

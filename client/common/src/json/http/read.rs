@@ -170,7 +170,8 @@ impl GivenRecord<'_> {
             (Part::Key, "key_schema", self.key_schema.is_some(), self.key_base64.is_some()),
             (Part::Value, "schema", self.value_schema.is_some(), self.value_base64.is_some()),
         ] {
-            let (name, is_encoded) = (part.name(), encoders.of(part).is_some());
+            let name = part.name();
+            let is_encoded = encoders.of(part).is_some();
             if is_decoded && !is_encoded {
                 return Err(format!("it has {name}_schema: add {parameter}=SUBJECT to the URL, or remove that field"));
             }

@@ -113,7 +113,8 @@ impl Format {
     }
 
     fn write_value<M: SerializeMap>(self, whole: &[u8], object: &mut M) -> Result<(), M::Error> {
-        let (shown, is_cut) = (&whole[..whole.len().min(self.preview)], whole.len() > self.preview);
+        let shown = &whole[..whole.len().min(self.preview)];
+        let is_cut = whole.len() > self.preview;
         if is_cut {
             object.serialize_entry("value_bytes", &whole.len())?;
         }

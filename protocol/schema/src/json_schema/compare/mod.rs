@@ -211,7 +211,8 @@ impl<'a> Comparison<'a, '_> {
         mode: Mode,
     ) -> Result<bool, SchemaError> {
         let [condition, then, otherwise] = [0, 1, 2].map(|index| reader.at(rule.schemas[index]));
-        let (mut if_met, mut if_not_met) = (Vec::new(), Vec::new());
+        let mut if_met = Vec::new();
+        let mut if_not_met = Vec::new();
         for (schema, own) in writer.rules().filter(|(_, own)| own.kind == Kind::If) {
             if self.same.holds(schema.at(own.schemas[0]), condition, self.steps)? {
                 if_met.push(schema.at(own.schemas[1]));
@@ -219,7 +220,8 @@ impl<'a> Comparison<'a, '_> {
             }
         }
         if_met.push(condition);
-        let (if_met, if_not_met) = (writer.and(&if_met, self.steps)?, writer.and(&if_not_met, self.steps)?);
+        let if_met = writer.and(&if_met, self.steps)?;
+        let if_not_met = writer.and(&if_not_met, self.steps)?;
         Ok((writer.excludes(condition, self.steps)? || self.holds(&if_met, then, mode)?)
             && (self.holds(&if_not_met, otherwise, mode)? || self.holds(writer, condition, Mode::Exact)?))
     }

@@ -65,7 +65,8 @@ impl<'a> Comparison<'a, '_> {
         reader: Subschema<'a>,
         rule: &'a Rule,
     ) -> Result<Vec<(Part<'a>, bool)>, SchemaError> {
-        let (mut names, mut patterns) = (BTreeMap::new(), BTreeMap::new());
+        let mut names = BTreeMap::new();
+        let mut patterns = BTreeMap::new();
         for (_, own) in writer.rules() {
             self.steps.take(own.steps())?;
             names.extend(own.names().iter().map(|name| (name, rule.property(name).is_some())));
@@ -98,7 +99,8 @@ impl<'a> Comparison<'a, '_> {
             Part::Unnamed(own) => own,
             _ => return Ok(part.schemas_in(rule, self.steps)?.unwrap_or_else(|| unknown_match(rule, part))),
         };
-        let (mut schemas, mut is_matched) = (Vec::new(), false);
+        let mut schemas = Vec::new();
+        let mut is_matched = false;
         for (pattern, id) in rule.patterns() {
             self.steps.take(writer.rules().map(|(_, rule)| rule.steps()).sum::<usize>() + pattern.text.len() / 64)?;
             // What matches a pattern that the writer has too is a part of its own.
@@ -131,7 +133,8 @@ impl<'a> Comparison<'a, '_> {
 
         let mut problems = Vec::new();
         for index in (0..=rest).take_while(|index| writer.may_have_items(index + 1)) {
-            let (part, id) = (Part::Item(index), rule.item(index));
+            let part = Part::Item(index);
+            let id = rule.item(index);
             let written = writer.part(part, self.steps)?;
             if written.types == Types::NONE || id == ABSENT || problems.len() >= limits::PROBLEMS {
                 break;
@@ -160,7 +163,8 @@ impl<'a> Comparison<'a, '_> {
         min: u64,
         max: Option<u64>,
     ) -> Result<bool, SchemaError> {
-        let (mut has_enough, mut has_few_enough) = (min == 0, max.is_none());
+        let mut has_enough = min == 0;
+        let mut has_few_enough = max.is_none();
         for (schema, rule) in writer.rules() {
             let Kind::Contains { min: own_min, max: own_max } = rule.kind else { continue };
             let own = schema.at(rule.schemas[0]);
