@@ -153,7 +153,9 @@ impl Connect {
 
     /// Returns how to log in, if a flag or a variable says so.
     fn sasl(&self) -> Result<Option<Sasl>, Failure> {
-        if let Some(file) = given(self.token_file.as_ref()).filter(|_| !self.is_user_a_flag()) {
+        if let Some(file) = given(self.token_file.as_ref())
+            && !self.is_user_a_flag()
+        {
             return Ok(Some(Sasl::token_file(file)));
         }
         let Some(user) = self.user.as_ref().filter(|user| !user.is_empty()) else {

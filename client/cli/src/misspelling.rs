@@ -41,13 +41,13 @@ pub(crate) struct Named {
 
 impl Named {
     pub(crate) fn of(verb: &Verb) -> Option<Self> {
-        let one = |name: &str| vec![name.to_owned()];
+        let only = |name: &str| vec![name.to_owned()];
         let any = |name: Option<&String>| name.into_iter().cloned().collect();
         let (connect, kind, names) = match verb {
-            Verb::Produce(given) => (&given.connect, Kind::Topic, one(&given.topic())),
+            Verb::Produce(given) => (&given.connect, Kind::Topic, only(&given.topic())),
             Verb::Consume(given) => (&given.connect, Kind::Topic, given.topics.all()),
             #[cfg(feature = "archive")]
-            Verb::Archive(given) => (&given.connect, Kind::Topic, one(given.topic.get())),
+            Verb::Archive(given) => (&given.connect, Kind::Topic, only(given.topic.get())),
             #[cfg(feature = "archive")]
             Verb::Sql(given) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Create(given)) => (&given.connect, Kind::Topic, given.topics.all()),
@@ -55,38 +55,38 @@ impl Named {
             Verb::Topic(Topic::Alter(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Delete(given)) => (&given.connect, Kind::Topic, given.topics.all()),
             Verb::Topic(Topic::Offsets(given)) => (&given.connect, Kind::Topic, given.topics.all()),
-            Verb::Topic(Topic::Trim(given)) => (&given.connect, Kind::Topic, one(given.topic.get())),
-            Verb::Topic(Topic::AddPartitions(given)) => (&given.connect, Kind::Topic, one(given.topic.get())),
+            Verb::Topic(Topic::Trim(given)) => (&given.connect, Kind::Topic, only(given.topic.get())),
+            Verb::Topic(Topic::AddPartitions(given)) => (&given.connect, Kind::Topic, only(given.topic.get())),
             Verb::Partition(Partition::List(given)) => (&given.connect, Kind::Topic, any(given.topic.as_ref())),
-            Verb::Partition(Partition::Move(given)) => (&given.connect, Kind::Topic, one(&given.topic)),
-            Verb::Partition(Partition::TransferLeader(given)) => (&given.connect, Kind::Topic, one(&given.topic)),
-            Verb::Bench(Bench::Consume(given)) => (&given.connect, Kind::Topic, one(&given.topic)),
+            Verb::Partition(Partition::Move(given)) => (&given.connect, Kind::Topic, only(&given.topic)),
+            Verb::Partition(Partition::TransferLeader(given)) => (&given.connect, Kind::Topic, only(&given.topic)),
+            Verb::Bench(Bench::Consume(given)) => (&given.connect, Kind::Topic, only(&given.topic)),
             Verb::Txn(Txn::List(given)) => (&given.connect, Kind::Topic, any(given.topic.as_ref())),
-            Verb::Txn(Txn::Describe(given)) => (&given.connect, Kind::Transaction, one(&given.id)),
-            Verb::Txn(Txn::Abort(given)) => (&given.connect, Kind::Transaction, one(&given.id)),
-            Verb::Group(Group::Describe(given)) => (&given.connect, Kind::Group, one(given.group.get())),
+            Verb::Txn(Txn::Describe(given)) => (&given.connect, Kind::Transaction, only(&given.id)),
+            Verb::Txn(Txn::Abort(given)) => (&given.connect, Kind::Transaction, only(&given.id)),
+            Verb::Group(Group::Describe(given)) => (&given.connect, Kind::Group, only(given.group.get())),
             Verb::Group(Group::Delete(given)) => (&given.connect, Kind::Group, given.groups.all()),
             Verb::Group(Group::Lag(given)) => {
                 (&given.connect, Kind::Group, any(given.group.as_ref().or(given.named.as_ref())))
             }
             Verb::Group(Group::Reset(given)) if given.topics.topics.is_empty() => {
-                (&given.connect, Kind::Group, one(given.group.get()))
+                (&given.connect, Kind::Group, only(given.group.get()))
             }
             Verb::Group(Group::Reset(given)) => (&given.connect, Kind::Topic, given.topics.topics.clone()),
-            Verb::User(User::Password(given)) => (&given.connect, Kind::User, one(&given.user)),
+            Verb::User(User::Password(given)) => (&given.connect, Kind::User, only(&given.user)),
             Verb::User(User::Delete(given)) => (&given.connect, Kind::User, given.users.clone()),
             Verb::Subscription(command) => {
                 let (connect, names) = match &**command {
-                    Subscription::Describe(given) => (&given.connect, one(&given.name)),
-                    Subscription::Alter(given) => (&given.change.connect, one(&given.change.name)),
-                    Subscription::Replay(given) => (&given.connect, one(&given.name)),
+                    Subscription::Describe(given) => (&given.connect, only(&given.name)),
+                    Subscription::Alter(given) => (&given.change.connect, only(&given.change.name)),
+                    Subscription::Replay(given) => (&given.connect, only(&given.name)),
                     Subscription::Pause(given) | Subscription::Resume(given) => (&given.connect, given.names.clone()),
                     Subscription::Delete(given) => (&given.names.connect, given.names.names.clone()),
                     Subscription::List(_) | Subscription::Create(_) => return None,
                 };
                 (connect, Kind::Subscription, names)
             }
-            Verb::Mirror(command) => command.target().map(|given| (&given.connect, Kind::Mirror, one(&given.name)))?,
+            Verb::Mirror(command) => command.target().map(|given| (&given.connect, Kind::Mirror, only(&given.name)))?,
             _ => return None,
         };
         Some(Self { connect: connect.clone(), kind, names })
@@ -120,7 +120,9 @@ impl Named {
         let known: Vec<String> = match self.kind {
             Kind::Topic => admin.list_topics().await.ok()?.into_iter().map(|topic| topic.name).collect(),
             Kind::Group => admin.list_groups().await.ok()?.into_iter().map(|listing| listing.group).collect(),
-            Kind::Subscription => admin.list_subscriptions().await.ok()?.into_iter().map(|one| one.name).collect(),
+            Kind::Subscription => {
+                admin.list_subscriptions().await.ok()?.into_iter().map(|subscription| subscription.name).collect()
+            }
             Kind::Mirror => admin.describe_mirrors().await.ok()?.into_iter().map(|mirror| mirror.name).collect(),
             Kind::Transaction => admin.list_transactions().await.ok()?.into_iter().map(|listing| listing.id).collect(),
             Kind::User => admin.list_users().await.ok()?.into_iter().map(|user| user.name).collect(),

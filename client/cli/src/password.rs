@@ -45,7 +45,9 @@ pub(crate) fn read(file: &Path) -> Result<String, Failure> {
 pub(crate) fn of_variable(name: &str, source: &str) -> Result<String, String> {
     std::env::var(name).map(|text| line(&text)).map_err(|_| {
         // Anything else may be the password itself.
-        let is_name = name.chars().all(|one| one.is_ascii_uppercase() || one.is_ascii_digit() || one == '_');
+        let is_name = name
+            .chars()
+            .all(|character| character.is_ascii_uppercase() || character.is_ascii_digit() || character == '_');
         let variable = if is_name && !name.is_empty() { name.to_owned() } else { format!("that {source} names") };
         format!("the variable {variable} is not set")
     })

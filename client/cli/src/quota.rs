@@ -79,12 +79,12 @@ pub(crate) fn entity(text: &str) -> Result<QuotaEntity, String> {
     // Names may contain commas, as those in certificates do.
     let mut parts: Vec<String> = Vec::new();
     for piece in text.split(',') {
-        match parts.last_mut().filter(|_| part(piece).is_none()) {
-            Some(last) => last.extend([",", piece]),
-            None => parts.push(piece.to_owned()),
+        match parts.last_mut() {
+            Some(last) if part(piece).is_none() => last.extend([",", piece]),
+            _ => parts.push(piece.to_owned()),
         }
     }
-    let entity: Option<QuotaEntity> = parts.iter().map(|one| part(one)).collect();
+    let entity: Option<QuotaEntity> = parts.iter().map(|text| part(text)).collect();
     let mut entity = entity.filter(|entity| entity.len() == parts.len()).ok_or_else(|| {
         format!(
             "{text} is not a user, client or address: write user:NAME, client:ID, user:NAME,client:ID or address:IP"

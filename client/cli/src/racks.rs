@@ -19,7 +19,7 @@ impl Racks {
 
     /// Prints the warnings about a plan on standard error.
     pub(crate) fn warn_of_plan(&self, moves: &[PartitionMove]) {
-        self.warn(moves.iter().map(|one| (&one.partition, &one.from[..], &one.to[..])));
+        self.warn(moves.iter().map(|moving| (&moving.partition, &moving.from[..], &moving.to[..])));
     }
 
     /// The same for partitions with their brokers before and after.

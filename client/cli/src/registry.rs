@@ -89,7 +89,9 @@ impl RegistryFlags {
         if !properties.iter().any(|(name, _)| name.starts_with("ssl.")) {
             builder = builder.tls(if is_own_host { prober.tls() } else { prober.tls().for_other_hosts() });
         }
-        if let Some(login) = prober.login().filter(|_| self.send_login || is_own_host && is_https) {
+        if let Some(login) = prober.login()
+            && (self.send_login || is_own_host && is_https)
+        {
             builder = builder.login(login);
         }
         Ok(with_properties(builder, &properties, prober.login())?.build()?)
@@ -99,9 +101,9 @@ impl RegistryFlags {
     /// the file's own URL, if it has one.
     pub(crate) fn url_and_properties(&self, all: &[RegistryProperty]) -> Result<(Option<String>, Properties), Failure> {
         let url_of = |is_flag| {
-            let property = all.iter().rfind(|one| one.name == "url" && one.is_flag == is_flag);
+            let property = all.iter().rfind(|property| property.name == "url" && property.is_flag == is_flag);
             property
-                .map(|one| one.value.clone())
+                .map(|property| property.value.clone())
                 .filter(|url| url.as_deref() != Ok(""))
                 .transpose()
                 .map_err(Failure::Usage)
@@ -112,7 +114,7 @@ impl RegistryFlags {
         let uses_file = url.is_some() && (of_file.is_none() || bare(&of_file) == bare(&url));
 
         let mut properties = Vec::new();
-        for RegistryProperty { name, value, is_flag } in all.iter().filter(|one| one.name != "url") {
+        for RegistryProperty { name, value, is_flag } in all.iter().filter(|property| property.name != "url") {
             if *is_flag && url.is_none() {
                 return Err(Failure::Usage(format!("the registry's property {name} needs --registry URL")));
             }

@@ -51,18 +51,21 @@ impl BucketUrl {
 
     fn of_s3(rest: &str) -> Result<Self, String> {
         let (name, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-        if name.is_empty() || !name.chars().all(|one| one.is_ascii_alphanumeric() || ".-_".contains(one)) {
+        if name.is_empty()
+            || !name.chars().all(|character| character.is_ascii_alphanumeric() || ".-_".contains(character))
+        {
             return Err("the name of a bucket has only letters, digits, dots and hyphens; a server goes into \
                         remote.endpoint"
                 .to_owned());
         }
-        if name.contains(|one: char| one.is_ascii_uppercase()) {
+        if name.contains(|character: char| character.is_ascii_uppercase()) {
             return Err(format!("the name of a bucket has no capitals: write {}", name.to_ascii_lowercase()));
         }
 
         let mut folders = String::new();
         for folder in prefix.split('/').filter(|folder| !folder.is_empty()) {
-            let is_plain = folder.chars().all(|one| one.is_ascii_alphanumeric() || ".-_=".contains(one));
+            let is_plain =
+                folder.chars().all(|character| character.is_ascii_alphanumeric() || ".-_=".contains(character));
             if !is_plain || folder == "." || folder == ".." {
                 return Err("a prefix has only letters, digits and . - _ = between its slashes".to_owned());
             }
@@ -76,7 +79,9 @@ impl BucketUrl {
 /// Checks a region. Its capitals stay, because servers other than AWS compare it as text.
 pub fn parse_region(text: &str) -> Result<String, String> {
     let region = text.trim();
-    if region.len() > 64 || !region.chars().all(|one| one.is_ascii_alphanumeric() || "-_".contains(one)) {
+    if region.len() > 64
+        || !region.chars().all(|character| character.is_ascii_alphanumeric() || "-_".contains(character))
+    {
         return Err(format!("remote.region {region:.64} is not a region: write its code, as in eu-central-1"));
     }
     Ok(region.to_owned())

@@ -130,7 +130,8 @@ pub fn warnings(mirror: &Mirror) -> Vec<String> {
 
 /// Says that a mirror cannot copy something that it needs, if that is so.
 pub fn blocked(mirror: &Mirror) -> Option<String> {
-    let finding = mirror.findings.iter().find(|one| one.severity == Severity::Blocking || one.kind == "source")?;
+    let finding =
+        mirror.findings.iter().find(|finding| finding.severity == Severity::Blocking || finding.kind == "source")?;
     let name = &mirror.name;
     let message = finding.message.trim_end_matches('.');
     Some(format!("mirror {name} is blocked: {message}. See `highwater mirror status {name}`"))

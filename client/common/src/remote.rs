@@ -54,7 +54,10 @@ impl Remote {
             match answer {
                 Ok(Ok(found)) => {
                     remote.buckets.extend(found.bucket.map(|bucket| (node, bucket)));
-                    let keyed = found.partitions.into_iter().map(|one| ((one.topic.clone(), one.partition), one));
+                    let keyed = found
+                        .partitions
+                        .into_iter()
+                        .map(|partition| ((partition.topic.clone(), partition.partition), partition));
                     remote.partitions.extend(keyed);
                 }
                 Ok(Err(error)) if error.kind() == Kind::Denied => {}
@@ -67,7 +70,8 @@ impl Remote {
 
     /// Asks the leaders of topics for their partitions.
     pub async fn of_topics(admin: &Admin, topics: &[Topic]) -> Self {
-        let mut leaders: Vec<i32> = topics.iter().flat_map(|topic| &topic.partitions).map(|one| one.leader).collect();
+        let mut leaders: Vec<i32> =
+            topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.leader).collect();
         leaders.retain(|leader| *leader >= 0);
         leaders.sort_unstable();
         leaders.dedup();
@@ -100,9 +104,9 @@ impl Remote {
         let interval = self.buckets.values().filter_map(|bucket| bucket.backup_interval).max();
         (!urls.is_empty()).then(|| BucketSummary {
             urls,
-            remote_bytes: self.partitions.values().map(|one| one.remote_bytes).fold(0, i64::saturating_add),
+            remote_bytes: self.partitions.values().map(|partition| partition.remote_bytes).fold(0, i64::saturating_add),
             backup_interval_ms: interval.map(|interval| interval.as_millis()),
-            backup_age_ms: oldest(backups).filter(|_| is_complete).map(|age| age.as_millis()),
+            backup_age_ms: if is_complete { oldest(backups).map(|age| age.as_millis()) } else { None },
         })
     }
 }

@@ -120,7 +120,7 @@ pub async fn replay_offsets(
 /// Checks that every partition has the offset that a replay names. A larger number is rather a time, and would skip all records.
 pub fn check_replay(from: Position, offsets: &[CommittedOffset]) -> Result<(), String> {
     let Position::Offset(number) = from else { return Ok(()) };
-    match offsets.iter().find(|one| one.offset < number) {
+    match offsets.iter().find(|commit| commit.offset < number) {
         Some(CommittedOffset { topic, partition, offset }) => Err(format!(
             "{number} is read as an offset, and partition {partition} of {topic} ends at {offset}: write a time as @{number} \
              or 2026-11-24T12:00:00Z, or write end to skip all records"

@@ -203,7 +203,8 @@ impl Trust {
 
         let Some(upgraded) = Upgraded::new(presented) else { return verify(presented, self.algorithms.all) };
         let adapted: Vec<_> = self.algorithms.all.iter().map(|algorithm| upgraded.adapt(*algorithm)).collect();
-        let adapted: Vec<&dyn SignatureVerificationAlgorithm> = adapted.iter().map(|one| one as _).collect();
+        let adapted: Vec<&dyn SignatureVerificationAlgorithm> =
+            adapted.iter().map(|algorithm| algorithm as _).collect();
         verify(&upgraded.certificate, &adapted)
     }
 
@@ -223,10 +224,11 @@ impl Trust {
 
         let mut chain = vec![certificate];
         chain.extend(intermediates.iter().filter_map(|encoded| Certificate::read(encoded)));
-        let has_issued = |issuer: &Certificate| chain.iter().any(|one| one.issuer() == issuer.owner());
-        let trusted: Vec<_> = self.given.iter().filter_map(|one| Certificate::read(one)).filter(has_issued).collect();
+        let has_issued = |issuer: &Certificate| chain.iter().any(|certificate| certificate.issuer() == issuer.owner());
+        let trusted: Vec<_> = self.given.iter().filter_map(|der| Certificate::read(der)).filter(has_issued).collect();
         // Nobody checks the signature of a root.
-        let weak_signature = chain.iter().filter(|one| !one.is_self_issued()).find_map(Certificate::weak_signature);
+        let weak_signature =
+            chain.iter().filter(|certificate| !certificate.is_self_issued()).find_map(Certificate::weak_signature);
         let weak_key = || chain.iter().chain(&trusted).find_map(Certificate::weak_key);
         if let Some(weakness) = weak_signature.or_else(weak_key) {
             return Flaw(format!("is from a CA whose own certificate {weakness}")).into();

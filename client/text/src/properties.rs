@@ -54,7 +54,8 @@ pub fn parse(text: &str) -> Result<Vec<Property>, String> {
 pub fn is_name(key: &str) -> bool {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter) || !letter.is_ascii();
     let has_one_case = key == key.to_ascii_lowercase() || key == key.to_ascii_uppercase();
-    key.chars().all(is_plain) && (key.contains('.') || has_one_case && !key.contains(|one: char| one.is_ascii_digit()))
+    key.chars().all(is_plain)
+        && (key.contains('.') || has_one_case && !key.contains(|character: char| character.is_ascii_digit()))
 }
 
 /// Splits an argument such as that of `-D` at its `=`. The error shows no more than a name at its start.

@@ -133,7 +133,8 @@ impl Providers {
             return Err(format!("the placeholder has no path: write ${{{name}:PATH:KEY}}"));
         }
         let Some(allowed) = self.setting(name, ALLOWED_PATHS) else { return Ok(path) };
-        let mut allowed = allowed.split(',').map(|one| normal(Path::new(one.trim()))).filter(|one| one.is_absolute());
+        let mut allowed =
+            allowed.split(',').map(|folder| normal(Path::new(folder.trim()))).filter(|folder| folder.is_absolute());
         if allowed.any(|allowed| normal(path).starts_with(allowed)) {
             return Ok(path);
         }

@@ -93,7 +93,7 @@ impl Task {
     async fn is_standby(&mut self) -> bool {
         let Some(member) = &mut self.member else { return false };
         let polled = member.poll(1, Duration::ZERO).await;
-        let is_passed_over = member.is_member() && member.assignment().iter().all(|one| one.partition != 0);
+        let is_passed_over = member.is_member() && member.assignment().iter().all(|assigned| assigned.partition != 0);
         self.passed_over_since = is_passed_over.then(|| self.passed_over_since.unwrap_or_else(Instant::now));
 
         if let Err(error) = polled

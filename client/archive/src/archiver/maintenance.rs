@@ -47,7 +47,7 @@ impl Archiver<'_> {
         let mut bytes = 0;
         let mut merges = self.table.small_files().await?.into_iter();
         loop {
-            let merge = merges.next().filter(|_| !*self.stop.borrow());
+            let merge = if *self.stop.borrow() { None } else { merges.next() };
             if (merge.is_none() || bytes >= MERGE_COMMIT_BYTES) && !old.is_empty() {
                 if self.table.replace(&old, &new).await? == Outcome::Committed {
                     let read = old.iter().map(|merge| merge.files.len()).sum();

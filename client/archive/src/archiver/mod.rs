@@ -156,7 +156,7 @@ impl Archiver<'_> {
     /// Reads from the table's offsets on, and commits, for as long as no other archiver does.
     async fn work(&mut self) -> Result<Pause> {
         let mut committed = self.table.offsets().cloned();
-        let ends = self.backlog.clone().filter(|_| self.options.exits);
+        let ends = if self.options.exits { self.backlog.clone() } else { None };
         let mut reader = tokio::select! {
             reader = Reader::open(self.source, committed.clone(), ends, self.options.decisions) => reader?,
             _ = self.stop.wait_for(|stop| *stop) => return Ok(Pause::Finished),

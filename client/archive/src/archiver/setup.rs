@@ -30,7 +30,10 @@ pub fn stored_format(table: &Table) -> Result<Format> {
 
 /// Fails if a table was created with a named registry, and none is named now.
 pub fn check_registry(table: &Table, is_named: bool) -> Result<()> {
-    let Some(hosts) = table.properties().get(REGISTRY_PROPERTY).filter(|_| !is_named) else { return Ok(()) };
+    if is_named {
+        return Ok(());
+    }
+    let Some(hosts) = table.properties().get(REGISTRY_PROPERTY) else { return Ok(()) };
     Err(Error::Contradiction(format!(
         "the table was created with the registry at {hosts}: add --registry with its URL, or with that of its successor"
     )))

@@ -31,7 +31,7 @@ impl Widening {
         let mut origins = Vec::new();
         for (path, column) in paths(later.root_schema()).iter().zip(later.columns()) {
             let depths =
-                known.iter().map(|other| other.iter().zip(path).take_while(|(one, other)| one.0 == other.0).count());
+                known.iter().map(|other| other.iter().zip(path).take_while(|(step, other)| step.0 == other.0).count());
             let (leaf, depth) = depths.enumerate().max_by_key(|(_, depth)| *depth)?;
             let (shared, new) = path.split_at(depth);
             if !known[leaf].starts_with(shared) {

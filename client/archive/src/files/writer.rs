@@ -137,7 +137,7 @@ impl Writer {
             self.change_layout();
         }
 
-        let key = record.day().filter(|_| self.splits_days);
+        let key = if self.splits_days { record.day() } else { None };
         let day = self.days.entry(key).or_default();
         self.uncompressed_bytes += day.staged.push(record, admission);
         if day.staged.bytes >= self.budget.staged_day_bytes || self.uncompressed_bytes >= self.budget.uncompressed_bytes

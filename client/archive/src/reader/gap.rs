@@ -62,10 +62,10 @@ impl Log {
         let epochs: Vec<_> = known.map(|(partition, position)| (*partition, position.epoch)).collect();
         let epoch_ends = admin.epoch_ends(&topic, &epochs).await?;
 
-        let is_in_log = |one: &&Witness| {
+        let is_in_log = |witness: &&Witness| {
             starts
-                .get(&one.partition)
-                .is_some_and(|start| (*start..high_watermarks[&one.partition]).contains(&one.offset))
+                .get(&witness.partition)
+                .is_some_and(|start| (*start..high_watermarks[&witness.partition]).contains(&witness.offset))
         };
         let witnesses = offsets.iter().flat_map(|offsets| &offsets.witnesses).filter(is_in_log).copied().collect();
         let differing = witness::differing(source, &topic, witnesses).await?;
@@ -86,7 +86,9 @@ impl Log {
                     return Ok((Offsets { lost: offsets.lost, repeats: true, ..self.log_start() }, vec![gap]));
                 }
                 Some(IfReplaced::SameOffsets) => {
-                    if let Some(evidence) = self.other_record(&offsets).filter(|_| !decisions.accepts_loss) {
+                    if !decisions.accepts_loss
+                        && let Some(evidence) = self.other_record(&offsets)
+                    {
                         return Err(Error::Gap(Gap::Replaced { topic: topic(), evidence }));
                     }
                     offsets.witnesses.clear();
@@ -99,7 +101,7 @@ impl Log {
         offsets.topic_id = id_of(&self.topic);
 
         let (truncated, deleted) = self.move_into_log(&mut offsets);
-        offsets.witnesses.retain(|one| truncated.iter().all(|range| range.partition != one.partition));
+        offsets.witnesses.retain(|witness| truncated.iter().all(|range| range.partition != witness.partition));
         offsets.repeats |= !truncated.is_empty();
         let truncated = (!truncated.is_empty()).then(|| Gap::Truncated { topic: topic(), ranges: truncated });
         offsets.lost.extend(&deleted);
@@ -145,13 +147,17 @@ impl Log {
             let position = offsets.next.get(&partition);
             is_same_topic && position.is_some_and(|position| self.end_of_epoch(partition, *position) < position.offset)
         };
-        let Witness { partition, offset, .. } = self.differing.iter().find(|one| !is_truncated(one.partition))?;
+        let Witness { partition, offset, .. } =
+            self.differing.iter().find(|witness| !is_truncated(witness.partition))?;
         Some(format!("it has another record than the table at offset {offset} of partition {partition}"))
     }
 
     /// Returns where the epoch of a position has ended, or else the end of the log.
     fn end_of_epoch(&self, partition: i32, position: Position) -> i64 {
-        *self.epoch_ends.get(&partition).filter(|_| position.epoch >= 0).unwrap_or(&self.high_watermarks[&partition])
+        match self.epoch_ends.get(&partition) {
+            Some(end) if position.epoch >= 0 => *end,
+            _ => self.high_watermarks[&partition],
+        }
     }
 
     /// Moves each position to an offset that the log has. Returns the ranges that were truncated, and those that were deleted.

@@ -96,7 +96,8 @@ impl Reader {
         };
         self.close();
         // The next look at the log explains an offset that is out of range.
-        let is_out_of_range = matches!(&error, Error::Client(one) if one.code() == Some(ErrorCode::OffsetOutOfRange));
+        let is_out_of_range =
+            matches!(&error, Error::Client(cause) if cause.code() == Some(ErrorCode::OffsetOutOfRange));
         if !error.is_transient() && !is_out_of_range {
             return Err(error);
         }
@@ -193,7 +194,8 @@ impl Reader {
         let admin = self.source.client.admin();
         let topic = admin.describe_topic(&self.source.topic).await?;
         let ends = admin.epoch_ends(&topic, &[(partition, position.epoch)]).await?;
-        self.consumer = consumer.filter(|_| ends.get(&partition).is_some_and(|end| *end >= position.offset));
+        let has_position = ends.get(&partition).is_some_and(|end| *end >= position.offset);
+        self.consumer = if has_position { consumer } else { None };
         Ok(self.consumer.is_some())
     }
 
@@ -227,9 +229,10 @@ impl Reader {
         }
         self.ends = ends;
 
-        let is_as_known = |one: &highwater_client::Partition| {
-            let position = self.offsets.next.get(&one.index);
-            position.is_some_and(|position| one.leader_epoch == NO_EPOCH || one.leader_epoch >= position.epoch)
+        let is_as_known = |partition: &highwater_client::Partition| {
+            let position = self.offsets.next.get(&partition.index);
+            position
+                .is_some_and(|position| partition.leader_epoch == NO_EPOCH || partition.leader_epoch >= position.epoch)
         };
         if id_of(&topic) != self.offsets.topic_id || !topic.partitions.iter().all(is_as_known) {
             self.close();

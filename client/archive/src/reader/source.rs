@@ -161,8 +161,9 @@ impl Source {
         at: StartFrom,
         isolation: Isolation,
     ) -> highwater_client::Result<BTreeMap<i32, i64>> {
-        let wanted: Vec<_> = topic.partitions.iter().map(|one| (topic.name.clone(), one.index, at)).collect();
+        let wanted: Vec<_> =
+            topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, at)).collect();
         let listed = self.client.admin().isolation(isolation).list_offsets(&wanted).await?;
-        Ok(listed.into_iter().map(|one| (one.partition, one.offset)).collect())
+        Ok(listed.into_iter().map(|answer| (answer.partition, answer.offset)).collect())
     }
 }

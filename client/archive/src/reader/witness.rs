@@ -21,9 +21,9 @@ pub(super) fn note(witnesses: &mut Vec<Witness>, batch: &ConsumerBatch) {
 
 /// Reads the records at the witnesses' offsets, and returns those witnesses that differ. One that the log lacks tells nothing.
 pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Witness>) -> Result<Vec<Witness>> {
-    let positions: Vec<_> = witnesses.iter().map(|one| (one.partition, one.offset, NO_EPOCH)).collect();
+    let positions: Vec<_> = witnesses.iter().map(|witness| (witness.partition, witness.offset, NO_EPOCH)).collect();
     let mut consumer = Consumer::exactly_from(&source.client, (&topic.name, topic.id), &positions, fetch());
-    let mut unseen: BTreeMap<_, _> = witnesses.into_iter().map(|one| (one.partition, one)).collect();
+    let mut unseen: BTreeMap<_, _> = witnesses.into_iter().map(|witness| (witness.partition, witness)).collect();
 
     let mut differing = Vec::new();
     let mut heard = Instant::now();
@@ -32,7 +32,8 @@ pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Wit
             Some(Ok(batch)) => {
                 let expected = unseen.remove(&batch.partition());
                 let found = witness_of(&batch);
-                let differs = |one: &Witness| found.is_some_and(|found| found.offset == one.offset && found != *one);
+                let differs =
+                    |witness: &Witness| found.is_some_and(|found| found.offset == witness.offset && found != *witness);
                 differing.extend(expected.filter(differs));
                 consumer.pause(&topic.name, batch.partition())?;
                 heard = Instant::now();
@@ -49,7 +50,7 @@ pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Wit
             None => {
                 let next: BTreeMap<_, _> =
                     consumer.exact_positions().into_iter().map(|(index, offset, _)| (index, offset)).collect();
-                unseen.retain(|partition, one| next.get(partition).is_none_or(|next| *next <= one.offset));
+                unseen.retain(|partition, witness| next.get(partition).is_none_or(|next| *next <= witness.offset));
             }
         }
     }

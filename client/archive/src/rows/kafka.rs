@@ -86,7 +86,9 @@ impl KafkaColumns {
             None => errors.insert(0, format!("the timestamp {} is outside the years 1 to 9999", record.timestamp)),
         }
 
-        if let Some(bytes) = record.value.filter(|_| keeps_value || !errors.is_empty()) {
+        if let Some(bytes) = record.value
+            && (keeps_value || !errors.is_empty())
+        {
             leaves.push_bytes(value, 0, bytes);
         }
         if !errors.is_empty() {

@@ -93,7 +93,10 @@ fn days(text: &str) -> Option<i64> {
 fn time_of_day(text: &str) -> Option<SignedDuration> {
     // The parser would also take a date or an offset, and drop it.
     let is_plain = text.contains(':') && text.bytes().all(|byte| matches!(byte, b'0'..=b':' | b'.'));
-    Some(text.parse::<Time>().ok().filter(|_| is_plain)?.duration_since(Time::midnight()))
+    if !is_plain {
+        return None;
+    }
+    Some(text.parse::<Time>().ok()?.duration_since(Time::midnight()))
 }
 
 fn since_epoch(text: &str, outline: &Outline) -> Option<SignedDuration> {

@@ -69,7 +69,7 @@ pub(crate) fn sentence(acl: &Acl) -> String {
     let what = match acl.operation {
         Operation::All if allows => "do everything with".to_owned(),
         Operation::All => "do anything with".to_owned(),
-        one => terms::operation_name(one),
+        single => terms::operation_name(single),
     };
     let host = if acl.host == WILDCARD { String::new() } else { format!(" from {}", acl.host) };
     format!("{who} {what} {}{host}", terms::Resource::from(acl))

@@ -213,7 +213,7 @@ fn operation(word: &str, kind: ResourceType) -> Result<Operation, String> {
     let meant = meant.or_else(|| Operation::from_name(word));
     meant.filter(|operation| *operation == Operation::All || of_kind.contains(operation)).ok_or_else(|| {
         let known = simple.iter().map(|(name, _)| (*name).to_owned());
-        let known: Vec<String> = known.chain(of_kind.iter().map(|one| operation_name(*one))).collect();
+        let known: Vec<String> = known.chain(of_kind.iter().map(|allowed| operation_name(*allowed))).collect();
         let kind = kind.name().to_lowercase().replace('_', " ");
         format!("{word} is no operation on a {kind}: use {} or all", known.join(", "))
     })

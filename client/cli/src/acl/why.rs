@@ -45,7 +45,9 @@ pub(super) async fn run(arguments: WhyArguments) -> Result<(), Failure> {
         } else {
             output::line(&output::escaped(&decision.explain(&arguments.access.user, operation, resource)))?;
         }
-        if let Some(acl) = decision.for_other_hosts.as_ref().filter(|_| arguments.host.is_none()) {
+        if arguments.host.is_none()
+            && let Some(acl) = &decision.for_other_hosts
+        {
             eprintln!("but {}: add --host to decide for an address", output::escaped(&super::sentence(acl)));
         }
     }

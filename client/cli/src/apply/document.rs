@@ -120,7 +120,10 @@ impl<'a> Entry<'a> {
     /// Returns the elements of an array. A single value is a list of one.
     pub(super) fn elements(&self) -> Vec<Self> {
         let Some(array) = self.value.as_array() else { return vec![self.clone()] };
-        array.iter().map(|one| Self { key: self.key.clone(), at: one.span().start, value: one.get_ref() }).collect()
+        array
+            .iter()
+            .map(|element| Self { key: self.key.clone(), at: element.span().start, value: element.get_ref() })
+            .collect()
     }
 
     /// Returns the elements of an array, which must have some. A single value is a list of one.

@@ -115,8 +115,12 @@ impl Wanted {
         let [partitions, replicas, own] = entry.fields(["partitions", "replicas", "settings"])?;
         let topic = WantedTopic {
             at: entry.at,
-            partitions: partitions.map(|one| one.parsed(units::number(1)).map(|count| (one.at, count))).transpose()?,
-            replicas: replicas.map(|one| one.parsed(units::number(1)).map(|count| (one.at, count))).transpose()?,
+            partitions: partitions
+                .map(|field| field.parsed(units::number(1)).map(|count| (field.at, count)))
+                .transpose()?,
+            replicas: replicas
+                .map(|field| field.parsed(units::number(1)).map(|count| (field.at, count)))
+                .transpose()?,
             settings: own.as_ref().map(settings).transpose()?.unwrap_or_default(),
         };
         self.topics.insert(entry.key.clone(), topic);
@@ -137,7 +141,7 @@ impl Wanted {
     fn add_user(&mut self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let name = user_name::parse(&entry.key).map_err(|why| entry.mistake(why))?;
         check_length("the user's name", &name).map_err(|why| Mistake::new(entry.at, why))?;
-        if let Some(plain) = entry.entries()?.iter().find(|one| one.key.eq_ignore_ascii_case("password")) {
+        if let Some(plain) = entry.entries()?.iter().find(|field| field.key.eq_ignore_ascii_case("password")) {
             return Err(
                 plain.mistake("keep it out of this file: name a variable with password_env, or a password_file")
             );
@@ -173,7 +177,7 @@ impl Wanted {
             users.push(name);
         }
         let resources: Vec<acl::Resource> =
-            on.iter().flat_map(Entry::elements).map(|one| one.parsed(str::parse)).collect::<Result<_, _>>()?;
+            on.iter().flat_map(Entry::elements).map(|element| element.parsed(str::parse)).collect::<Result<_, _>>()?;
         if resources.is_empty() {
             return Err(entry.mistake("name resources, as in on = [\"topic:orders\", \"group:billing\"]"));
         }

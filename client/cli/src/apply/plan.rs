@@ -195,7 +195,7 @@ impl<'a> Comparison<'a> {
             return Ok(());
         }
         let existing: BTreeMap<_, _> =
-            self.admin.list_quotas().await?.into_iter().map(|one| (one.entity, one.limits)).collect();
+            self.admin.list_quotas().await?.into_iter().map(|quota| (quota.entity, quota.limits)).collect();
         for entity in wanted.quotas.keys().chain(existing.keys()).collect::<BTreeSet<_>>() {
             let before = existing.get(entity);
             let after = wanted.quotas.get(entity);
@@ -308,7 +308,7 @@ impl<'a> Comparison<'a> {
         let is_there = |topic: &str| wanted.topics.contains_key(topic) || topics.contains(topic);
         let is_pruned = self.prunes(Prune::Topics);
         for (name, subscription) in &wanted.subscriptions {
-            let now = existing.iter().find(|one| one.name == *name);
+            let now = existing.iter().find(|candidate| candidate.name == *name);
             let mut needed = subscription.topics();
             if let Some(topic) =
                 needed.find(|topic| is_pruned && topics.contains(*topic) && !wanted.topics.contains_key(*topic))

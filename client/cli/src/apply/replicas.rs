@@ -16,10 +16,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Returns the brokers that each partition has once its move has ended.
 pub(super) fn targets(topic: &Topic, moves: &[Reassignment]) -> Vec<Vec<i32>> {
     let target = |partition: &highwater_client::Partition| {
-        let moving =
-            moves.iter().find(|one| one.partition.topic == topic.name && one.partition.partition == partition.index);
+        let moving = moves
+            .iter()
+            .find(|moving| moving.partition.topic == topic.name && moving.partition.partition == partition.index);
         match moving {
-            Some(one) => one.replicas.iter().copied().filter(|id| !one.removing.contains(id)).collect(),
+            Some(moving) => moving.replicas.iter().copied().filter(|id| !moving.removing.contains(id)).collect(),
             None => partition.replicas.clone(),
         }
     };
@@ -64,8 +65,9 @@ pub(super) async fn set(admin: &Admin, name: &str, partitions: usize, replicas: 
 
 /// Chooses a broker in the rack that the partition uses least, and there the one with the fewest replicas of the topic.
 fn next_broker(brokers: &[Broker], target: &[i32], load: &BTreeMap<i32, usize>) -> Option<i32> {
-    let in_rack =
-        |broker: &Broker| brokers.iter().filter(|one| one.rack == broker.rack && target.contains(&one.id)).count();
+    let in_rack = |broker: &Broker| {
+        brokers.iter().filter(|other| other.rack == broker.rack && target.contains(&other.id)).count()
+    };
     let free = brokers.iter().filter(|broker| !target.contains(&broker.id));
     free.min_by_key(|broker| (in_rack(broker), load.get(&broker.id))).map(|broker| broker.id)
 }

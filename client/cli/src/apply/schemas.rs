@@ -65,7 +65,7 @@ impl SubjectTable {
         let schemas = match (versions, own.iter().flatten().next()) {
             (Some(_), Some(other)) => return Err(other.mistake("write it in each of the versions")),
             (Some(versions), None) => {
-                let parse = |one: &Entry<'_>| SchemaTable::parse(one, one.fields(KEYS)?);
+                let parse = |table: &Entry<'_>| SchemaTable::parse(table, table.fields(KEYS)?);
                 versions.elements().iter().map(parse).collect::<Result<_, _>>()?
             }
             (None, Some(_)) => vec![SchemaTable::parse(entry, own)?],
@@ -100,7 +100,7 @@ impl SchemaTable {
                 )),
             };
         let references: Vec<_> =
-            references.iter().flat_map(Entry::elements).map(|one| reference(&one)).collect::<Result<_, _>>()?;
+            references.iter().flat_map(Entry::elements).map(|element| reference(&element)).collect::<Result<_, _>>()?;
         if numbers.is_some() && (import_paths.is_some() || references.iter().any(|(_, to)| to.number().is_none())) {
             return Err(table.mistake("with an id, list all references with their versions, and no import_paths"));
         }
@@ -228,10 +228,10 @@ fn lines(SubjectVersion { version, id, guid, is_deleted, definition, .. }: &Subj
     lines.extend(is_deleted.then_some("deleted = true\n"));
     lines += &format!("type = {}\nschema = {}\n", quoted(format.name()), literal(text));
     if !references.is_empty() {
-        let one = |Reference { name, subject, version }: &Reference| {
+        let inline_table = |Reference { name, subject, version }: &Reference| {
             format!("{{ name = {}, subject = {}, version = {version} }}", quoted(name), quoted(subject))
         };
-        lines += &format!("references = [{}]\n", references.iter().map(one).collect::<Vec<_>>().join(", "));
+        lines += &format!("references = [{}]\n", references.iter().map(inline_table).collect::<Vec<_>>().join(", "));
     }
     for (name, object) in [("metadata", metadata), ("rule_set", rule_set)] {
         lines.extend(object.as_ref().map(|object| format!("{name} = {}\n", literal(&object.to_string()))));

@@ -50,7 +50,7 @@ pub(super) async fn existing(admin: &Admin) -> Result<Vec<Subscription>, Failure
 
 impl WantedSubscription {
     pub(super) fn parse(entry: &Entry<'_>) -> Result<Self, Mistake> {
-        let is_plain = |one: &&Entry<'_>| one.key.eq_ignore_ascii_case(SECRET);
+        let is_plain = |field: &&Entry<'_>| field.key.eq_ignore_ascii_case(SECRET);
         if let Some(plain) = entry.entries()?.iter().find(is_plain) {
             return Err(plain.mistake("keep it out of this file: name a variable with secret_env, or a secret_file"));
         }
@@ -104,10 +104,10 @@ impl WantedSubscription {
             }
         }
 
-        let own = now.iter().flat_map(|now| &now.settings).filter(|one| !one.is_default);
+        let own = now.iter().flat_map(|now| &now.settings).filter(|setting| !setting.is_default);
         let has_new_url = difference.settings.iter().any(|(name, _)| name == URL);
         for (name, (at, source)) in &self.secrets {
-            let exists = own.clone().any(|one| one.name == *name);
+            let exists = own.clone().any(|setting| setting.name == *name);
             let is_kept = exists && (name == SECRET || !has_new_url);
             let value = match source {
                 Some(source) if !is_kept || arguments.reset_passwords => source.read(&arguments.file),
@@ -119,11 +119,13 @@ impl WantedSubscription {
         }
 
         let is_named = |name: &str| self.settings.contains_key(name) || self.secrets.contains_key(name);
-        for one in own.filter(|one| !is_named(&one.name) && one.name != SECRET && one.name != START) {
+        for setting in own.filter(|setting| !is_named(&setting.name) && setting.name != SECRET && setting.name != START)
+        {
             if arguments.prune.contains(&Prune::Settings) {
-                difference.add(&one.name, Some(one.value.as_deref().unwrap_or(HIDDEN)), None, None);
-            } else if has_new_url && one.name.starts_with(HEADERS) {
-                let text = format!("a new url would remove {}: name it in the file, or add --prune settings", one.name);
+                difference.add(&setting.name, Some(setting.value.as_deref().unwrap_or(HIDDEN)), None, None);
+            } else if has_new_url && setting.name.starts_with(HEADERS) {
+                let text =
+                    format!("a new url would remove {}: name it in the file, or add --prune settings", setting.name);
                 return Err(Mistake::new(self.at, text));
             }
         }
@@ -164,9 +166,13 @@ pub(super) fn lines(subscription: &Subscription) -> String {
     let topics: Vec<String> = subscription.topics().into_iter().map(quoted).collect();
     let url = quoted(subscription.setting(URL).unwrap_or_default());
     let mut lines = format!("topics = [{}]\nurl = {url}\n", topics.join(", "));
-    for one in subscription.settings.iter().filter(|one| !one.is_default && one.name != TOPICS && one.name != URL) {
-        lines += &match (&one.value, one.name.strip_prefix(HEADERS)) {
-            (Some(value), _) => format!("settings.{} = {}\n", quoted(&one.name), quoted(value)),
+    for setting in subscription
+        .settings
+        .iter()
+        .filter(|setting| !setting.is_default && setting.name != TOPICS && setting.name != URL)
+    {
+        lines += &match (&setting.value, setting.name.strip_prefix(HEADERS)) {
+            (Some(value), _) => format!("settings.{} = {}\n", quoted(&setting.name), quoted(value)),
             (None, Some(header)) => {
                 format!("headers.{} = {{}} # To create this header, add value_env or value_file.\n", quoted(header))
             }

@@ -76,7 +76,7 @@ pub(super) async fn check_pointers(
 ) -> Result<(), Failure> {
     let Some(Format::Json(wanted)) = wanted else { return Ok(()) };
     let is_known =
-        |name: &str| matches!(stored, Some(Format::Json(known)) if known.iter().any(|one| one.name() == name));
+        |name: &str| matches!(stored, Some(Format::Json(known)) if known.iter().any(|column| column.name() == name));
     let new: Vec<_> = wanted.iter().filter(|column| !is_known(column.name())).collect();
     if new.is_empty() {
         return Ok(());

@@ -185,7 +185,9 @@ async fn open_table(
         table.iter().try_for_each(|table| archiver::check_registry(table, registry.is_some()))?;
         source.codec = Some(codec(&arguments.connect, &arguments.registry, &source.client, &source.topic).await?);
     }
-    if let Some(doubt) = source.doubt_about_registry().await?.filter(|_| !arguments.accept_loss) {
+    if let Some(doubt) = source.doubt_about_registry().await?
+        && !arguments.accept_loss
+    {
         return Err(Failure::Unhealthy(format!(
             "the registry has none of the schemas that the newest records name: {doubt}. Name the producers' registry with \
              --registry, or add --accept-loss to archive such records as bytes, without columns"

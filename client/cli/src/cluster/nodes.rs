@@ -30,14 +30,21 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     let topics = admin.list_topics().await?;
     let statuses = admin.describe_nodes().await.map(|all| all.nodes).unwrap_or_default();
     let silent: Vec<i32> = if statuses.is_empty() {
-        client.diagnose().await.iter().filter(|one| one.error.is_some()).map(|one| one.broker.id).collect()
+        client
+            .diagnose()
+            .await
+            .iter()
+            .filter(|diagnosis| diagnosis.error.is_some())
+            .map(|diagnosis| diagnosis.broker.id)
+            .collect()
     } else {
-        statuses.iter().filter(|one| !one.is_alive).map(|one| one.id).collect()
+        statuses.iter().filter(|status| !status.is_alive).map(|status| status.id).collect()
     };
     let count = |is_counted: &dyn Fn(&Partition) -> bool| {
         topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
     };
-    let mut ids: Vec<i32> = cluster.brokers.iter().map(|one| one.id).chain(statuses.iter().map(|one| one.id)).collect();
+    let mut ids: Vec<i32> =
+        cluster.brokers.iter().map(|broker| broker.id).chain(statuses.iter().map(|status| status.id)).collect();
     ids.sort_unstable();
     ids.dedup();
     let node = |id: i32| Node {

@@ -166,7 +166,9 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
             }
             let topics = admin.list_topics().await.unwrap_or_default();
             let partitions = topics.iter().flat_map(|topic| &topic.partitions);
-            let left = partitions.filter(|one| one.replicas.first() == Some(&id) && one.leader != id).count();
+            let left = partitions
+                .filter(|partition| partition.replicas.first() == Some(&id) && partition.leader != id)
+                .count();
             (left > 0 && Instant::now() < deadline)
                 .then(|| format!("{} left to return", wording::count(left, "leadership")))
         };
@@ -232,7 +234,8 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
     let deadline = Instant::now() + JOINS_WITHIN;
     let joining = |nodes: &Nodes| nodes.nodes.iter().find(|node| node.mode == NodeMode::Joining).map(|node| node.id);
     let waiting = async |nodes: &Nodes, _| {
-        joining(nodes).filter(|_| Instant::now() < deadline).map(|id| format!("waiting for node {id} to start"))
+        let id = joining(nodes)?;
+        (Instant::now() < deadline).then(|| format!("waiting for node {id} to start"))
     };
     let nodes = until(&admin, waiting).await?;
     if let Some(id) = joining(&nodes) {
@@ -262,9 +265,9 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
     until(&admin, async |_, progress| progress).await?;
     let topics = admin.list_topics().await?;
     let topics: BTreeMap<&str, &Topic> = topics.iter().map(|topic| (topic.name.as_str(), topic)).collect();
-    let is_elsewhere = |one: &&PartitionMove| {
-        let partitions = topics.get(one.partition.topic.as_str()).into_iter().flat_map(|topic| &topic.partitions);
-        partitions.filter(|found| found.index == one.partition.partition).any(|found| found.replicas != one.to)
+    let is_elsewhere = |moving: &&PartitionMove| {
+        let partitions = topics.get(moving.partition.topic.as_str()).into_iter().flat_map(|topic| &topic.partitions);
+        partitions.filter(|found| found.index == moving.partition.partition).any(|found| found.replicas != moving.to)
     };
     if let left @ 1.. = moves.iter().filter(is_elsewhere).count() {
         return Err(Failure::error(format!("somebody has cancelled or replaced {left} of the {} moves", moves.len())));
@@ -298,10 +301,10 @@ pub(super) async fn moves(MovesArguments { cancel, options }: MovesArguments) ->
         let result = if nodes.moves.is_empty() { "idle" } else { "moving" };
         return options.report(&nodes.moves, result, None, "no partition is moving");
     }
-    let row = |one: &PartitionMove| {
+    let row = |moving: &PartitionMove| {
         let state =
-            one.obstacle.clone().unwrap_or_else(|| if one.is_running { "running" } else { "waiting" }.to_owned());
-        [move_row(one), vec![units::human_size(one.bytes_left), state]].concat()
+            moving.obstacle.clone().unwrap_or_else(|| if moving.is_running { "running" } else { "waiting" }.to_owned());
+        [move_row(moving), vec![units::human_size(moving.bytes_left), state]].concat()
     };
     output::table(&[&MOVE_COLUMNS[..], &["LEFT", "STATE"]].concat(), &nodes.moves.iter().map(row).collect::<Vec<_>>())
 }
@@ -321,13 +324,13 @@ impl Options {
     }
 
     fn report(&self, moves: &[PartitionMove], result: &str, node: Option<i32>, sentence: &str) -> Result<(), Failure> {
-        let object = |one: &PartitionMove| {
+        let object = |moving: &PartitionMove| {
             json!({
-                "topic": one.partition.topic, "partition": one.partition.partition, "from": one.from, "to": one.to,
-                "bytes": one.bytes, "bytes_left": one.bytes_left, "is_running": one.is_running, "obstacle": one.obstacle,
+                "topic": moving.partition.topic, "partition": moving.partition.partition, "from": moving.from, "to": moving.to,
+                "bytes": moving.bytes, "bytes_left": moving.bytes_left, "is_running": moving.is_running, "obstacle": moving.obstacle,
             })
         };
-        let bytes: i64 = moves.iter().map(|one| one.bytes).sum();
+        let bytes: i64 = moves.iter().map(|moving| moving.bytes).sum();
         let mut report =
             json!({ "result": result, "bytes": bytes, "moves": moves.iter().map(object).collect::<Vec<Value>>() });
         node.into_iter().for_each(|node| report["node"] = node.into());
@@ -344,17 +347,17 @@ impl Options {
 
 const MOVE_COLUMNS: [&str; 5] = ["TOPIC", "PARTITION", "FROM", "TO", "SIZE"];
 
-fn move_row(one: &PartitionMove) -> Vec<String> {
-    let topic = one.partition.topic.clone();
-    let partition = one.partition.partition.to_string();
-    vec![topic, partition, output::numbers(&one.from), output::numbers(&one.to), units::human_size(one.bytes)]
+fn move_row(moving: &PartitionMove) -> Vec<String> {
+    let topic = moving.partition.topic.clone();
+    let partition = moving.partition.partition.to_string();
+    vec![topic, partition, output::numbers(&moving.from), output::numbers(&moving.to), units::human_size(moving.bytes)]
 }
 
 fn summary(moves: &[PartitionMove]) -> String {
     format!(
         "{} and {} to copy",
         wording::count(moves.len(), "move"),
-        units::human_size(moves.iter().map(|one| one.bytes).sum())
+        units::human_size(moves.iter().map(|moving| moving.bytes).sum())
     )
 }
 

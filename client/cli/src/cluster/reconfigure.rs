@@ -60,8 +60,10 @@ impl Changes {
             false => vec![ConfigResource::Cluster],
         };
         for validate_only in [true, false].into_iter().filter(|validate_only| *validate_only || !dry_run) {
-            for resource in resources.iter().filter(|_| !changes.is_empty()) {
-                admin.alter_configs(resource, &changes, validate_only).await?;
+            if !changes.is_empty() {
+                for resource in &resources {
+                    admin.alter_configs(resource, &changes, validate_only).await?;
+                }
             }
             for (broker, (_, level)) in brokers.ids.iter().flat_map(|id| levels.iter().map(move |level| (id, level))) {
                 admin.set_log_level(*broker, level.as_deref(), validate_only).await?;
@@ -84,7 +86,11 @@ async fn check(
     changes: &[(String, Option<String>)],
 ) -> Result<BTreeSet<String>, Failure> {
     let mut notes = BTreeSet::new();
-    for broker in brokers.ids.iter().filter(|_| !changes.is_empty()) {
+    if changes.is_empty() {
+        return Ok(notes);
+    }
+
+    for broker in &brokers.ids {
         let known = admin.describe_configs(&ConfigResource::Broker(*broker), None, true).await?;
         for (name, value) in changes {
             let Some(entry) = find(&known, name)? else { continue };

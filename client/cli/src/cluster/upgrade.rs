@@ -95,7 +95,9 @@ impl Levels {
         let level = brokers.iter().map(|(_, feature)| feature.level).max().unwrap_or(0);
         let kafka = KAFKA_FEATURES.map(|(name, json_name)| {
             let known = || {
-                all_features.iter().map(|features| features.get(name).map_or((0, 0), |one| (one.level, one.highest)))
+                all_features
+                    .iter()
+                    .map(|features| features.get(name).map_or((0, 0), |feature| (feature.level, feature.highest)))
             };
             let level = known().map(|(level, _)| level).max().unwrap_or(0);
             KafkaFeature { name, json_name, level, highest: known().map(|(_, highest)| highest).min().unwrap_or(0) }
@@ -111,7 +113,8 @@ impl Levels {
     /// Returns what stops `upgrade finish`, if anything does.
     fn obstacle(&self) -> Option<String> {
         let highest = self.highest();
-        let old: Vec<i32> = self.brokers.iter().filter(|(_, one)| one.highest == highest).map(|(id, _)| *id).collect();
+        let old: Vec<i32> =
+            self.brokers.iter().filter(|(_, levels)| levels.highest == highest).map(|(id, _)| *id).collect();
         if old.len() < self.brokers.len() {
             Some(format!("upgrade all nodes first: {} still support only level {highest}", output::numbers(&old)))
         } else if !self.silent.is_empty() {

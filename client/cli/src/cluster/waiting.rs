@@ -64,9 +64,9 @@ impl Estimate {
         if moves.is_empty() {
             return None;
         }
-        let bytes: i64 = moves.iter().map(|one| one.bytes_left).sum();
+        let bytes: i64 = moves.iter().map(|moving| moving.bytes_left).sum();
         let time = self.time_left(now, i64::try_from(moves.len()).unwrap_or(i64::MAX), bytes);
-        let outlook = match (moves.iter().find_map(|one| one.obstacle.as_ref()), time) {
+        let outlook = match (moves.iter().find_map(|moving| moving.obstacle.as_ref()), time) {
             (Some(obstacle), _) => format!("; waiting, because {obstacle}"),
             (None, Some(seconds @ ..120)) => format!(", about {} s", seconds.max(1)),
             (None, Some(seconds)) => format!(", about {} min", seconds / 60),

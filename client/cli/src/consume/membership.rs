@@ -168,15 +168,16 @@ impl Backlog {
             return Ok(is_over);
         }
         self.unassigned_since = Instant::now();
-        let new: Vec<_> = assigned.iter().filter(|one| !self.ends.contains_key(*one)).cloned().collect();
+        let new: Vec<_> = assigned.iter().filter(|partition| !self.ends.contains_key(*partition)).cloned().collect();
         if !new.is_empty() {
-            let wanted: Vec<_> = new.iter().map(|one| (one.topic.clone(), one.partition, StartFrom::Latest)).collect();
+            let wanted: Vec<_> =
+                new.iter().map(|partition| (partition.topic.clone(), partition.partition, StartFrom::Latest)).collect();
             let ends = self.admin.list_offsets(&wanted).await?;
             self.ends.extend(new.into_iter().zip(ends.into_iter().map(|end| end.offset)));
         }
-        let is_read = |one: &TopicPartition| {
-            let position = consumer.position(&one.topic, one.partition);
-            position.zip(self.ends.get(one)).is_some_and(|(position, end)| position >= *end)
+        let is_read = |partition: &TopicPartition| {
+            let position = consumer.position(&partition.topic, partition.partition);
+            position.zip(self.ends.get(partition)).is_some_and(|(position, end)| position >= *end)
         };
         Ok(assigned.iter().all(is_read))
     }

@@ -58,7 +58,8 @@ async fn topics(client: &Client, arguments: &ConsumeArguments) -> Result<Vec<Str
         let list = topics.join("|");
         let pattern = Regex::new(&format!("^(?:{list})$")).map_err(|error| Failure::Usage(error.to_string()))?;
         let all = client.admin().list_topics().await?.into_iter();
-        topics = all.filter(|one| !one.is_internal && pattern.is_match(&one.name)).map(|one| one.name).collect();
+        topics =
+            all.filter(|topic| !topic.is_internal && pattern.is_match(&topic.name)).map(|topic| topic.name).collect();
         if topics.is_empty() {
             return Err(Failure::NotFound(format!("no topic matches {list}")));
         }

@@ -141,7 +141,7 @@ async fn new_topics(admin: &Admin, group: &str, topics: &[String]) -> Result<Vec
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Vec::new(),
         offsets => offsets?,
     };
-    let has_begun = |topic: &String| offsets.iter().any(|one| one.topic == *topic && one.start.is_some());
+    let has_begun = |topic: &String| offsets.iter().any(|offset| offset.topic == *topic && offset.start.is_some());
     Ok(topics.iter().filter(|topic| !has_begun(topic)).cloned().collect())
 }
 
@@ -163,7 +163,8 @@ impl Backlog<'_> {
         let offsets = self.admin.share_group_offsets(self.group).await?;
         let is_done = |lag: Option<i64>| lag.map_or(idle >= UNKNOWN_LAG_WAIT, |lag| lag == 0);
         Ok(self.topics.iter().all(|topic| {
-            let lags: Vec<_> = offsets.iter().filter(|one| one.topic == *topic).map(|one| one.lag).collect();
+            let lags: Vec<_> =
+                offsets.iter().filter(|offset| offset.topic == *topic).map(|offset| offset.lag).collect();
             if lags.is_empty() { is_done(None) } else { lags.into_iter().all(is_done) }
         }))
     }

@@ -81,7 +81,10 @@ impl Summary {
                     LetterRange::append(self.reasons.entry(key).or_default(), letter.id());
                 }
             }
-            for (letter, outcome) in outcomes.iter().filter(|_| is_json) {
+            if !is_json {
+                return Ok(());
+            }
+            for (letter, outcome) in outcomes {
                 output::object(&json!({
                     "letter": letter.id().to_string(), "topic": letter.topic, "partition": letter.partition,
                     "offset": letter.offset, "result": outcome.name(), "reason": outcome.reason(),

@@ -79,7 +79,7 @@ async fn resolve(address: &str, patience: Duration, findings: &mut Vec<Finding>)
         Finding::problem("name", format!("this host cannot resolve {host}: {error}"))
             .advice("Check the spelling. The name of a container or a pod resolves only inside its network")
     })?;
-    let ips: Vec<String> = found.iter().map(|one| one.ip().to_string()).collect();
+    let ips: Vec<String> = found.iter().map(|candidate| candidate.ip().to_string()).collect();
     findings.push(Finding::ok("name", format!("{host} is {}", ips.join(", "))));
     Ok(found)
 }
@@ -87,9 +87,9 @@ async fn resolve(address: &str, patience: Duration, findings: &mut Vec<Finding>)
 /// Returns the first of the addresses that accepts a connection.
 async fn connect(candidates: &[SocketAddr], patience: Duration) -> Result<SocketAddr, Finding> {
     let all = candidates.iter().map(ToString::to_string).collect::<Vec<_>>().join(" or ");
-    let attempt = |one: &SocketAddr| {
-        let one = *one;
-        Box::pin(async move { TcpStream::connect(one).await.map(|_| one) })
+    let attempt = |candidate: &SocketAddr| {
+        let candidate = *candidate;
+        Box::pin(async move { TcpStream::connect(candidate).await.map(|_| candidate) })
     };
     let problem = |text: String, advice: &str| Err(Finding::problem("port", text).advice(advice));
     match timeout(patience, select_ok(candidates.iter().map(attempt))).await {

@@ -53,8 +53,12 @@ pub(super) async fn advertised(
     patience: Duration,
     findings: &mut Vec<Finding>,
 ) -> Brokers {
-    let broker =
-        |one: &MetadataResponseBroker| Broker { id: one.node_id, host: one.host.clone(), port: one.port, rack: None };
+    let broker = |listed: &MetadataResponseBroker| Broker {
+        id: listed.node_id,
+        host: listed.host.clone(),
+        port: listed.port,
+        rack: None,
+    };
     let mut all: Vec<Broker> = first.metadata.brokers.iter().map(broker).collect();
     all.sort_by_key(|broker| broker.id);
     let id = first.metadata.cluster_id.as_deref().unwrap_or("without an id");
@@ -68,7 +72,11 @@ pub(super) async fn advertised(
     let mut brokers = Brokers::new();
     for (broker, (steps, reached)) in all.iter().zip(join_all(attempts).await) {
         let finding = judge(broker, &all, first, steps, reached.as_ref());
-        brokers.extend(reached.filter(|_| finding.outcome != Outcome::Problem).map(|reached| (broker.id, reached)));
+        if let Some(reached) = reached
+            && finding.outcome != Outcome::Problem
+        {
+            brokers.insert(broker.id, reached);
+        }
         findings.push(finding);
     }
     brokers
@@ -98,7 +106,8 @@ fn judge(broker: &Broker, all: &[Broker], first: &Reached, steps: Vec<Finding>, 
 /// Checks that the brokers have the requests that clients need, and run the same release.
 pub(super) async fn versions(first: &Reached, brokers: &Brokers) -> Option<Finding> {
     let all: Vec<&Reached> = std::iter::once(first).chain(brokers.values()).collect();
-    if let Some(error) = all.iter().find_map(|one| NEEDED.iter().find_map(|key| one.probe.version(*key).err())) {
+    if let Some(error) = all.iter().find_map(|reached| NEEDED.iter().find_map(|key| reached.probe.version(*key).err()))
+    {
         let advice =
             "Upgrade the older side. If this is the port of a controller of Apache Kafka, use that of a broker";
         return Some(Finding::problem("versions", error.to_string()).advice(advice));
@@ -109,7 +118,7 @@ pub(super) async fn versions(first: &Reached, brokers: &Brokers) -> Option<Findi
         ..ApiVersionsRequest::default()
     };
     // As in the first request of a connection: later versions may be newer than the broker.
-    let answers = join_all(all.iter().map(|one| one.probe.call(&request, 3))).await;
+    let answers = join_all(all.iter().map(|reached| reached.probe.call(&request, 3))).await;
     let mut releases = BTreeSet::new();
     for answer in answers.into_iter().flatten() {
         let formats = answer.supported_features.iter().find(|feature| feature.name == FORMATS);
@@ -141,7 +150,8 @@ pub(super) async fn clock(first: &Reached) -> Finding {
     };
     let after = now_ms();
     let quorum = answer.topics.iter().flat_map(|topic| &topic.partitions).next();
-    let leader = quorum.and_then(|quorum| quorum.current_voters.iter().find(|one| one.replica_id == quorum.leader_id));
+    let leader =
+        quorum.and_then(|quorum| quorum.current_voters.iter().find(|voter| voter.replica_id == quorum.leader_id));
     let Some(leader) = leader.filter(|leader| leader.last_fetch_timestamp >= 0) else {
         let is_denied = answer.error_code == ErrorCode::ClusterAuthorizationFailed.number();
         let why = if is_denied { "this client may not describe the cluster" } else { "no controller answers" };

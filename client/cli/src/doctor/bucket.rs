@@ -18,9 +18,9 @@ const ADVICE: &str =
 pub(super) async fn examine(node: i32, leader: &Reached, name: &str, logs: &Logs) -> Option<Finding> {
     let request = DescribeRemoteStorageRequest { topics: Some(vec![name.to_owned()]), include_bucket: false };
     let described = leader.probe.call(&request, i16::MAX).await.ok()?.topics.pop()?;
-    let (partition, start, local_start) = described.partitions.iter().find_map(|one| {
-        let start = logs.get(&one.partition)?.start;
-        (start < one.local_start_offset).then_some((one.partition, start, one.local_start_offset))
+    let (partition, start, local_start) = described.partitions.iter().find_map(|partition| {
+        let start = logs.get(&partition.partition)?.start;
+        (start < partition.local_start_offset).then_some((partition.partition, start, partition.local_start_offset))
     })?;
 
     let wanted = FetchPartition { partition, fetch_offset: start, partition_max_bytes: 1, ..Default::default() };

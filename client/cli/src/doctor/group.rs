@@ -65,9 +65,12 @@ pub(super) async fn examine(builder: ClientBuilder, group: &str, topic: Option<&
             return super::share_group::examine(&admin, &described, topic).await;
         }
         let mut committed = admin.group_offsets(group).await?;
-        committed.retain(|one| Some(one.topic.as_str()) == topic && logs.contains_key(&one.partition));
+        committed.retain(|commit| Some(commit.topic.as_str()) == topic && logs.contains_key(&commit.partition));
         let lag = admin.describe_lags(&committed).await?.into_iter().sum();
-        let offsets = topic.filter(|_| !logs.is_empty()).map(|topic| offsets(&described, topic, &committed, logs, lag));
+        let offsets = match topic {
+            Some(topic) if !logs.is_empty() => Some(offsets(&described, topic, &committed, logs, lag)),
+            _ => None,
+        };
         Ok(std::iter::once(members(&described, topic)).chain(offsets).collect())
     };
     match asking.await {
@@ -108,8 +111,9 @@ fn offsets(
     measured: Option<i64>,
 ) -> Finding {
     let group = &described.group;
-    let with_log = |one: &CommittedOffset| Some((one.partition, one.offset, logs.get(&one.partition)?.clone()));
-    let known: Vec<_> = committed.iter().filter(|one| one.topic == topic).filter_map(with_log).collect();
+    let with_log =
+        |commit: &CommittedOffset| Some((commit.partition, commit.offset, logs.get(&commit.partition)?.clone()));
+    let known: Vec<_> = committed.iter().filter(|commit| commit.topic == topic).filter_map(with_log).collect();
     let having = |is_it: fn(i64, &Range<i64>) -> bool| -> Vec<i32> {
         known.iter().filter(|(_, offset, log)| is_it(*offset, log)).map(|(partition, ..)| *partition).collect()
     };

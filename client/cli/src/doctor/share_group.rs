@@ -51,9 +51,9 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
 }
 
 fn offsets(group: &str, topic: &str, offsets: &[ShareGroupOffset]) -> Finding {
-    let begun: Vec<_> = offsets.iter().filter(|one| one.topic == topic && one.start.is_some()).collect();
+    let begun: Vec<_> = offsets.iter().filter(|offset| offset.topic == topic && offset.start.is_some()).collect();
     let reset = format!("`highwater group reset {} --topic {} --to start`", acl::quoted(group), acl::quoted(topic));
-    match begun.iter().map(|one| one.lag).sum::<Option<i64>>() {
+    match begun.iter().map(|offset| offset.lag).sum::<Option<i64>>() {
         _ if begun.is_empty() => {
             Finding::warning("offsets", format!("{group} has not begun to read {topic}")).advice(FIRST_START)
         }

@@ -48,7 +48,10 @@ pub(super) async fn examine(
     };
     findings.push(Finding::ok("topic", format!("{name} has {}", wording::count(topic.partitions.len(), "partition"))));
     let mut led: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
-    topic.partitions.iter().for_each(|one| led.entry(one.leader_id).or_default().push(one.partition_index));
+    topic
+        .partitions
+        .iter()
+        .for_each(|partition| led.entry(partition.leader_id).or_default().push(partition.partition_index));
     led.values_mut().for_each(|partitions| partitions.sort_unstable());
     findings.extend(leaders(&led, brokers));
     let reads = led.iter().filter_map(|(leader, partitions)| Some(fetch(brokers.get(leader)?, name, partitions)));
@@ -70,7 +73,10 @@ pub(super) async fn examine(
             .push(Finding::ok("rights", format!("this client may read {name}{}", if is_known { write } else { "" })));
         findings.push(records(name, &read));
     }
-    let logs = read.iter().map(|one| (one.partition_index, one.log_start_offset..one.high_watermark)).collect();
+    let logs = read
+        .iter()
+        .map(|partition| (partition.partition_index, partition.log_start_offset..partition.high_watermark))
+        .collect();
     let old_reads = led.keys().filter_map(|node| Some(bucket::examine(*node, brokers.get(node)?, name, &logs)));
     findings.extend(join_all(old_reads).await.into_iter().flatten());
     logs
@@ -151,7 +157,9 @@ async fn fetch(leader: &Reached, name: &str, partitions: &[i32]) -> Result<Vec<P
 /// Returns one problem for each error code.
 fn failures(prober: &Prober, name: &str, failed: &[PartitionData]) -> Vec<Finding> {
     let mut by_code: BTreeMap<i16, Vec<i32>> = BTreeMap::new();
-    failed.iter().for_each(|one| by_code.entry(one.error_code).or_default().push(one.partition_index));
+    failed
+        .iter()
+        .for_each(|partition| by_code.entry(partition.error_code).or_default().push(partition.partition_index));
     let problem = |(code, partitions): (i16, Vec<i32>)| match ErrorCode::from_number(code) {
         ErrorCode::TopicAuthorizationFailed => denied(prober, &format!("topic:{name}")),
         code @ ErrorCode::KafkaStorageError => {
@@ -165,9 +173,9 @@ fn failures(prober: &Prober, name: &str, failed: &[PartitionData]) -> Vec<Findin
 }
 
 fn records(name: &str, read: &[PartitionData]) -> Finding {
-    let is_held = |one: &&PartitionData| (0..one.high_watermark).contains(&one.last_stable_offset);
-    let held: Vec<i32> = read.iter().filter(is_held).map(|one| one.partition_index).collect();
-    let span = |one: &PartitionData| one.high_watermark.saturating_sub(one.log_start_offset);
+    let is_held = |partition: &&PartitionData| (0..partition.high_watermark).contains(&partition.last_stable_offset);
+    let held: Vec<i32> = read.iter().filter(is_held).map(|partition| partition.partition_index).collect();
+    let span = |partition: &PartitionData| partition.high_watermark.saturating_sub(partition.log_start_offset);
     let offsets = read.iter().map(span).fold(0, i64::saturating_add);
     if !held.is_empty() {
         let text =
@@ -176,7 +184,7 @@ fn records(name: &str, read: &[PartitionData]) -> Finding {
         Finding::warning("records", text).advice(advice)
     } else if offsets > 0 {
         Finding::ok("records", format!("{name} has {} to read", wording::count(offsets, "offset")))
-    } else if read.iter().any(|one| one.high_watermark > 0) {
+    } else if read.iter().any(|partition| partition.high_watermark > 0) {
         Finding::warning("records", format!("all records of {name} were deleted, by retention or a trim"))
     } else {
         Finding::warning("records", format!("no record was written to {name} yet"))

@@ -134,7 +134,11 @@ impl Typed {
 
     /// Returns what was typed for the arguments that `is_meant` chooses.
     fn values(&self, is_meant: impl Fn(&clap::Arg) -> bool) -> Vec<&str> {
-        let ids = self.command.get_arguments().filter(|argument| is_meant(argument)).map(|one| one.get_id().as_str());
+        let ids = self
+            .command
+            .get_arguments()
+            .filter(|argument| is_meant(argument))
+            .map(|argument| argument.get_id().as_str());
         let typed = ids.filter(|id| self.matches.value_source(id) == Some(ValueSource::CommandLine));
         typed.filter_map(|id| self.matches.get_raw(id)).flatten().filter_map(|value| value.to_str()).collect()
     }

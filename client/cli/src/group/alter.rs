@@ -88,7 +88,9 @@ async fn check_names(admin: &Admin, group: &str, changes: &[ConfigChange]) -> Re
 }
 
 async fn prepare_letter_topic(admin: &Admin, group: &str, topic: &str, dry_run: bool) -> Result<(), Failure> {
-    if let Some(done) = prepare_group_topic(admin, group, topic, dry_run).await?.filter(|_| !dry_run) {
+    if let Some(done) = prepare_group_topic(admin, group, topic, dry_run).await?
+        && !dry_run
+    {
         eprintln!("{done} topic {topic}, with {CONSENT_SETTING}=true");
     }
     Ok(())

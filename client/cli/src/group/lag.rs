@@ -63,8 +63,8 @@ async fn show(client: &Client, group: &str, is_json: bool) -> Result<(), Failure
     for (topic, numbers) in described.members.iter().flat_map(|member| member.partitions.clone()) {
         partitions.extend(numbers.into_iter().map(|number| ((topic.clone(), number), None)));
     }
-    partitions.extend(offsets.committed.iter().map(|one| (partition_of(one), Some(one.offset))));
-    partitions.extend(offsets.shared.iter().map(|(partition, one)| (partition.clone(), one.start)));
+    partitions.extend(offsets.committed.iter().map(|commit| (partition_of(commit), Some(commit.offset))));
+    partitions.extend(offsets.shared.iter().map(|(partition, offset)| (partition.clone(), offset.start)));
     let logs = LogOffsets::of(client, partitions.keys(), offsets.committed.iter()).await?;
     let delayed = if described.is_share_group() { delayed_records(&admin, group).await? } else { BTreeMap::new() };
     let mut rows = Vec::new();
@@ -160,7 +160,10 @@ impl Offsets {
             return Ok(Self { committed: admin.group_offsets(group).await?, ..Self::default() });
         }
         let shared = admin.share_group_offsets(group).await?.into_iter();
-        Ok(Self { shared: shared.map(|one| ((one.topic.clone(), one.partition), one)).collect(), ..Self::default() })
+        Ok(Self {
+            shared: shared.map(|offset| ((offset.topic.clone(), offset.partition), offset)).collect(),
+            ..Self::default()
+        })
     }
 
     fn len(&self) -> usize {
@@ -169,8 +172,8 @@ impl Offsets {
 
     fn total(&self, logs: &LogOffsets) -> TotalLag {
         let mut total = logs.sum(&self.committed);
-        total.records += self.shared.values().filter_map(|one| one.lag).sum::<i64>();
-        total.unknown += self.shared.values().filter(|one| one.lag.is_none()).count();
+        total.records += self.shared.values().filter_map(|offset| offset.lag).sum::<i64>();
+        total.unknown += self.shared.values().filter(|offset| offset.lag.is_none()).count();
         total
     }
 }
@@ -223,16 +226,17 @@ impl LogOffsets {
                 _ => {}
             }
         }
-        let committed: Vec<_> = committed.filter(|one| logs.contains_key(&partition_of(one))).cloned().collect();
+        let committed: Vec<_> = committed.filter(|commit| logs.contains_key(&partition_of(commit))).cloned().collect();
         let lags = committed.iter().zip(admin.describe_lags(&committed).await?);
         let measured: BTreeMap<_, _> =
-            lags.filter_map(|(one, lag)| Some(((partition_of(one), one.offset), lag?))).collect();
+            lags.filter_map(|(commit, lag)| Some(((partition_of(commit), commit.offset), lag?))).collect();
         let mut tails = Tails::default();
         if counts.contains_key(TRANSACTIONS_TOPIC) {
-            let unmeasured = committed.iter().filter(|one| !measured.contains_key(&(partition_of(one), one.offset)));
-            let unread = unmeasured.filter_map(|one| {
-                let (start, end) = logs.get(&partition_of(one))?;
-                Some((partition_of(one), one.offset.max(*start)..*end))
+            let unmeasured =
+                committed.iter().filter(|commit| !measured.contains_key(&(partition_of(commit), commit.offset)));
+            let unread = unmeasured.filter_map(|commit| {
+                let (start, end) = logs.get(&partition_of(commit))?;
+                Some((partition_of(commit), commit.offset.max(*start)..*end))
             });
             tails = Tails::read(client, unread).await;
         }
@@ -254,7 +258,8 @@ impl LogOffsets {
     }
 
     fn sum(&self, offsets: &[CommittedOffset]) -> TotalLag {
-        let lags: Vec<Option<i64>> = offsets.iter().map(|one| self.lag(&partition_of(one), one.offset)).collect();
+        let lags: Vec<Option<i64>> =
+            offsets.iter().map(|commit| self.lag(&partition_of(commit), commit.offset)).collect();
         let unknown = lags.iter().filter(|lag| lag.is_none()).count();
         TotalLag { records: lags.into_iter().flatten().sum(), unknown }
     }

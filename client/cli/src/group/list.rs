@@ -32,7 +32,8 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     warn_if_unknown("--state", arguments.state.as_deref(), &STATES);
     warn_if_unknown("--type", arguments.kind.as_deref(), &TYPES);
 
-    let matches = |wanted: &Option<String>, own: &str| wanted.as_ref().is_none_or(|one| one.eq_ignore_ascii_case(own));
+    let matches =
+        |wanted: &Option<String>, own: &str| wanted.as_ref().is_none_or(|filter| filter.eq_ignore_ascii_case(own));
     let mut groups = super::list_live(&arguments.connect.client().await?.admin()).await?;
     groups.retain(|group| matches(&arguments.state, &group.state) && matches(&arguments.kind, &group.kind));
     if arguments.json {

@@ -58,7 +58,7 @@ impl Topics {
         let mut topics = self.topics.clone();
         if self.all_topics {
             let there = admin.list_topics().await?.into_iter().map(|topic| topic.name);
-            topics = there.filter(|name| committed.iter().any(|one| one.topic == *name)).collect();
+            topics = there.filter(|name| committed.iter().any(|commit| commit.topic == *name)).collect();
         }
         topics.sort_unstable();
         topics.dedup();
@@ -100,10 +100,10 @@ async fn share_offsets(admin: &Admin, group: &str) -> Result<Vec<CommittedOffset
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Vec::new(),
         offsets => offsets?,
     };
-    let start = |one: ShareGroupOffset| CommittedOffset {
-        offset: one.start.unwrap_or(-1),
-        topic: one.topic,
-        partition: one.partition,
+    let start = |shared: ShareGroupOffset| CommittedOffset {
+        offset: shared.start.unwrap_or(-1),
+        topic: shared.topic,
+        partition: shared.partition,
     };
     Ok(offsets.into_iter().map(start).collect())
 }
@@ -120,16 +120,21 @@ pub(super) async fn run(arguments: ResetArguments) -> Result<(), Failure> {
         after.extend(reset_offsets(&admin, &name, arguments.partitions.as_ref(), arguments.to).await?);
     }
     let mut rows = Vec::new();
-    for one in &after {
-        let old = before.iter().find(|old| (&old.topic, old.partition) == (&one.topic, one.partition));
+    for commit in &after {
+        let old = before.iter().find(|old| (&old.topic, old.partition) == (&commit.topic, commit.partition));
         let old = old.map(|old| old.offset).filter(|offset| *offset >= 0);
         if arguments.json {
             output::object(&json!({
-                "group": group, "topic": one.topic, "partition": one.partition, "offset": old,
-                "new_offset": one.offset,
+                "group": group, "topic": commit.topic, "partition": commit.partition, "offset": old,
+                "new_offset": commit.offset,
             }))?;
         }
-        rows.push(vec![one.topic.clone(), one.partition.to_string(), output::or_dash(old), one.offset.to_string()]);
+        rows.push(vec![
+            commit.topic.clone(),
+            commit.partition.to_string(),
+            output::or_dash(old),
+            commit.offset.to_string(),
+        ]);
     }
     if !arguments.json {
         output::table(&["TOPIC", "PARTITION", "OFFSET", "NEW"], &rows)?;

@@ -212,9 +212,9 @@ fn find_separator(head: &[u8]) -> Result<u8, String> {
     match candidates[..] {
         [] if has_title => Err("the first row has one cell, and the others have more: remove the lines above the header, or name the --separator".to_owned()),
 [] => Ok(b','),
-        [.., (rows, one), (most, other)] if rows == most => Err(format!(
+        [.., (rows, first), (most, other)] if rows == most => Err(format!(
             "both {:?} and {:?} may separate its cells: choose one with --separator",
-            char::from(one),
+            char::from(first),
             char::from(other)
         )),
         [.., (_, best)] => Ok(best),

@@ -144,7 +144,8 @@ impl SourceFlags {
             builder = builder.set("security.protocol", protocol)?.set("sasl.username", user)?;
         }
         let has_password = property("sasl.password").or(property("sasl.jaas.config")).is_some();
-        let asked = self.source_user.as_ref().or(property("sasl.username").filter(|_| !has_password));
+        let user_without_password = if has_password { None } else { property("sasl.username") };
+        let asked = self.source_user.as_ref().or(user_without_password);
         if let Some(password) = read_password(self.source_password_file.as_deref(), asked)? {
             if !builder.has_login() {
                 return Err(Failure::Usage("--source-password-file needs --source-user".to_owned()));

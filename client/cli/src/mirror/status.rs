@@ -152,7 +152,7 @@ fn summary(mirror: &Mirror) -> Value {
 }
 
 fn object(mirror: &Mirror) -> Value {
-    let setting = |one: &MirrorSetting| json!({ "name": one.name, "value": one.value, "is_default": one.is_default, "is_sensitive": one.is_secret });
+    let setting = |setting: &MirrorSetting| json!({ "name": setting.name, "value": setting.value, "is_default": setting.is_default, "is_sensitive": setting.is_secret });
     let mut object = summary(mirror);
     object["topics"] = mirror.topics.iter().map(topic_object).collect();
     object["configs"] = mirror.settings.iter().map(setting).collect();
@@ -162,12 +162,12 @@ fn object(mirror: &Mirror) -> Value {
 }
 
 fn topic_object(topic: &MirroredTopic) -> Value {
-    let partition = |one: &MirroredPartition| {
+    let partition = |partition: &MirroredPartition| {
         json!({
-            "partition": one.partition, "state": mirror::partition_state(topic, one), "node": one.node,
-            "copied_end": one.copied_end, "source_end": one.source_end, "source_stable_end": one.source_stable_end,
-            "lag": one.lag(), "lag_ms": one.lag_ms, "copied_bytes": one.copied_bytes, "missed_offsets": one.missed_offsets,
-            "error": one.error,
+            "partition": partition.partition, "state": mirror::partition_state(topic, partition), "node": partition.node,
+            "copied_end": partition.copied_end, "source_end": partition.source_end, "source_stable_end": partition.source_stable_end,
+            "lag": partition.lag(), "lag_ms": partition.lag_ms, "copied_bytes": partition.copied_bytes, "missed_offsets": partition.missed_offsets,
+            "error": partition.error,
         })
     };
     let mut object = json!(Progress::of_topic(topic));

@@ -108,7 +108,7 @@ async fn carry_out_all(
 ) -> Result<(), Failure> {
     let group = |plan: &RecoveryPlan| (plan.action, plan.chosen, plan.remains.conflicting());
     plans.sort_by_key(group);
-    for some in plans.chunk_by(|one, next| group(one) == group(next)).flat_map(|same| same.chunks(AT_A_TIME)) {
+    for some in plans.chunk_by(|plan, next| group(plan) == group(next)).flat_map(|same| same.chunks(AT_A_TIME)) {
         carry_out(admin, some).await?;
         for plan in some {
             ends.extend(plan.end().map(|end| (plan.remains.partition.clone(), end)));
@@ -173,19 +173,20 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
         Err(error) if is_unknown_request(&error) => Vec::new(),
         Err(error) => return Err(error.into()),
     };
-    let faults: Faults = unusable.into_iter().map(|one| ((one.partition, one.node), one.fault)).collect();
+    let faults: Faults =
+        unusable.into_iter().map(|replica| ((replica.partition, replica.node), replica.fault)).collect();
 
     let mut found = Vec::new();
     let mut silent = BTreeMap::new();
     for topic in topics {
         if let Some(wanted) = arguments.partition
-            && topic.partitions.iter().all(|one| one.index != wanted)
+            && topic.partitions.iter().all(|partition| partition.index != wanted)
         {
             return Err(Failure::NotFound(format!("{} has no partition {wanted}", topic.name)));
         }
         let backups = backup_ends(admin, &topic, arguments).await?;
         for partition in
-            topic.partitions.iter().filter(|one| arguments.partition.is_none_or(|index| index == one.index))
+            topic.partitions.iter().filter(|partition| arguments.partition.is_none_or(|index| index == partition.index))
         {
             let id = TopicPartition::new(topic.name.clone(), partition.index);
             let differs = |broker: &i32| faults.get(&(id.clone(), *broker)) == Some(&ReplicaFault::Conflict);

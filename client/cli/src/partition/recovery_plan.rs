@@ -48,8 +48,10 @@ pub(super) struct RecoveryPlan {
 impl Replica {
     /// The end of its log, if the partition can continue with it. A replica that was created to replace a lost one is still empty.
     fn usable_end(&self) -> Option<(i64, i32)> {
-        let end = self.end.as_ref().ok().filter(|(offset, epoch)| *offset > 0 || *epoch >= 0);
-        end.copied().filter(|_| self.fault != Some(ReplicaFault::Offline))
+        if self.fault == Some(ReplicaFault::Offline) {
+            return None;
+        }
+        self.end.as_ref().ok().copied().filter(|(offset, epoch)| *offset > 0 || *epoch >= 0)
     }
 }
 

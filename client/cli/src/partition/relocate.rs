@@ -55,7 +55,7 @@ pub(super) async fn run(arguments: MoveArguments) -> Result<(), Failure> {
         );
     }
     admin.reassign(&partition, Some(&arguments.to)).await?;
-    while arguments.wait && admin.reassignments().await?.iter().any(|one| one.partition == partition) {
+    while arguments.wait && admin.reassignments().await?.iter().any(|moving| moving.partition == partition) {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     let (result, done) = if arguments.wait { ("moved", "is now on") } else { ("moving", "is moving to") };
@@ -71,10 +71,10 @@ async fn wait_for_leader(admin: &Admin, partition: &TopicPartition) -> Result<Ve
     let deadline = Instant::now() + LEADER_TIMEOUT;
     loop {
         let topic = admin.describe_topic(&partition.topic).await?;
-        let found = topic.partitions.iter().find(|one| one.index == partition.partition);
-        if found.is_none_or(|one| one.leader >= 0) {
+        let found = topic.partitions.iter().find(|listed| listed.index == partition.partition);
+        if found.is_none_or(|listed| listed.leader >= 0) {
             // If the partition does not exist, the controller rejects the move.
-            return Ok(found.map(|one| one.replicas.clone()).unwrap_or_default());
+            return Ok(found.map(|listed| listed.replicas.clone()).unwrap_or_default());
         }
         if Instant::now() >= deadline {
             let TopicPartition { topic, partition } = partition;

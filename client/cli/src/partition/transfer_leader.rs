@@ -31,10 +31,10 @@ pub(super) async fn run(arguments: TransferLeaderArguments) -> Result<(), Failur
     let admin = arguments.connect.client().await?.admin();
     let partition_id = TopicPartition::new(arguments.topic, arguments.partition);
     let topic = admin.describe_topic(&partition_id.topic).await?;
-    let Some(partition) = topic.partitions.iter().find(|one| one.index == partition_id.partition) else {
+    let Some(partition) = topic.partitions.iter().find(|partition| partition.index == partition_id.partition) else {
         return Err(Failure::NotFound(format!("{} has no partition {}", partition_id.topic, partition_id.partition)));
     };
-    if admin.reassignments().await?.iter().any(|one| one.partition == partition_id) {
+    if admin.reassignments().await?.iter().any(|moving| moving.partition == partition_id) {
         return Err(Failure::error("the partition is moving to other nodes: try again when it has moved"));
     }
     let next = match arguments.to {

@@ -172,11 +172,17 @@ pub(crate) async fn run(arguments: ProduceArguments) -> Result<(), Failure> {
         None
     };
     let mut delaying = is_delayed.then(|| DelayingTopics::new(client.admin()));
-    if let Some(delaying) = delaying.as_mut().filter(|_| !is_own && !arguments.create) {
+    if !is_own
+        && !arguments.create
+        && let Some(delaying) = &mut delaying
+    {
         delaying.check(&topic.as_ref().into()).await?;
     }
     let mut encoders = arguments.schemas.encoders(&arguments.connect, &client).await?;
-    if let Some(encoders) = encoders.as_mut().filter(|_| !is_own && !arguments.create) {
+    if !is_own
+        && !arguments.create
+        && let Some(encoders) = &mut encoders
+    {
         encoders.of(&topic.as_ref().into()).await?;
     }
     // Without `--create` nothing is created, also where the broker would create topics for any producer.
@@ -240,8 +246,8 @@ impl ProduceArguments {
 
     /// Returns the files to read, or `-` for standard input.
     fn files(&self) -> Vec<&Path> {
-        let first = self.first.iter().filter(|_| self.topic.is_some());
-        let files: Vec<&Path> = first.chain(&self.files).map(PathBuf::as_path).collect();
+        let first = if self.topic.is_some() { self.first.as_ref() } else { None };
+        let files: Vec<&Path> = first.into_iter().chain(&self.files).map(PathBuf::as_path).collect();
         if files.is_empty() { vec![Path::new("-")] } else { files }
     }
 
@@ -308,14 +314,16 @@ impl RecordSender<'_> {
                     _ => {}
                 }
             }
-            if let Some(topics) = self.topics.as_mut().filter(|_| !record.topic.is_empty()) {
-                topics.prepare(&record.topic, record.partition, &source).await?;
-            }
-            if let Some(delaying) = self.delaying.as_mut().filter(|_| !record.topic.is_empty()) {
-                delaying.check(&record.topic).await?;
-            }
-            if let Some(encoders) = self.encoders.as_mut().filter(|_| !record.topic.is_empty()) {
-                encoders.encode(&mut record).await.map_err(|failure| failure.about(input.line_name()))?;
+            if !record.topic.is_empty() {
+                if let Some(topics) = &mut self.topics {
+                    topics.prepare(&record.topic, record.partition, &source).await?;
+                }
+                if let Some(delaying) = &mut self.delaying {
+                    delaying.check(&record.topic).await?;
+                }
+                if let Some(encoders) = &mut self.encoders {
+                    encoders.encode(&mut record).await.map_err(|failure| failure.about(input.line_name()))?;
+                }
             }
             let delivery = self.producer.enqueue(record.into_record()).await;
             if self.sent.send(PendingRecord { name, delivery }).await.is_err() {

@@ -14,11 +14,11 @@ const SHOWN_CHARACTERS: usize = 200;
 
 pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failure> {
     if is_json {
-        let clusters = report.clusters.iter().map(|one| {
-            let ClusterBackup { cluster_id, state, saved_at_ms, taken_over_by, topics, groups, .. } = one;
+        let clusters = report.clusters.iter().map(|cluster| {
+            let ClusterBackup { cluster_id, state, saved_at_ms, taken_over_by, topics, groups, .. } = cluster;
             json!({ "cluster_id": cluster_id, "state": state, "saved_at_ms": saved_at_ms, "taken_over_by": taken_over_by,
-                    "topics": topics, "groups": groups, "earliest_ms": one.earliest_ms, "pinned_by": one.pinned_by,
-                    "histories": one.histories.iter().map(history_object).collect::<Value>() })
+                    "topics": topics, "groups": groups, "earliest_ms": cluster.earliest_ms, "pinned_by": cluster.pinned_by,
+                    "histories": cluster.histories.iter().map(history_object).collect::<Value>() })
         });
         let deleted = report.topics.iter().map(|TopicBackup { name, id, partitions, saved_at_ms, earliest_ms, .. }| {
             json!({ "topic": name, "id": id, "partitions": partitions, "deleted_at_ms": saved_at_ms, "earliest_ms": earliest_ms })
@@ -32,14 +32,14 @@ pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failur
     }
 
     eprintln!("backups in {}:", output::escaped(&report.bucket));
-    let row = |one: &ClusterBackup| {
+    let row = |cluster: &ClusterBackup| {
         vec![
-            one.cluster_id.clone(),
-            time(one.saved_at_ms),
-            one.topics.to_string(),
-            one.groups.to_string(),
-            time(one.earliest_ms),
-            state(one),
+            cluster.cluster_id.clone(),
+            time(cluster.saved_at_ms),
+            cluster.topics.to_string(),
+            cluster.groups.to_string(),
+            time(cluster.earliest_ms),
+            state(cluster),
         ]
     };
     output::table(
@@ -48,13 +48,13 @@ pub(super) fn listing(report: &BackupReport, is_json: bool) -> Result<(), Failur
     )?;
     kept_backups(report)?;
     if !report.topics.is_empty() {
-        let row = |one: &TopicBackup| {
+        let row = |topic: &TopicBackup| {
             vec![
-                one.name.clone(),
-                one.id.clone(),
-                one.partitions.to_string(),
-                time(one.saved_at_ms),
-                time(one.earliest_ms),
+                topic.name.clone(),
+                topic.id.clone(),
+                topic.partitions.to_string(),
+                time(topic.saved_at_ms),
+                time(topic.earliest_ms),
             ]
         };
         output::line("")?;
@@ -96,9 +96,9 @@ fn history_object(history: &LeftHistory) -> Value {
 
 /// Prints the topics and the warnings. Before a change, they go where the prompt goes.
 pub(super) fn plan(plan: &BackupReport, precedes_change: bool) -> Result<(), Failure> {
-    let row = |one: &TopicBackup| {
-        let size = one.bytes.map_or_else(|| "-".to_owned(), human_size);
-        vec![one.name.clone(), one.partitions.to_string(), size, time(one.saved_at_ms)]
+    let row = |topic: &TopicBackup| {
+        let size = topic.bytes.map_or_else(|| "-".to_owned(), human_size);
+        vec![topic.name.clone(), topic.partitions.to_string(), size, time(topic.saved_at_ms)]
     };
     let rows: Vec<_> = plan.topics.iter().map(row).collect();
     let table =
@@ -132,7 +132,7 @@ pub(super) fn object(report: &BackupReport, result: &str) -> Result<(), Failure>
 }
 
 fn warning_objects(report: &BackupReport) -> Value {
-    let object = |one: &RestoreWarning| json!({ "kind": one.kind, "message": one.message, "subjects": one.subjects });
+    let object = |warning: &RestoreWarning| json!({ "kind": warning.kind, "message": warning.message, "subjects": warning.subjects });
     report.warnings.iter().map(object).collect()
 }
 

@@ -66,7 +66,12 @@ async fn why_unserved(client: &Client, TopicPartition { topic, partition }: &Top
         return format!("; {topic}-{partition} has no leader");
     };
     let described = client.admin().describe_remote_storage(leader, Some(&[topic]), false).await.unwrap_or_default();
-    match described.partitions.into_iter().find(|one| one.partition == *partition).and_then(|one| one.failure) {
+    match described
+        .partitions
+        .into_iter()
+        .find(|remote| remote.partition == *partition)
+        .and_then(|remote| remote.failure)
+    {
         Some(why) => format!("; {topic}-{partition} is trying again: {why}"),
         None => String::new(),
     }

@@ -37,8 +37,8 @@ pub(crate) struct Versions(BTreeMap<String, BTreeMap<i32, SubjectVersion>>);
 
 impl Versions {
     /// Returns whether the version is new.
-    pub(crate) fn insert(&mut self, one: SubjectVersion) -> bool {
-        self.0.entry(one.subject.clone()).or_default().insert(one.version, one).is_none()
+    pub(crate) fn insert(&mut self, schema: SubjectVersion) -> bool {
+        self.0.entry(schema.subject.clone()).or_default().insert(schema.version, schema).is_none()
     }
 
     pub(crate) fn subjects(&self) -> impl Iterator<Item = &String> {
@@ -59,9 +59,9 @@ impl TryFrom<Vec<SubjectVersion>> for Versions {
 
     fn try_from(list: Vec<SubjectVersion>) -> Result<Self, String> {
         let mut versions = Self::default();
-        for one in list {
-            let name = format!("{}:{}", one.subject, one.version);
-            if one.subject.is_empty() || one.version < 1 || one.id < 0 || !versions.insert(one) {
+        for schema in list {
+            let name = format!("{}:{}", schema.subject, schema.version);
+            if schema.subject.is_empty() || schema.version < 1 || schema.id < 0 || !versions.insert(schema) {
                 return Err(format!("{name} is there twice, or has no valid subject, version and id"));
             }
         }
@@ -104,7 +104,7 @@ impl Contents {
     }
 
     pub(super) fn live<'a>(&'a self, subject: &str) -> impl Iterator<Item = &'a SubjectVersion> + use<'a> {
-        self.schemas.of(subject).filter(|one| !one.is_deleted)
+        self.schemas.of(subject).filter(|schema| !schema.is_deleted)
     }
 
     /// Returns name and text of all that a schema of `subject` references: from here, or else from the registry.
@@ -114,7 +114,7 @@ impl Contents {
         subject: &str,
         references: &[Reference],
     ) -> Result<Vec<(String, String)>, Failure> {
-        let local = |subject: &str, version| self.find(subject, version).map(|one| one.definition.clone());
+        let local = |subject: &str, version| self.find(subject, version).map(|schema| schema.definition.clone());
         Ok(registry.sources(context_of(subject), references, local).await?)
     }
 

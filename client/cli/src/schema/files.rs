@@ -73,9 +73,11 @@ impl Place {
 
     /// Says `FILE:LINE:COLUMN: …`.
     pub(super) fn describe(&self, error: &SchemaError) -> String {
-        match error.place.filter(|_| self.is_file && error.reference.is_none()) {
-            Some((line, column)) => format!("{}:{line}:{column}: {}", self.name, output::escaped(&error.message)),
-            None => format!("{}: {}", self.name, output::escaped(&error.to_string())),
+        match error.place {
+            Some((line, column)) if self.is_file && error.reference.is_none() => {
+                format!("{}:{line}:{column}: {}", self.name, output::escaped(&error.message))
+            }
+            _ => format!("{}: {}", self.name, output::escaped(&error.to_string())),
         }
     }
 

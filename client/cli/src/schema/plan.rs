@@ -143,62 +143,64 @@ impl<'a> Comparison<'a> {
 
         let (mut ordered, cyclic) = ordered(file);
         put_highest_ids_first(file, &mut ordered);
-        cyclic.iter().for_each(|one| self.reject(one, "its references form a cycle: remove one of them"));
+        cyclic.iter().for_each(|schema| self.reject(schema, "its references form a cycle: remove one of them"));
         let mut ids = BTreeMap::new();
         let mut changed = BTreeSet::new();
         let mut last_deletions = Vec::new();
-        for one in ordered {
-            let first: &SubjectVersion = ids.entry((context_of(&one.subject), one.id)).or_insert(one);
-            match &states[&(one.subject.as_str(), one.version)] {
-                State::Conflict(why) => self.reject(one, why),
-                State::Missing | State::Moved(_) if first.definition != one.definition => {
+        for schema in ordered {
+            let first: &SubjectVersion = ids.entry((context_of(&schema.subject), schema.id)).or_insert(schema);
+            match &states[&(schema.subject.as_str(), schema.version)] {
+                State::Conflict(why) => self.reject(schema, why),
+                State::Missing | State::Moved(_) if first.definition != schema.definition => {
                     self.reject(
-                        one,
-                        &format!("the file gives id {} also to {}:{}", one.id, first.subject, first.version),
+                        schema,
+                        &format!("the file gives id {} also to {}:{}", schema.id, first.subject, first.version),
                     );
                 }
-                State::Missing => self.import(one, None),
+                State::Missing => self.import(schema, None),
                 State::Moved(number) => {
-                    let mut moved = one.clone();
+                    let mut moved = schema.clone();
                     (moved.version, moved.is_deleted) = (*number, true);
                     let note = format!(
                         "version {} of the file; the subject has other versions, so it is kept soft-deleted for its records",
-                        one.version
+                        schema.version
                     );
                     self.import(&moved, Some(note));
                     self.delete(&moved);
-                    changed.insert(one.subject.as_str());
+                    changed.insert(schema.subject.as_str());
                     continue;
                 }
-                State::Live if one.is_deleted => {}
-                State::Deleted if !one.is_deleted => {
+                State::Live if schema.is_deleted => {}
+                State::Deleted if !schema.is_deleted => {
                     self.reject(
-                        one,
+                        schema,
                         "it is soft-deleted in the registry: mark it as deleted, or delete it there permanently",
                     );
                 }
                 State::Live | State::Deleted | State::Held => continue,
             }
-            changed.insert(one.subject.as_str());
+            changed.insert(schema.subject.as_str());
 
             // A later version may have the same schema, and would not be added while this one is live.
-            match one.is_deleted {
-                true if referenced.contains(&(one.subject.clone(), one.version)) => last_deletions.push(one),
-                true => self.delete(one),
+            match schema.is_deleted {
+                true if referenced.contains(&(schema.subject.clone(), schema.version)) => last_deletions.push(schema),
+                true => self.delete(schema),
                 false => {}
             }
         }
-        last_deletions.iter().rev().for_each(|one| self.delete(one));
+        last_deletions.iter().rev().for_each(|schema| self.delete(schema));
         self.check_modes(changed, true).await
     }
 
-    fn import(&mut self, one: &SubjectVersion, note: Option<String>) {
-        let step =
-            Step::Import { version: Box::new(one.clone()), mode_after: self.settings[one.subject.as_str()].1.clone() };
-        let mut details = vec![Detail::new("id", None, Some(one.id))];
+    fn import(&mut self, schema: &SubjectVersion, note: Option<String>) {
+        let step = Step::Import {
+            version: Box::new(schema.clone()),
+            mode_after: self.settings[schema.subject.as_str()].1.clone(),
+        };
+        let mut details = vec![Detail::new("id", None, Some(schema.id))];
         details.extend(note.map(|note| Detail::new("note", None, Some(note))));
-        self.add(Action::Create, "schema", &format!("{}:{}", one.subject, one.version), details, step);
-        self.coming.schemas.insert(one.clone());
+        self.add(Action::Create, "schema", &format!("{}:{}", schema.subject, schema.version), details, step);
+        self.coming.schemas.insert(schema.clone());
     }
 
     fn delete(&mut self, SubjectVersion { subject, version, .. }: &SubjectVersion) {
@@ -270,41 +272,41 @@ async fn states<'a>(
     referenced: &BTreeSet<(String, i32)>,
 ) -> Result<Vec<((&'a str, i32), State)>, Failure> {
     let stored = or_empty(contents::versions(registry, subject, true).await)?;
-    let stored: BTreeMap<_, _> = stored.iter().map(|one| (one.version, one)).collect();
+    let stored: BTreeMap<_, _> = stored.iter().map(|schema| (schema.version, schema)).collect();
     let mut ids: BTreeSet<i32> = stored.values().map(|stored| stored.id).collect();
     let mut highest = stored.keys().next_back().copied().unwrap_or_default();
 
     let mut states = Vec::new();
     let mut has_other_history = false;
-    for one in file.schemas.of(subject) {
-        let same_number = stored.get(&one.version).copied();
-        has_other_history |= same_number.is_some_and(|stored| stored.id != one.id);
+    for schema in file.schemas.of(subject) {
+        let same_number = stored.get(&schema.version).copied();
+        has_other_history |= same_number.is_some_and(|stored| stored.id != schema.id);
         let state = match same_number {
-            _ if has_other_history => match state_of_new(registry, file, one).await? {
+            _ if has_other_history => match state_of_new(registry, file, schema).await? {
                 State::Missing
-                    if referenced.contains(&(one.subject.clone(), one.version))
-                        && !stands_for(registry, same_number, one).await? =>
+                    if referenced.contains(&(schema.subject.clone(), schema.version))
+                        && !stands_for(registry, same_number, schema).await? =>
                 {
                     let advice = "remove it from the file, with the versions that reference it, to import the rest";
                     State::Conflict(format!(
                         "the subject has other versions in the registry, and this one is referenced: {advice}"
                     ))
                 }
-                State::Missing if ids.insert(one.id) => {
+                State::Missing if ids.insert(schema.id) => {
                     highest = highest.saturating_add(1);
                     State::Moved(highest)
                 }
                 State::Missing => State::Held,
                 conflict => conflict,
             },
-            Some(stored) if !is_same(registry, one, &stored.definition).await? => {
+            Some(stored) if !is_same(registry, schema, &stored.definition).await? => {
                 State::Conflict(format!("the registry has another schema as this version: {ELSEWHERE}"))
             }
             Some(stored) if stored.is_deleted => State::Deleted,
             Some(_) => State::Live,
-            None => state_of_new(registry, file, one).await?,
+            None => state_of_new(registry, file, schema).await?,
         };
-        states.push(((subject, one.version), state));
+        states.push(((subject, schema.version), state));
     }
     Ok(states)
 }
@@ -312,64 +314,67 @@ async fn states<'a>(
 /// Once the highest id of a context is imported, a registration no longer gets an id of the file, even if the import stops.
 fn put_highest_ids_first(file: &Contents, ordered: &mut [&SubjectVersion]) {
     let mut highest: BTreeMap<_, &SubjectVersion> = BTreeMap::new();
-    for one in ordered.iter() {
-        let known = highest.entry(context_of(&one.subject)).or_insert(one);
-        if one.id > known.id {
-            *known = one;
+    for schema in ordered.iter() {
+        let known = highest.entry(context_of(&schema.subject)).or_insert(schema);
+        if schema.id > known.id {
+            *known = schema;
         }
     }
 
     let mut waiting: Vec<_> = highest.into_values().collect();
     let mut first = BTreeSet::new();
-    while let Some(one) = waiting.pop() {
-        if first.insert((one.subject.clone(), one.version)) {
-            waiting.extend(referenced(one).filter_map(|(subject, version)| file.find(&subject, version)));
+    while let Some(schema) = waiting.pop() {
+        if first.insert((schema.subject.clone(), schema.version)) {
+            waiting.extend(referenced(schema).filter_map(|(subject, version)| file.find(&subject, version)));
         }
     }
-    ordered.sort_by_cached_key(|one| !first.contains(&(one.subject.clone(), one.version)));
+    ordered.sort_by_cached_key(|schema| !first.contains(&(schema.subject.clone(), schema.version)));
 }
 
 /// Whether a reference to a version of the file may lead to the stored one.
 async fn stands_for(
     registry: &Registry,
     stored: Option<&SubjectVersion>,
-    one: &SubjectVersion,
+    schema: &SubjectVersion,
 ) -> Result<bool, Failure> {
     let Some(stored) = stored else { return Ok(false) };
-    is_same(registry, one, &stored.definition).await
+    is_same(registry, schema, &stored.definition).await
 }
 
-async fn state_of_new(registry: &Registry, file: &Contents, one: &SubjectVersion) -> Result<State, Failure> {
-    match file.parse(registry, &one.subject, &one.definition).await {
+async fn state_of_new(registry: &Registry, file: &Contents, schema: &SubjectVersion) -> Result<State, Failure> {
+    match file.parse(registry, &schema.subject, &schema.definition).await {
         Err(Failure::Usage(why) | Failure::NotFound(why)) => return Ok(State::Conflict(why)),
         parsed => drop(parsed?),
     }
-    let holder = registry.schema(context_of(&one.subject), one.id).await;
+    let holder = registry.schema(context_of(&schema.subject), schema.id).await;
     Ok(match or_empty(holder.map(Some).map_err(Failure::from))? {
-        Some(holder) if !is_same(registry, one, &holder).await? => {
-            State::Conflict(format!("id {} means another schema in the registry: {ELSEWHERE}", one.id))
+        Some(holder) if !is_same(registry, schema, &holder).await? => {
+            State::Conflict(format!("id {} means another schema in the registry: {ELSEWHERE}", schema.id))
         }
         _ => State::Missing,
     })
 }
 
 /// A registry may print an imported schema in its own way.
-async fn is_same(registry: &Registry, one: &SubjectVersion, stored: &Definition) -> Result<bool, Failure> {
+async fn is_same(registry: &Registry, version: &SubjectVersion, stored: &Definition) -> Result<bool, Failure> {
     let parts = |definition: &Definition| {
-        let qualified = |subject| in_context(context_of(&one.subject), subject);
-        let references: Vec<_> =
-            definition.references.iter().map(|one| (one.name.clone(), qualified(&one.subject), one.version)).collect();
+        let qualified = |subject| in_context(context_of(&version.subject), subject);
+        let references: Vec<_> = definition
+            .references
+            .iter()
+            .map(|schema| (schema.name.clone(), qualified(&schema.subject), schema.version))
+            .collect();
         let extras = [&definition.metadata, &definition.rule_set].map(|json| json.as_ref().and_then(essence));
         (definition.format, references, extras)
     };
-    let has_same_parts = parts(&one.definition) == parts(stored);
-    if !has_same_parts || one.definition.text == stored.text {
+    let has_same_parts = parts(&version.definition) == parts(stored);
+    if !has_same_parts || version.definition.text == stored.text {
         return Ok(has_same_parts);
     }
 
     let mut printed = Vec::new();
-    for definition in [&one.definition, stored] {
-        match Contents::default().parse(registry, &one.subject, definition).await {
+    for definition in [&version.definition, stored] {
+        match Contents::default().parse(registry, &version.subject, definition).await {
             Err(Failure::Usage(_)) => return Ok(false),
             schema => printed.push(schema?.print(Form::Stored)),
         }
@@ -399,9 +404,9 @@ fn essence(json: &Value) -> Option<Value> {
 }
 
 /// Returns subject and number of the versions that one references.
-fn referenced(one: &SubjectVersion) -> impl Iterator<Item = (String, i32)> {
-    let references = one.definition.references.iter();
-    references.map(|reference| (in_context(context_of(&one.subject), &reference.subject), reference.version))
+fn referenced(schema: &SubjectVersion) -> impl Iterator<Item = (String, i32)> {
+    let references = schema.definition.references.iter();
+    references.map(|reference| (in_context(context_of(&schema.subject), &reference.subject), reference.version))
 }
 
 /// Returns the versions of a file, each after its references and after the earlier ones of its subject; and those without such a place.
@@ -413,11 +418,11 @@ fn ordered(file: &Contents) -> (Vec<&SubjectVersion>, Vec<&SubjectVersion>) {
     loop {
         let before = ordered.len();
         for queue in &mut queues {
-            while let Some(one) = queue.pop_front_if(|one| {
-                referenced(one).all(|key| placed.contains(&key) || file.find(&key.0, key.1).is_none())
+            while let Some(schema) = queue.pop_front_if(|schema| {
+                referenced(schema).all(|key| placed.contains(&key) || file.find(&key.0, key.1).is_none())
             }) {
-                placed.insert((one.subject.clone(), one.version));
-                ordered.push(one);
+                placed.insert((schema.subject.clone(), schema.version));
+                ordered.push(schema);
             }
         }
         queues.retain(|queue| !queue.is_empty());

@@ -121,8 +121,12 @@ pub(super) async fn parse(
 fn resolve(link: &Link, drafts: &Drafts, position: usize) -> Result<Link, Failure> {
     let Link::Stored(stored) = link else { return Ok(link.clone()) };
     let own = &drafts.0[position];
+    if stored.number().is_some() {
+        return Ok(link.clone());
+    }
+
     let last = drafts.0.iter().rposition(|draft| draft.subject == stored.subject && draft.subject != own.subject);
-    match last.filter(|_| stored.number().is_none()) {
+    match last {
         Some(last) if last > position => {
             let why = format!("{} gets a version later in the file: move its table before this one", stored.subject);
             Err(own.place.mistake(&SchemaError::new(why)))
@@ -141,7 +145,7 @@ async fn fetch(
         Some(number) => number,
         None => {
             let live = live_numbers(registry, &stored.subject).await?.into_iter();
-            let latest = live.chain(coming.live(&stored.subject).map(|one| one.version)).max();
+            let latest = live.chain(coming.live(&stored.subject).map(|schema| schema.version)).max();
             latest.ok_or_else(|| {
                 Failure::NotFound(format!("reference {name}: the subject {} does not exist", stored.subject))
             })?
@@ -181,8 +185,10 @@ async fn review_one(
     coming: &Contents,
 ) -> Result<(), Failure> {
     let subject = candidate.subject.clone();
-    let earlier: Vec<_> = earlier.iter().filter(|one| one.subject == subject && one.existing.is_none()).collect();
-    if let Some(definition) = candidate.complete().filter(|_| !candidate.awaits_import) {
+    let earlier: Vec<_> = earlier.iter().filter(|draft| draft.subject == subject && draft.existing.is_none()).collect();
+    if let Some(definition) = candidate.complete()
+        && !candidate.awaits_import
+    {
         if let Some(existing) = registry.look_up(&subject, &definition).await? {
             candidate.number.get_or_init(|| existing.version);
             candidate.existing = Some(existing);
@@ -226,14 +232,14 @@ async fn compare_here(
 
     let stored = contents::or_empty(contents::versions(registry, &candidate.subject, false).await)?;
     let stored: BTreeMap<_, _> =
-        stored.iter().chain(coming.live(&candidate.subject)).map(|one| (one.version, one)).collect();
+        stored.iter().chain(coming.live(&candidate.subject)).map(|schema| (schema.version, schema)).collect();
     let mut parsed = Vec::new();
     for (number, version) in stored.into_iter().rev().take(count.saturating_sub(earlier.len())) {
         parsed
             .push((format!("version {number}"), coming.parse(registry, &version.subject, &version.definition).await?));
     }
 
-    let of_drafts = earlier.iter().rev().map(|one| (&one.place.name, &one.schema));
+    let of_drafts = earlier.iter().rev().map(|draft| (&draft.place.name, &draft.schema));
     let mut steps = Steps::default();
     let wrong = |error: SchemaError| Failure::error(error.to_string());
     for (name, old) in of_drafts.chain(parsed.iter().map(|(name, schema)| (name, schema))).take(count) {

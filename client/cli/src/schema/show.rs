@@ -103,8 +103,8 @@ pub(super) async fn get(arguments: GetArguments) -> Result<(), Failure> {
     let (definition, mut object) = match (&arguments.name, &arguments.id) {
         (Some(name), _) => {
             let version = registry.version(&name.subject, name.number(), arguments.deleted).await;
-            let one = suggesting(&registry, &name.subject, version.map_err(Failure::from)).await?;
-            let SubjectVersion { subject, version, id, guid, is_deleted, definition, .. } = one;
+            let stored = suggesting(&registry, &name.subject, version.map_err(Failure::from)).await?;
+            let SubjectVersion { subject, version, id, guid, is_deleted, definition, .. } = stored;
             (
                 definition,
                 json!({ "subject": subject, "version": version, "id": id, "guid": guid, "deleted": is_deleted }),

@@ -118,7 +118,7 @@ impl Change {
     fn report(&self, result: &str, altered: Option<AlteredSubscription>) -> Result<(), Failure> {
         let (secret, changed) = altered.map(|altered| (altered.secret, altered.changed)).unwrap_or_default();
         let name = output::escaped(&self.name);
-        let secret = secret.filter(|_| !self.dry_run);
+        let secret = if self.dry_run { None } else { secret };
         let object = json!({
             "subscription": self.name, "result": result, "changed": changed, "secret": secret, "dry_run": self.dry_run,
         });
@@ -129,8 +129,12 @@ impl Change {
         };
         output::changed(self.json, &object, &sentence)?;
 
-        let Some(secret) = secret.filter(|_| !self.json) else { return Ok(()) };
-        eprintln!("the endpoint can check signatures with this secret, which is not shown again:");
-        output::line(&secret)
+        if !self.json
+            && let Some(secret) = secret
+        {
+            eprintln!("the endpoint can check signatures with this secret, which is not shown again:");
+            output::line(&secret)?;
+        }
+        Ok(())
     }
 }

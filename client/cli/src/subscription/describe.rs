@@ -48,13 +48,16 @@ pub(super) async fn run(arguments: DescribeArguments) -> Result<(), Failure> {
     warn_of_silent_nodes(&subscription);
     let mut offsets = offsets(&client.admin(), &arguments.name).await;
     let topics = subscription.topics();
-    offsets.retain(|one| topics.contains(&one.topic.as_str()));
+    offsets.retain(|offset| topics.contains(&offset.topic.as_str()));
     let oldest = oldest::timestamps(&client, &offsets).await;
 
     let mut rows = Rows::new();
-    for one in &offsets {
-        let oldest_ms = oldest.get(&(one.topic.clone(), one.partition)).copied();
-        rows.insert((&one.topic, one.partition), Row { delivery: None, lag: one.lag, start: one.start, oldest_ms });
+    for offset in &offsets {
+        let oldest_ms = oldest.get(&(offset.topic.clone(), offset.partition)).copied();
+        rows.insert(
+            (&offset.topic, offset.partition),
+            Row { delivery: None, lag: offset.lag, start: offset.start, oldest_ms },
+        );
     }
     for delivery in &subscription.partitions {
         rows.entry((&delivery.topic, delivery.partition)).or_default().delivery = Some(delivery);
@@ -97,7 +100,7 @@ fn object(subscription: &Subscription, rows: &Rows<'_>) -> Value {
             "last_error_timestamp": delivery.and_then(|one| one.last_error_ms),
         })
     };
-    let setting = |one: &SubscriptionSetting| json!({ "name": one.name, "value": one.value, "is_default": one.is_default, "is_sensitive": one.is_secret });
+    let setting = |setting: &SubscriptionSetting| json!({ "name": setting.name, "value": setting.value, "is_default": setting.is_default, "is_sensitive": setting.is_secret });
     json!({
         "subscription": subscription.name, "state": state(subscription).name(), "owner": subscription.owner,
         "topics": subscription.topics(), "url": subscription.setting("url"), "lag": total_lag(rows),
@@ -115,7 +118,7 @@ fn print(subscription: &Subscription, rows: &Rows<'_>, shows_defaults: bool) -> 
     )))?;
 
     let partition = |((topic, partition), row): (&(&str, i32), &Row<'_>)| {
-        let error = row.delivery.and_then(|one| Some((one.last_error.as_ref()?, one.last_error_ms?)));
+        let error = row.delivery.and_then(|delivery| Some((delivery.last_error.as_ref()?, delivery.last_error_ms?)));
         vec![
             (*topic).to_owned(),
             partition.to_string(),
@@ -129,11 +132,11 @@ fn print(subscription: &Subscription, rows: &Rows<'_>, shows_defaults: bool) -> 
     let names = ["TOPIC", "PARTITION", "STATE", "LAG", "OFFSET", "OLDEST", "LAST-ERROR"];
     output::table(&names, &rows.iter().map(partition).collect::<Vec<_>>())?;
 
-    let setting = |one: &SubscriptionSetting| {
-        let missing = if one.is_secret { "(secret)" } else { "-" };
-        vec![one.name.clone(), one.value.as_deref().unwrap_or(missing).to_owned()]
+    let setting = |setting: &SubscriptionSetting| {
+        let missing = if setting.is_secret { "(secret)" } else { "-" };
+        vec![setting.name.clone(), setting.value.as_deref().unwrap_or(missing).to_owned()]
     };
-    let shown = subscription.settings.iter().filter(|one| shows_defaults || !one.is_default);
+    let shown = subscription.settings.iter().filter(|setting| shows_defaults || !setting.is_default);
     output::table(&["SETTING", "VALUE"], &shown.map(setting).collect::<Vec<_>>())?;
     if let Some(advice) = advice(subscription) {
         eprintln!("{advice}");

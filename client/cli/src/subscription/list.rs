@@ -26,12 +26,13 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
     let admin = arguments.connect.client().await?.admin();
     let subscriptions = admin.describe_subscriptions(None).await?;
     subscriptions.iter().take(1).for_each(super::describe::warn_of_silent_nodes);
-    let requests = stream::iter(&subscriptions).map(|one| super::describe::offsets(&admin, &one.name));
+    let requests =
+        stream::iter(&subscriptions).map(|subscription| super::describe::offsets(&admin, &subscription.name));
     let offsets: Vec<_> = requests.buffered(CONCURRENT_REQUESTS).collect().await;
 
     let mut rows = Vec::new();
     for (subscription, offsets) in subscriptions.iter().zip(offsets) {
-        let lag = offsets.iter().filter_map(|one| one.lag).reduce(i64::saturating_add);
+        let lag = offsets.iter().filter_map(|offset| offset.lag).reduce(i64::saturating_add);
         let state = state(subscription).name();
         let topics = subscription.topics();
         let url = subscription.setting("url");

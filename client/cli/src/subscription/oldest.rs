@@ -22,8 +22,11 @@ pub(super) async fn timestamps(client: &Client, offsets: &[ShareGroupOffset]) ->
 }
 
 async fn read(client: &Client, offsets: &[ShareGroupOffset], timestamps: &mut Timestamps) -> Result<()> {
-    let behind: Vec<_> =
-        offsets.iter().filter(|one| one.lag > Some(0)).filter_map(|one| Some((one, one.start?))).collect();
+    let behind: Vec<_> = offsets
+        .iter()
+        .filter(|offset| offset.lag > Some(0))
+        .filter_map(|offset| Some((offset, offset.start?)))
+        .collect();
     if behind.is_empty() {
         return Ok(());
     }

@@ -44,16 +44,21 @@ pub(super) async fn run(arguments: ReplayArguments) -> Result<(), Failure> {
     check_replay(arguments.from, &after).map_err(Failure::Usage)?;
     let mut rows = Vec::new();
     let mut skipped = 0;
-    for one in &after {
-        let old = before.iter().find(|old| (&old.topic, old.partition) == (&one.topic, one.partition));
+    for commit in &after {
+        let old = before.iter().find(|old| (&old.topic, old.partition) == (&commit.topic, commit.partition));
         let old = old.and_then(|old| old.start);
-        skipped += old.map_or(0, |old| (one.offset - old).max(0));
+        skipped += old.map_or(0, |old| (commit.offset - old).max(0));
         if arguments.json {
             output::object(&json!({
-                "subscription": name, "topic": one.topic, "partition": one.partition, "offset": old, "new_offset": one.offset,
+                "subscription": name, "topic": commit.topic, "partition": commit.partition, "offset": old, "new_offset": commit.offset,
             }))?;
         }
-        rows.push(vec![one.topic.clone(), one.partition.to_string(), output::or_dash(old), one.offset.to_string()]);
+        rows.push(vec![
+            commit.topic.clone(),
+            commit.partition.to_string(),
+            output::or_dash(old),
+            commit.offset.to_string(),
+        ]);
     }
     if !arguments.json {
         output::table(&["TOPIC", "PARTITION", "OFFSET", "NEW"], &rows)?;

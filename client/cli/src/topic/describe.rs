@@ -68,8 +68,10 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
         remote = Remote::of_topics(&admin, std::slice::from_ref(&topic)).await;
         partitions = Some(offsets(client, &topic, &remote).await?);
     }
-    for (node, why) in remote.unanswered.iter().filter(|_| !remote.partitions.is_empty()) {
-        eprintln!("highwater: node {node} has not said what it has in the bucket: {why}");
+    if !remote.partitions.is_empty() {
+        for (node, why) in &remote.unanswered {
+            eprintln!("highwater: node {node} has not said what it has in the bucket: {why}");
+        }
     }
     let configs = if is_all || arguments.configs {
         let mut configs = admin.describe_configs(&ConfigResource::Topic(name.to_owned()), None, false).await?;
@@ -83,7 +85,9 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
 
 /// Returns the offsets of all partitions. One that is being restored has none yet.
 async fn offsets(client: &Client, topic: &Topic, remote: &Remote) -> Result<Vec<PartitionOffsets>, Failure> {
-    let serves = |index: &i32| remote.partitions.get(&(topic.name.clone(), *index)).is_none_or(|one| !one.is_restoring);
+    let serves = |index: &i32| {
+        remote.partitions.get(&(topic.name.clone(), *index)).is_none_or(|partition| !partition.is_restoring)
+    };
     let indices = || topic.partitions.iter().map(|partition| partition.index);
     let serving: Vec<i32> = indices().filter(serves).collect();
     let mut found = ends(client, &topic.name, &serving, Position::Latest).await?.into_iter();

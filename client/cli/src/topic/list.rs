@@ -41,7 +41,10 @@ pub(crate) async fn run(arguments: ListArguments) -> Result<(), Failure> {
         let matches = arguments.filter.as_ref().is_none_or(|filter| filter.is_match(&topic.name));
         matches && (arguments.internal || !topic.is_internal)
     });
-    if let Some(filter) = arguments.filter.as_ref().filter(|_| topics.is_empty() && !arguments.json) {
+    if topics.is_empty()
+        && !arguments.json
+        && let Some(filter) = &arguments.filter
+    {
         eprintln!("no topic matches '{filter}'; `highwater topics` lists all");
     }
     let sizes = if arguments.size { Some(sizes(&client.admin()).await?) } else { None };

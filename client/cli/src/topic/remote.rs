@@ -44,7 +44,7 @@ pub(super) fn print(partitions: &[&RemotePartition]) -> Result<(), Failure> {
     output::table(&names, &partitions.iter().map(row).collect::<Vec<_>>())?;
 
     let (failed, reasons): (Vec<i32>, Vec<&String>) =
-        partitions.iter().filter_map(|one| Some((one.partition, one.failure.as_ref()?))).unzip();
+        partitions.iter().filter_map(|partition| Some((partition.partition, partition.failure.as_ref()?))).unzip();
     if let Some(reason) = reasons.first() {
         let failed = wording::ranges(&failed);
         let reason = output::escaped(reason);

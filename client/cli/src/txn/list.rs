@@ -48,15 +48,21 @@ async fn show_ids(admin: &Admin, states: &[String], is_json: bool) -> Result<(),
     let is_named = |name: &str| states.iter().any(|state| state.eq_ignore_ascii_case(name));
     let is_wanted = |state: &str| states.is_empty() || is_named(state) || is_named(OPEN) && is_unfinished(state);
     let mut rows = Vec::new();
-    for (one, age) in with_ages(admin, |one| is_wanted(&one.state)).await? {
+    for (transaction, age) in with_ages(admin, |transaction| is_wanted(&transaction.state)).await? {
         if is_json {
             output::object(&json!({
-                "id": one.id, "state": one.state, "producer_id": one.producer_id, "coordinator": one.coordinator,
+                "id": transaction.id, "state": transaction.state, "producer_id": transaction.producer_id, "coordinator": transaction.coordinator,
                 "open_ms": age,
             }))?;
         }
         let age = age.map_or_else(dash, seconds);
-        rows.push(vec![one.id, one.state, one.producer_id.to_string(), one.coordinator.to_string(), age]);
+        rows.push(vec![
+            transaction.id,
+            transaction.state,
+            transaction.producer_id.to_string(),
+            transaction.coordinator.to_string(),
+            age,
+        ]);
     }
     if is_json { Ok(()) } else { output::table(&["ID", "STATE", "PRODUCER", "COORDINATOR", "OPEN"], &rows) }
 }
@@ -65,14 +71,16 @@ async fn show_topic(admin: &Admin, topic: &str, is_json: bool) -> Result<(), Fai
     let answers = admin.describe_producers_each(topic).await?;
     let missing: Vec<&Error> = answers.iter().filter_map(|answer| answer.as_ref().err()).collect();
     let producers = answers.iter().flatten();
-    let open: BTreeSet<_> =
-        producers.filter_map(|one| Some((one.partition, one.transaction_start?, one.producer_id))).collect();
+    let open: BTreeSet<_> = producers
+        .filter_map(|producer| Some((producer.partition, producer.transaction_start?, producer.producer_id)))
+        .collect();
     let producer_ids: BTreeSet<i64> = open.iter().map(|(_, _, producer)| *producer).collect();
-    let known = with_ages(admin, |one| producer_ids.contains(&one.producer_id)).await?;
-    let known: BTreeMap<i64, _> = known.iter().map(|one| (one.0.producer_id, one)).collect();
+    let known = with_ages(admin, |transaction| producer_ids.contains(&transaction.producer_id)).await?;
+    let known: BTreeMap<i64, _> = known.iter().map(|aged| (aged.0.producer_id, aged)).collect();
     let mut rows = Vec::new();
     for (partition, first_offset, producer) in open {
-        let (id, state) = known.get(&producer).map(|(one, _)| (one.id.clone(), one.state.clone())).unzip();
+        let (id, state) =
+            known.get(&producer).map(|(transaction, _)| (transaction.id.clone(), transaction.state.clone())).unzip();
         let age = known.get(&producer).and_then(|(_, age)| *age);
         if is_json {
             output::object(&json!({
@@ -102,9 +110,13 @@ async fn with_ages(
     is_wanted: impl Fn(&TransactionListing) -> bool,
 ) -> Result<Vec<(TransactionListing, Option<i64>)>, Error> {
     let wanted = admin.list_transactions().await?.into_iter().filter(is_wanted);
-    let with_age = |one: TransactionListing| async move {
-        let age = if is_unfinished(&one.state) { open_ms(&admin.describe_transaction(&one.id).await?) } else { None };
-        Ok((one, age))
+    let with_age = |transaction: TransactionListing| async move {
+        let age = if is_unfinished(&transaction.state) {
+            open_ms(&admin.describe_transaction(&transaction.id).await?)
+        } else {
+            None
+        };
+        Ok((transaction, age))
     };
     stream::iter(wanted).map(with_age).buffered(CONCURRENT_REQUESTS).try_collect().await
 }

@@ -33,10 +33,10 @@ pub(crate) async fn run(txn: Txn) -> Result<(), Failure> {
 
 /// Returns the age of a transaction that is unfinished.
 fn open_ms(transaction: &TransactionDescription) -> Option<i64> {
-    transaction
-        .started_at
-        .filter(|_| is_unfinished(&transaction.state))
-        .map(|start| now_ms().saturating_sub(start).max(0))
+    if !is_unfinished(&transaction.state) {
+        return None;
+    }
+    transaction.started_at.map(|start| now_ms().saturating_sub(start).max(0))
 }
 
 /// Whether a transaction in this state holds up consumers: it is open, or some of its partitions lack their markers.

@@ -107,6 +107,6 @@ impl NewPassword {
 }
 
 fn mechanism(name: &str) -> Result<ScramMechanism, String> {
-    let known = ScramMechanism::ALL.into_iter().find(|one| one.name().eq_ignore_ascii_case(name));
+    let known = ScramMechanism::ALL.into_iter().find(|mechanism| mechanism.name().eq_ignore_ascii_case(name));
     known.ok_or_else(|| "use SCRAM-SHA-256 or SCRAM-SHA-512".to_owned())
 }

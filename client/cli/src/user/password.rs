@@ -32,7 +32,7 @@ pub(super) async fn run(arguments: PasswordArguments) -> Result<(), Failure> {
         client.admin().set_password(user, &password, &mechanisms).await?;
     }
     // With another mechanism, the old password would still be right.
-    for (mechanism, _) in before.mechanisms.into_iter().filter(|(one, _)| !mechanisms.contains(one)) {
+    for (mechanism, _) in before.mechanisms.into_iter().filter(|(old, _)| !mechanisms.contains(old)) {
         client.admin().delete_password(user, mechanism).await?;
     }
     arguments.password.print(&arguments.connect, &client, user, &password, "changed")

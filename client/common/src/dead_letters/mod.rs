@@ -132,8 +132,8 @@ impl DeadLetters {
             Err(error) if error.kind() == Kind::Broker(ErrorCode::GroupIdNotFound) => Vec::new(),
             offsets => offsets?,
         };
-        let own = offsets.into_iter().filter(|one| one.topic == self.topic);
-        Ok(own.filter_map(|one| Some((one.partition, one.start?))).collect())
+        let own = offsets.into_iter().filter(|offset| offset.topic == self.topic);
+        Ok(own.filter_map(|offset| Some((offset.partition, offset.start?))).collect())
     }
 
     /// Returns the offsets that each partition has now.
@@ -159,17 +159,17 @@ impl DeadLetters {
         let mut chosen = chosen.to_vec();
         chosen.sort();
         let mut ranges: Vec<(i32, Range<i64>)> = Vec::new();
-        for one in chosen {
-            let log = logs.get(&one.partition).cloned().unwrap_or_default();
-            let range = one.first.max(log.start)..one.last.saturating_add(1).min(log.end);
+        for choice in chosen {
+            let log = logs.get(&choice.partition).cloned().unwrap_or_default();
+            let range = choice.first.max(log.start)..choice.last.saturating_add(1).min(log.end);
             match ranges.last_mut() {
                 _ if range.is_empty() => {
-                    return Err(LetterError::NotFound(format!("topic {} has no letter {one}", self.topic)));
+                    return Err(LetterError::NotFound(format!("topic {} has no letter {choice}", self.topic)));
                 }
-                Some((partition, last)) if *partition == one.partition && range.start <= last.end => {
+                Some((partition, last)) if *partition == choice.partition && range.start <= last.end => {
                     last.end = last.end.max(range.end);
                 }
-                _ => ranges.push((one.partition, range)),
+                _ => ranges.push((choice.partition, range)),
             }
         }
         Ok(ranges)

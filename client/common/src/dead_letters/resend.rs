@@ -75,7 +75,7 @@ impl DeadLetters {
         let reader = self.read(selection).await?;
         let keeps_progress = *selection == Selection::Waiting;
         // Without the right to save the progress, nothing is sent.
-        if let Some(start) = reader.start().filter(|_| keeps_progress) {
+        if keeps_progress && let Some(start) = reader.start() {
             self.save_progress(start).await?;
         }
         let letters = self.clone();
@@ -89,7 +89,7 @@ impl DeadLetters {
             Some(names) => names.clone(),
             None => {
                 admin.describe_share_group(&self.group).await?;
-                admin.share_group_offsets(&self.group).await?.into_iter().map(|one| one.topic).collect()
+                admin.share_group_offsets(&self.group).await?.into_iter().map(|offset| offset.topic).collect()
             }
         };
         let mut sources = BTreeMap::new();

@@ -101,10 +101,14 @@ impl Symptoms {
     }
 
     fn behind(&self) -> Option<Problem> {
-        let all = self.topics.iter().flat_map(|topic| topic.partitions.iter().flat_map(|one| self.lagging(topic, one)));
+        let all = self
+            .topics
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().flat_map(|partition| self.lagging(topic, partition)));
         let mut brokers: BTreeSet<i32> = all.collect();
         let joining = self.joining_the_controller();
-        let replicas = self.count("replicas that are not in sync", |topic, one| !self.lagging(topic, one).is_empty());
+        let replicas =
+            self.count("replicas that are not in sync", |topic, partition| !self.lagging(topic, partition).is_empty());
         let controller = (!joining.is_empty()).then(|| "a replica of the controller is not in place yet".to_owned());
         brokers.extend(joining);
         let brokers: Vec<i32> = brokers.into_iter().collect();
@@ -115,7 +119,10 @@ impl Symptoms {
         };
         let full = self.disks.iter().filter(|disk| disk.kind == Cause::DiskFull);
         let lags_beside_silent = |topic: &Topic| {
-            topic.partitions.iter().any(|one| self.is_affected(one) && !self.lagging(topic, one).is_empty())
+            topic
+                .partitions
+                .iter()
+                .any(|partition| self.is_affected(partition) && !self.lagging(topic, partition).is_empty())
         };
         let advice = if full.flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
             "Replicas go offline on a full disk, and are copied again once it has room"
@@ -131,7 +138,10 @@ impl Symptoms {
     }
 
     fn denied(&self) -> Option<Problem> {
-        let error = self.quorum.as_ref()?.as_ref().err().filter(|_| !self.lacks_controller())?;
+        if self.lacks_controller() {
+            return None;
+        }
+        let error = self.quorum.as_ref()?.as_ref().err()?;
         Some(Problem {
             kind: Cause::Unchecked,
             brokers: Vec::new(),
@@ -190,8 +200,14 @@ impl Symptoms {
     /// Says how many partitions have a symptom, as in "7 partitions have no leader (orders 0-5, clicks 2)". The topics of users
     /// come first.
     pub(super) fn count(&self, symptom: &str, has_it: impl Fn(&Topic, &Partition) -> bool) -> Option<String> {
-        let indices =
-            |topic: &Topic| topic.partitions.iter().filter(|one| has_it(topic, one)).map(|one| one.index).collect();
+        let indices = |topic: &Topic| {
+            topic
+                .partitions
+                .iter()
+                .filter(|partition| has_it(topic, partition))
+                .map(|partition| partition.index)
+                .collect()
+        };
         let mut found: Vec<(&Topic, Vec<i32>)> = self.topics.iter().map(|topic| (topic, indices(topic))).collect();
         found.retain(|(_, indices)| !indices.is_empty());
         found.sort_by_key(|(topic, _)| topic.is_internal);

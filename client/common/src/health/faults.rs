@@ -62,9 +62,17 @@ impl Symptoms {
         let brokers_of = |topic: &Topic, partition: &Partition| -> Vec<i32> {
             let counts =
                 |found: ReplicaFault| found == fault && (fault == ReplicaFault::Conflict || partition.leader < 0);
-            self.faults.of_partition(topic, partition).iter().filter(|one| counts(one.1)).map(|one| one.0).collect()
+            self.faults
+                .of_partition(topic, partition)
+                .iter()
+                .filter(|fault| counts(fault.1))
+                .map(|fault| fault.0)
+                .collect()
         };
-        let all = self.topics.iter().flat_map(|topic| topic.partitions.iter().flat_map(|one| brokers_of(topic, one)));
+        let all = self
+            .topics
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().flat_map(|partition| brokers_of(topic, partition)));
         let brokers: Vec<i32> = all.collect::<BTreeSet<i32>>().into_iter().collect();
         let named = format!("node{} {}", if brokers.len() == 1 { "" } else { "s" }, wording::ranges(&brokers));
 

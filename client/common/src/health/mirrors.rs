@@ -10,6 +10,6 @@ use crate::mirror;
 /// Returns a sentence for each cause. Apache Kafka and older releases have no mirrors.
 pub(super) async fn warnings(admin: &Admin) -> Vec<String> {
     let mirrors = timeout(LISTS_WITHIN, admin.describe_mirrors()).await.into_iter().flatten().flatten();
-    let warnings = mirrors.flat_map(|one| mirror::warnings(&one).into_iter().chain(mirror::blocked(&one)));
+    let warnings = mirrors.flat_map(|mirror| mirror::warnings(&mirror).into_iter().chain(mirror::blocked(&mirror)));
     warnings.map(|text| escaped(&text)).collect()
 }

@@ -27,7 +27,7 @@ pub async fn resolve<const N: usize>(
     let listed = admin.list_offsets_each(&wanted).await?;
     let resolved = listed.chunks(starts.len()).map(|listed| {
         let listed = listed.iter().cloned().collect::<Result<Vec<_>, Error>>()?;
-        let mut offsets = listed.into_iter().map(|one| one.offset);
+        let mut offsets = listed.into_iter().map(|answer| answer.offset);
         let mut next = || offsets.next().unwrap_or(-1);
         let log = next()..next();
         Ok(positions.map(|position| match (position, next()) {

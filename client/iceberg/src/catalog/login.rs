@@ -187,7 +187,7 @@ impl Answer {
             Some(secret) => text.replace(secret, "(hidden)").replace(&encode(secret), "(hidden)"),
             None => text.to_owned(),
         };
-        ": ".chars().chain(text.chars().filter(|one| !one.is_control()).take(QUOTED_CHARS)).collect()
+        ": ".chars().chain(text.chars().filter(|character| !character.is_control()).take(QUOTED_CHARS)).collect()
     }
 }
 

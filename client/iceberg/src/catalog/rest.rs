@@ -185,8 +185,9 @@ impl Rest {
         // The credentials with the longest prefix of the table's location count.
         let folder = format!("{}/", metadata.location.trim_end_matches('/'));
         let credentials = loaded.storage_credentials.as_array().into_iter().flatten();
-        let fitting = credentials
-            .filter_map(|one| Some((one["prefix"].as_str().filter(|prefix| folder.starts_with(prefix))?, one)));
+        let fitting = credentials.filter_map(|credential| {
+            Some((credential["prefix"].as_str().filter(|prefix| folder.starts_with(prefix))?, credential))
+        });
         let best = fitting.max_by_key(|(prefix, _)| prefix.len());
         let mut config = self.config.clone();
         config.extend(texts(&loaded.config));

@@ -73,7 +73,7 @@ impl Client {
 
         // The user's own credentials go to the user's own server, if a variable names one.
         let has_own_server = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"].iter().any(|name| variable(name).is_some());
-        let endpoint = settings::endpoint(config).filter(|_| keys.is_some() || !has_own_server);
+        let endpoint = if keys.is_some() || !has_own_server { settings::endpoint(config) } else { None };
         let settings = S3Settings {
             bucket: bucket.to_owned(),
             prefix: String::new(),

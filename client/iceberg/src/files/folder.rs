@@ -61,7 +61,10 @@ fn write(root: &Path, path: &Path, bytes: &[u8], publish: fn(&Path, &Path) -> io
 
 /// Creates the folders below `root` that lead to `folder`.
 fn create_folders(root: &Path, folder: &Path) -> io::Result<()> {
-    let Some(parent) = folder.parent().filter(|_| folder != root) else { return Ok(()) };
+    if folder == root {
+        return Ok(());
+    }
+    let Some(parent) = folder.parent() else { return Ok(()) };
     create_folders(root, parent)?;
     match fs::create_dir(folder) {
         Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error),

@@ -226,7 +226,8 @@ impl<'a> Address<'a> {
         let location = location.trim_end_matches('/');
         if let Some(rest) = ["s3://", "s3a://", "s3n://"].iter().find_map(|scheme| location.strip_prefix(scheme)) {
             let (bucket, path) = rest.split_once('/').unwrap_or((rest, ""));
-            let is_name = bucket.chars().all(|one| one.is_ascii_alphanumeric() || ".-_".contains(one));
+            let is_name =
+                bucket.chars().all(|character| character.is_ascii_alphanumeric() || ".-_".contains(character));
             return (is_name && !bucket.is_empty()).then_some(Self { bucket: Some(bucket), path });
         }
         let path = location.strip_prefix("file://").or(location.strip_prefix("file:")).unwrap_or(location);

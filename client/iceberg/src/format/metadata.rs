@@ -122,7 +122,9 @@ impl Metadata {
 
         let mut metadata = parsed.map_err(|error| error.to_string())?;
         metadata.current_snapshot_id.take_if(|id| *id == -1);
-        if let Some(id) = metadata.current_snapshot_id.filter(|_| metadata.current_snapshot().is_none()) {
+        if let Some(id) = metadata.current_snapshot_id
+            && metadata.current_snapshot().is_none()
+        {
             return Err(format!("its current snapshot {id} is missing"));
         }
         Ok(metadata)

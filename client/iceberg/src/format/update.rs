@@ -36,7 +36,8 @@ pub(crate) fn to_request(base: &Metadata, updates: &[Update]) -> Value {
                     json!({"type": "assert-current-schema-id", "current-schema-id": base.current_schema_id}),
                     json!({"type": "assert-last-assigned-field-id", "last-assigned-field-id": base.last_column_id}),
                 ]);
-                let (schema, last_column_id) = (next_schema(base, schema), last_column_id(base, schema));
+                let last_column_id = last_column_id(base, schema);
+                let schema = next_schema(base, schema);
                 actions.extend([
                     json!({"action": "add-schema", "schema": schema, "last-column-id": last_column_id}),
                     json!({"action": "set-current-schema", "schema-id": -1}),

@@ -76,7 +76,10 @@ impl Table {
 
     /// Whether a manifest has any of these small files.
     pub(super) fn has_any(&self, manifest: &Manifest, locations: &HashSet<&str>) -> bool {
-        let contents = self.contents.get(&manifest.manifest_path).filter(|_| !locations.is_empty());
+        if locations.is_empty() {
+            return false;
+        }
+        let contents = self.contents.get(&manifest.manifest_path);
         contents.is_some_and(|contents| contents.small.iter().any(|small| locations.contains(&*small.file.location)))
     }
 

@@ -20,8 +20,9 @@ impl Progress {
         // A copy of one of our snapshots has its rows, but not its offsets.
         let copies = ancestry.iter().take_while(|snapshot| !snapshot.summary.contains_key(OFFSETS));
         let mut sources = copies.filter_map(|copy| copy.summary.get("source-snapshot-id")?.parse().ok());
-        let is_ours =
-            |id: &i64| metadata.ancestry(Some(*id)).first().is_some_and(|one| one.summary.contains_key(OFFSETS));
+        let is_ours = |id: &i64| {
+            metadata.ancestry(Some(*id)).first().is_some_and(|snapshot| snapshot.summary.contains_key(OFFSETS))
+        };
         if let Some(id) = sources.find(is_ours) {
             return Err(format!(
                 "the archiver's snapshot {id} was cherry-picked, so no offsets describe its rows: roll it back to before that"

@@ -195,7 +195,7 @@ fn element<'a>(xml: &'a str, name: &str) -> &'a str {
 }
 
 fn quoted(text: &str) -> String {
-    text.trim().chars().filter(|one| !one.is_control()).take(QUOTED_CHARS).collect()
+    text.trim().chars().filter(|character| !character.is_control()).take(QUOTED_CHARS).collect()
 }
 
 #[cfg(test)]

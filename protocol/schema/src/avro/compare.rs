@@ -247,7 +247,7 @@ impl<'a> Comparison<'a> {
             let names = std::iter::once(&field.name).chain(aliases);
             let mut sources = names.filter_map(|name| writer.indexes.get(name)).map(|index| &writer.fields[*index]);
             match (sources.next(), sources.next()) {
-                (Some(one), Some(other)) => needs.push(Need::Differs(step, Difference::TwoSources(one, other))),
+                (Some(first), Some(other)) => needs.push(Need::Differs(step, Difference::TwoSources(first, other))),
                 (Some(source), None) => self.part(step, field_types(field, source), needs)?,
                 (None, _) if field.default.is_some() => {}
                 (None, _) => needs.push(Need::Differs(step, Difference::NoDefault(field))),

@@ -89,12 +89,12 @@ impl Difference<'_> {
                 "the new schema lacks this field, and the old one has no default for it".to_owned(),
                 format!("keep the field {}", field.name),
             ),
-            (Difference::TwoSources(one, other), Role::Reader) => (
-                format!("this field of the new schema matches both {} and {} of the old one", one.name, other.name),
+            (Difference::TwoSources(first, other), Role::Reader) => (
+                format!("this field of the new schema matches both {} and {} of the old one", first.name, other.name),
                 format!("remove its alias {}", other.name),
             ),
-            (Difference::TwoSources(one, other), Role::Writer) => (
-                format!("this field of the old schema matches both {} and {} of the new one", one.name, other.name),
+            (Difference::TwoSources(first, other), Role::Writer) => (
+                format!("this field of the old schema matches both {} and {} of the new one", first.name, other.name),
                 format!("rename the field {}", other.name),
             ),
         };

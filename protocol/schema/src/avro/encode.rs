@@ -381,7 +381,7 @@ impl<'a> Encoder<'a> {
     }
 
     fn logical(&self, current: &Type) -> Option<Logical> {
-        current.logical.filter(|_| self.dialect == Dialect::Record)
+        if self.dialect == Dialect::Record { current.logical } else { None }
     }
 
     fn take_steps(&mut self, count: usize) -> Result<(), Mismatch> {

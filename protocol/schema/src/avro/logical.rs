@@ -41,10 +41,10 @@ impl Logical {
     }
 
     /// Whether stored bytes mean the same in both. A decimal's precision only limits its values.
-    pub(super) fn means_the_same(one: Option<Logical>, other: Option<Logical>) -> bool {
-        match (one, other) {
+    pub(super) fn means_the_same(first: Option<Logical>, other: Option<Logical>) -> bool {
+        match (first, other) {
             (Some(Logical::Decimal { scale, .. }), Some(Logical::Decimal { scale: other, .. })) => scale == other,
-            _ => one == other,
+            _ => first == other,
         }
     }
 }

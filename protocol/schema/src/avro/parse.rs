@@ -226,7 +226,7 @@ impl<'a> Parser<'a> {
             return Err(self.error(place, format!("{name} is a primitive type; give the {keyword} another name")));
         }
         if !name.namespace.is_empty() && name.namespace != *outer {
-            let place = json.get("namespace").filter(|_| name.namespace == namespace).unwrap_or(place);
+            let place = if name.namespace == namespace { json.get("namespace").unwrap_or(place) } else { place };
             self.check_length(place, &name.namespace)?;
             self.check_namespace(place, &name.namespace)?;
         }
@@ -283,7 +283,10 @@ impl<'a> Parser<'a> {
         json_key.push(':');
 
         let is_float = is_float(&self.types[type_id]);
-        let default = json.get("default").map(|json| unquoted(json).filter(|_| is_float).unwrap_or(json.clone()));
+        let default = match json.get("default") {
+            Some(json) if is_float => Some(unquoted(json).unwrap_or(json.clone())),
+            default => default.cloned(),
+        };
         Ok(Field {
             name: name.to_owned(),
             json_key,

@@ -141,7 +141,9 @@ impl<'a> Printer<'a> {
             }
             Kind::Enum(enumeration) => {
                 self.strings_member("symbols", &enumeration.symbols);
-                self.string_member("default", enumeration.default.as_deref().filter(|_| self.style != Style::Identity));
+                if self.style != Style::Identity {
+                    self.string_member("default", enumeration.default.as_deref());
+                }
             }
             Kind::Fixed(size) => {
                 self.key("size");

@@ -55,7 +55,10 @@ impl Time {
             Time::OfDay(unit) => {
                 // The parser would also take a date or an offset, and drop it.
                 let is_plain = text.contains(':') && text.bytes().all(|byte| matches!(byte, b'0'..=b':' | b'.'));
-                let time = text.parse::<civil::Time>().ok().filter(|_| is_plain)?;
+                if !is_plain {
+                    return None;
+                }
+                let time = text.parse::<civil::Time>().ok()?;
                 (time.duration_since(civil::Time::midnight()), unit)
             }
             Time::Utc(unit) | Time::Local(unit) => {
@@ -70,7 +73,10 @@ impl Time {
             }
         };
         let unit_nanos = i128::from(1_000_000_000 / unit.per_second());
-        i64::try_from(duration.as_nanos() / unit_nanos).ok().filter(|_| duration.as_nanos() % unit_nanos == 0)
+        if duration.as_nanos() % unit_nanos != 0 {
+            return None;
+        }
+        i64::try_from(duration.as_nanos() / unit_nanos).ok()
     }
 
     pub(super) fn example(self) -> String {

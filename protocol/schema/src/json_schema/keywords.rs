@@ -191,7 +191,10 @@ impl<'a> Builder<'a> {
 
         for (keyword, first_draft) in KEYWORDS {
             let is_ignored = place.draft < first_draft || (is_only_reference && !keyword.starts_with('$'));
-            let Some(json) = place.json.get(keyword).filter(|_| !is_ignored) else { continue };
+            if is_ignored {
+                continue;
+            }
+            let Some(json) = place.json.get(keyword) else { continue };
             match self.keyword(place, keyword, json, &mut node) {
                 Ok(()) => {}
                 Err(Mistake::Fragment(json)) => {
@@ -200,9 +203,9 @@ impl<'a> Builder<'a> {
                     return Err(place.document.error(json, message));
                 }
                 Err(Mistake::Ambiguous(json, documents)) => {
-                    let [one, other] = documents.map(Document::describe);
+                    let [first, other] = documents.map(Document::describe);
                     let message = format!(
-                        "{keyword} {} could mean {one} or {other}, which differ; give one of them another name or $id",
+                        "{keyword} {} could mean {first} or {other}, which differ; give one of them another name or $id",
                         short(&printed(json))
                     );
                     return Err(place.document.error(json, message));
@@ -267,8 +270,9 @@ impl<'a> Builder<'a> {
             }
             "items" => (Kind::Items, vec![self.schema(place, json)?]),
             "contains" => {
-                let bound =
-                    |keyword| place.json.get(keyword).filter(|_| place.draft >= Draft::V2019).map(count).transpose();
+                let bound = |keyword| {
+                    if place.draft >= Draft::V2019 { place.json.get(keyword).map(count).transpose() } else { Ok(None) }
+                };
                 let min = bound("minContains")?.unwrap_or(1);
                 let max = bound("maxContains")?;
                 (Kind::Contains { min, max }, vec![self.schema(place, json)?])

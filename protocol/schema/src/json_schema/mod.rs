@@ -107,7 +107,7 @@ fn sort_keys(json: &mut Json) {
     match &mut json.value {
         Value::Array(items) => items.iter_mut().for_each(sort_keys),
         Value::Object(members) => {
-            members.sort_by(|(one, _), (other, _)| one.encode_utf16().cmp(other.encode_utf16()));
+            members.sort_by(|(first, _), (other, _)| first.encode_utf16().cmp(other.encode_utf16()));
             members.iter_mut().for_each(|(_, value)| sort_keys(value));
         }
         _ => {}

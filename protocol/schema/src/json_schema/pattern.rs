@@ -40,7 +40,7 @@ pub(super) fn matches(tree: &Hir, text: &str, steps_left: &mut usize) -> Option<
 impl Pattern {
     /// Whether their first letters show that no text matches both, as with `^a_` and `^b_`.
     pub(super) fn excludes(&self, other: &Pattern) -> bool {
-        self.prefix().bytes().zip(other.prefix().bytes()).any(|(one, other)| one != other)
+        self.prefix().bytes().zip(other.prefix().bytes()).any(|(own, other)| own != other)
     }
 
     fn prefix(&self) -> &str {

@@ -106,11 +106,11 @@ impl Words {
     }
 
     /// Branches count from 0.
-    pub(super) fn overlap(self, one: usize, other: usize) -> Problem {
+    pub(super) fn overlap(self, branch: usize, other: usize) -> Problem {
         let reader = self.reader();
         let writer = self.writer();
-        let first = one.min(other) + 1;
-        let second = one.max(other) + 1;
+        let first = branch.min(other) + 1;
+        let second = branch.max(other) + 1;
         let what = format!(
             "a value of the {writer} schema may fit both branch {first} and branch {second} of oneOf in the {reader} one"
         );

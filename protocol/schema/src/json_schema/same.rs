@@ -13,15 +13,15 @@ pub(super) struct Same<'a>(HashMap<Pair<'a>, bool>);
 impl<'a> Same<'a> {
     pub(super) fn holds(
         &mut self,
-        one: Subschema<'a>,
+        first: Subschema<'a>,
         other: Subschema<'a>,
         steps: &mut Steps,
     ) -> Result<bool, SchemaError> {
         // Each pair, with the index of the pair that led to it.
-        let mut queue = vec![((one, other), None)];
+        let mut queue = vec![((first, other), None)];
         let mut seen = HashSet::new();
         let mut next = 0;
-        while let Some(&(pair @ (one, other), _)) = queue.get(next) {
+        while let Some(&(pair @ (first, other), _)) = queue.get(next) {
             steps.take(2)?;
             let known = self.0.get(&pair).copied();
             if known != Some(true) && seen.insert(pair) {
@@ -33,9 +33,9 @@ impl<'a> Same<'a> {
                     }
                     return Ok(false);
                 }
-                for (rule, other_rule) in one.node.rules.iter().zip(&other.node.rules) {
+                for (rule, other_rule) in first.node.rules.iter().zip(&other.node.rules) {
                     let children = rule.schemas.iter().zip(&other_rule.schemas);
-                    queue.extend(children.map(|(id, other_id)| ((one.at(*id), other.at(*other_id)), Some(next))));
+                    queue.extend(children.map(|(id, other_id)| ((first.at(*id), other.at(*other_id)), Some(next))));
                 }
             }
             next += 1;
@@ -45,11 +45,11 @@ impl<'a> Same<'a> {
     }
 }
 
-fn have_equal_rules((one, other): Pair<'_>, steps: &mut Steps) -> Result<bool, SchemaError> {
-    if one.node.types != other.node.types || one.node.rules.len() != other.node.rules.len() {
+fn have_equal_rules((first, other): Pair<'_>, steps: &mut Steps) -> Result<bool, SchemaError> {
+    if first.node.types != other.node.types || first.node.rules.len() != other.node.rules.len() {
         return Ok(false);
     }
-    for (rule, other) in one.node.rules.iter().zip(&other.node.rules) {
+    for (rule, other) in first.node.rules.iter().zip(&other.node.rules) {
         if (rule.bytes, rule.schemas.len()) != (other.bytes, other.schemas.len()) {
             return Ok(false);
         }

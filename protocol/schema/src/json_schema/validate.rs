@@ -287,7 +287,7 @@ impl<'a> Validator<'a> {
             }
         }
         // If one branch alone has the value's type, its reason says more than "no branch fits".
-        self.failure = failure.filter(|_| fitting == 0 && of_its_type == 1);
+        self.failure = if fitting == 0 && of_its_type == 1 { failure } else { None };
         Ok(fitting == 1 || (fitting > 1 && rule.kind == Kind::AnyOf))
     }
 }

@@ -53,7 +53,7 @@ impl Types {
     }
 
     pub(super) fn each(self) -> impl Iterator<Item = Types> {
-        (0..7).map(|bit| Types(1 << bit)).filter(move |one| self.overlaps(*one))
+        (0..7).map(|bit| Types(1 << bit)).filter(move |single| self.overlaps(*single))
     }
 }
 
@@ -139,9 +139,9 @@ fn whole_part(number: &Number) -> i128 {
 }
 
 /// Also tells integers apart that round to one float.
-pub(super) fn order(one: &Number, other: &Number) -> Ordering {
-    let rounded = float(one).partial_cmp(&float(other)).expect("JSON has no NaN");
-    rounded.then_with(|| whole_part(one).cmp(&whole_part(other)))
+pub(super) fn order(first: &Number, other: &Number) -> Ordering {
+    let rounded = float(first).partial_cmp(&float(other)).expect("JSON has no NaN");
+    rounded.then_with(|| whole_part(first).cmp(&whole_part(other)))
 }
 
 /// Computes in decimal, where 19.99 is a multiple of 0.01. `divisor` is above 0.

@@ -150,7 +150,7 @@ impl<'a> Writer<'a> {
         }
         let mut types = self.types;
         for limited in [Types::NUMBER, Types::STRING, Types::ARRAY, Types::OBJECT] {
-            let by_number = |one: &&Limit, other: &&Limit| order(&one.number, &other.number);
+            let by_number = |first: &&Limit, other: &&Limit| order(&first.number, &other.number);
             let lower = self.limits(limited, false).max_by(by_number);
             let upper = self.limits(limited, true).min_by(by_number);
             if lower

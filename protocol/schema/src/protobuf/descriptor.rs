@@ -211,7 +211,10 @@ impl Message {
 impl Field {
     /// The oneof that the author wrote. A field with `optional` in proto3 has one of its own.
     pub(super) fn oneof(&self) -> Option<usize> {
-        self.oneof_index.filter(|_| !self.proto3_optional).map(|index| index as usize)
+        if self.proto3_optional {
+            return None;
+        }
+        self.oneof_index.map(|index| index as usize)
     }
 
     /// The full name of its message or enum, once it is resolved.

@@ -44,9 +44,9 @@ impl Encoder<'_> {
             Shape::Timestamp => {
                 let time = parse(json).filter(|&time: &Timestamp| record::is_valid_timestamp(time));
                 // That parser takes a time without a zone for UTC.
-                let time = time.filter(|_| {
-                    string(json).is_ok_and(|text| text.parse::<jiff::Timestamp>().is_ok() || text.ends_with('Z'))
-                });
+                let has_zone =
+                    string(json).is_ok_and(|text| text.parse::<jiff::Timestamp>().is_ok() || text.ends_with('Z'));
+                let time = if has_zone { time } else { None };
                 self.out.extend(
                     time.ok_or_else(|| expected("a time such as \"2026-01-31T12:00:00Z\"", json))?.encode_to_vec(),
                 );

@@ -136,7 +136,8 @@ impl<'a> Linker<'a> {
         let well_known = built_in.is_some() && builtin::is_well_known(path);
         let in_reference =
             |error: SchemaError| if error.reference.is_some() { error } else { error.in_reference(path) };
-        let (mut file, places) = match (self.references.get(path).filter(|_| !well_known), built_in) {
+        let reference = if well_known { None } else { self.references.get(path) };
+        let (mut file, places) = match (reference, built_in) {
             (Some(text), _) => source::read(text).map_err(in_reference)?,
             (None, Some(file)) => (file.clone(), Places::default()),
             (None, None) => {

@@ -41,7 +41,8 @@ impl<'a> Scope<'a> {
             return Err(unwritable(entry));
         }
 
-        let mut in_order = in_order.into_iter().filter(|_| places != Entries::Anywhere);
+        let in_order = if places == Entries::Anywhere { Vec::new() } else { in_order };
+        let mut in_order = in_order.into_iter();
         let messages: Vec<&Message> = nested
             .iter()
             .filter_map(|message| if is_entry(message) { in_order.next() } else { Some(message) })
@@ -65,7 +66,10 @@ impl<'a> Scope<'a> {
 
     /// Takes the next message, if it can be printed as a `message` block.
     pub(super) fn next_block(&mut self) -> Option<&'a Message> {
-        let message = *self.messages.get(self.printed).filter(|_| !self.is_map(self.printed))?;
+        let message = *self.messages.get(self.printed)?;
+        if self.is_map(self.printed) {
+            return None;
+        }
         self.printed += 1;
         Some(message)
     }

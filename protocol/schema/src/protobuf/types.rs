@@ -267,7 +267,7 @@ impl Types {
             kind: field.kind(),
             target,
             label: has_label.then(|| field.label()),
-            oneof: field.oneof().filter(|_| !is_extension),
+            oneof: if is_extension { None } else { field.oneof() },
             is_map,
             is_packed: check::is_packed(field, proto3),
             has_presence,

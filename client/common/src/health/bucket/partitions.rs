@@ -64,8 +64,11 @@ pub(super) fn late_uploads(partitions: &[&RemotePartition], free_bytes: &FreeByt
     }
     let lacks_room = |node: i32| room.get(&node).copied().flatten().is_some_and(|bytes| bytes < 0);
 
-    let late: Vec<_> =
-        partitions.iter().copied().filter(|one| has_late_upload(one) || lacks_room(one.leader)).collect();
+    let late: Vec<_> = partitions
+        .iter()
+        .copied()
+        .filter(|partition| has_late_upload(partition) || lacks_room(partition.leader))
+        .collect();
     let effects = vec![waiting(&late)?];
     let (cause, advice) = match reason(&late) {
         Some(why) => (format!("uploads fail ({why})"), "Remove that cause; the nodes try again by themselves"),
@@ -88,8 +91,11 @@ pub(super) fn late_backups(partitions: &[&RemotePartition]) -> Option<Problem> {
 
 /// Returns a warning about the failures that have not made anything late, such as those of deletions.
 pub(super) fn recent_failures(partitions: &[&RemotePartition]) -> Option<String> {
-    let is_reported = |one: &RemotePartition| one.is_restoring || has_late_upload(one) || has_late_backup(one);
-    let failed: Vec<_> = partitions.iter().copied().filter(|one| one.failure.is_some() && !is_reported(one)).collect();
+    let is_reported = |partition: &RemotePartition| {
+        partition.is_restoring || has_late_upload(partition) || has_late_backup(partition)
+    };
+    let failed: Vec<_> =
+        partitions.iter().copied().filter(|partition| partition.failure.is_some() && !is_reported(partition)).collect();
     let why = reason(&failed)?;
     Some(escaped(&format!("work in the bucket has failed for {}, and is tried again: {why}", counted(&failed))))
 }
@@ -138,7 +144,7 @@ fn has_late_backup(partition: &RemotePartition) -> bool {
 
 /// Returns the first failure, with its node.
 fn reason(partitions: &[&RemotePartition]) -> Option<String> {
-    partitions.iter().find_map(|one| Some(format!("node {}: {}", one.leader, one.failure.as_ref()?)))
+    partitions.iter().find_map(|partition| Some(format!("node {}: {}", partition.leader, partition.failure.as_ref()?)))
 }
 
 fn leaders(partitions: &[&RemotePartition]) -> Vec<i32> {

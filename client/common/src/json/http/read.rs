@@ -51,8 +51,10 @@ impl Parser {
         text: &'a str,
     ) -> Result<impl Iterator<Item = Result<Record, String>> + 'a, ParseError> {
         let (records, is_array) = self.split(text)?;
-        for (json, number) in records.iter().zip(1..).filter(|_| is_array) {
-            self.parse(topic, json).map(drop).map_err(|why| in_record(number, &why))?;
+        if is_array {
+            for (json, number) in records.iter().zip(1..) {
+                self.parse(topic, json).map(drop).map_err(|why| in_record(number, &why))?;
+            }
         }
         Ok(records.into_iter().map(move |json| self.parse(topic, json)))
     }

@@ -80,8 +80,8 @@ impl<'a> Comparison<'a, '_> {
         Ok(self.check(writer, reader, mode)?.is_empty())
     }
 
-    fn is_subset(&mut self, one: Subschema<'a>, other: Subschema<'a>) -> Result<bool, SchemaError> {
-        let writer = Writer::any(Types::ALL).and(&[one], self.steps)?;
+    fn is_subset(&mut self, subset: Subschema<'a>, other: Subschema<'a>) -> Result<bool, SchemaError> {
+        let writer = Writer::any(Types::ALL).and(&[subset], self.steps)?;
         self.holds(&writer, other, Mode::Exact)
     }
 
@@ -248,7 +248,7 @@ fn implies(own: &Limit, limit: &Limit, has_fractions: bool) -> bool {
         return limit.allows(&own.number);
     }
     // An integer above 0 is at least 1.
-    let next = own.number.as_i64().filter(|_| !has_fractions && float(&own.number).abs() < 1e15);
+    let next = if !has_fractions && float(&own.number).abs() < 1e15 { own.number.as_i64() } else { None };
     let next = next.map(|number| if own.is_upper() { number - 1 } else { number + 1 });
     order(&own.number, &limit.number).is_eq() || next.is_some_and(|next| limit.allows(&next.into()))
 }

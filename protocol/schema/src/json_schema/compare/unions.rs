@@ -123,8 +123,8 @@ impl<'a> Comparison<'a, '_> {
         for choice in writer.choices.iter().filter(|choice| choice.is_one_of) {
             let rule =
                 choice.schema.node.rules.iter().find(|rule| rule.kind == Kind::OneOf).expect("it was chosen from");
-            let counterpart = rule.schemas.get(index).filter(|_| index != choice.branch);
-            if let Some(id) = counterpart
+            if index != choice.branch
+                && let Some(id) = rule.schemas.get(index)
                 && self.same.holds(choice.schema.at(*id), branch, self.steps)?
             {
                 return Ok(true);
