@@ -15,9 +15,9 @@ use highwater_protocol::records::batch::BatchHeader;
 
 use crate::cluster::Cluster;
 use crate::config::topic::{FlushMode, TopicConfig};
-use crate::data::manifest::Manifest;
 use crate::effect::Effect;
-use crate::txn::OpenTransaction;
+use crate::manifest::Manifest;
+use crate::producer::OpenTransaction;
 use crate::view::ReaderView;
 
 /// Identifies a waiting request within one replica.

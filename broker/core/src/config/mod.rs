@@ -13,7 +13,6 @@ pub mod topic;
 use std::collections::BTreeMap;
 
 use self::address_limits::{ADDRESS_LIMITS, address_limits};
-use crate::controller::registry::context_name;
 
 /// Setting names with their values, as they were set.
 pub type Settings = BTreeMap<String, String>;
@@ -122,7 +121,7 @@ pub fn check(def: &ConfigDef, value: &str) -> Result<(), String> {
         _ if def.name == ADDRESS_LIMITS && address_limits(value).any(|item| item.is_none()) => wrong(
             "Value must be a comma-separated list of IP_ADDRESS:COUNT; host names work only in the configuration of a node",
         ),
-        _ if def.name == schema::CONTEXT => context_name(value).map(drop).or_else(|error| wrong(&error.message)),
+        _ if def.name == schema::CONTEXT => schema::parse_context(value).map(drop).or_else(|message| wrong(&message)),
         _ if def.name == "remote.backup.ms" && value.trim().parse().is_ok_and(|ms: i64| ms != -1 && ms < 1000) => {
             wrong("Value must be at least 1000, or -1 for no backups")
         }

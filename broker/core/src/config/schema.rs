@@ -1,7 +1,10 @@
 //! The settings of a topic that concern the schemas of its records.
 
 use super::Settings;
-use crate::controller::registry::{DEFAULT_CONTEXT, context_name};
+
+/// The context of all subjects that name none.
+pub const DEFAULT_CONTEXT: &str = ".";
+const CONTEXT_BYTES: usize = 255;
 
 pub(super) const CONTEXT: &str = "schema.context";
 /// The strategies, and the classes that stand for them in Confluent's settings.
@@ -57,7 +60,7 @@ pub enum Strategy {
 impl SchemaRules {
     /// Parses checked values.
     pub fn from_values(value: &dyn Fn(&str) -> String) -> Self {
-        let context = context_name(&value(CONTEXT)).unwrap_or_else(|_| DEFAULT_CONTEXT.to_owned());
+        let context = parse_context(&value(CONTEXT)).unwrap_or_else(|_| DEFAULT_CONTEXT.to_owned());
         Self { context, key: SchemaRule::of("key", value), value: SchemaRule::of("value", value) }
     }
 
@@ -117,4 +120,17 @@ fn strategies(part: &str, value: &dyn Fn(&str) -> String) -> [Strategy; 2] {
             _ => Strategy::Topic,
         }
     })
+}
+
+/// Reads the name of a context, with or without its dot and colons.
+pub(crate) fn parse_context(text: &str) -> Result<String, String> {
+    let name = text.trim().trim_matches(':');
+    let name = name.strip_prefix('.').unwrap_or(name);
+    let is_plain = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
+    if name.len() >= CONTEXT_BYTES || !name.chars().all(is_plain) {
+        return Err(format!(
+            "{text:.CONTEXT_BYTES$} is no name for a context: use up to {CONTEXT_BYTES} letters, digits, '.', '_' and '-'"
+        ));
+    }
+    Ok(format!(".{name}"))
 }

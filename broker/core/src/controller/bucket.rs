@@ -9,11 +9,12 @@ use prost::{Message, Oneof};
 use rpds::RedBlackTreeMapSync;
 use uuid::Uuid;
 
+use super::Reply;
 use super::change::{Change, Kind};
 use super::image::{Image, ResourceType, Topic, uuid_of};
 use super::tiering::check_level;
-use super::{Rejection, Reply};
 use crate::config::Settings;
+use crate::rejection::Rejection;
 
 /// How many tokens count as the cluster's own. A write of `owner` may arrive late.
 const KNOWN_TOKENS: usize = 4;

@@ -18,12 +18,13 @@ use super::image::{Image, ResourceType};
 use super::registry::check_level;
 use super::room::Room;
 use super::topics::{check_topic_name, duplicates};
-use super::{Rejection, Reply, error_fields, tiering};
+use super::{Reply, error_fields, tiering};
 use crate::config::address_limits::{ADDRESS_LIMITS, address_limits};
 use crate::config::describe::{BrokerSettings, broker_value};
 use crate::config::schema::SchemaRules;
 use crate::config::share::parse_duration_ms;
 use crate::config::{ConfigDef, ConfigType, Settings, check, check_topic, find, remote, table};
+use crate::rejection::Rejection;
 
 /// Length limit of a value.
 const VALUE_BYTES: usize = 32_767;

@@ -11,7 +11,8 @@ use super::change::{Change, Kind, TopicChange};
 use super::image::Image;
 use super::placement::{Placement, check_new_partition};
 use super::topics::duplicates;
-use super::{Rejection, Reply, error_fields};
+use super::{Reply, error_fields};
+use crate::rejection::Rejection;
 
 pub(super) fn create(
     image: &Image,
@@ -61,7 +62,7 @@ pub(super) fn with_new_partitions(
     let Some(topic) = image.topic(&wanted.name) else {
         return Err((ErrorCode::UnknownTopicOrPartition, "the topic does not exist".to_owned()));
     };
-    if wanted.name == crate::txn::TRANSACTIONS_TOPIC {
+    if wanted.name == crate::internal_topics::TRANSACTIONS_TOPIC {
         let message =
             format!("{} cannot get more partitions: transactional ids would lose their coordinators", wanted.name);
         return Err((ErrorCode::InvalidRequest, message));

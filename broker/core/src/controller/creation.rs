@@ -14,11 +14,11 @@ use super::deletion::check_protection;
 use super::image::{Image, ResourceType};
 use super::placement::{Placement, check_new_partition};
 use super::topics::{check_absent, check_free_name, check_name, duplicates};
-use super::{Rejection, Reply, error_fields, tiering};
+use super::{Reply, error_fields, tiering};
 use crate::config::describe::{BrokerSettings, Source, broker_value, topic_values};
 use crate::config::{Settings, check, check_topic, find, table};
-use crate::group::OFFSETS_TOPIC;
-use crate::txn::TRANSACTIONS_TOPIC;
+use crate::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use crate::rejection::Rejection;
 
 /// Default number of replicas, so that a partition survives the loss of one. With fewer brokers, the missing replicas are
 /// added when brokers join.

@@ -12,8 +12,9 @@ use super::bucket::remember_deleted;
 use super::change::{Change, Kind};
 use super::image::{Image, ResourceType, Topic};
 use super::topics::is_internal;
-use super::{Rejection, Reply, error_fields};
+use super::{Reply, error_fields};
 use crate::config::Settings;
+use crate::rejection::Rejection;
 
 const PROTECTION: &str = "delete.protection";
 

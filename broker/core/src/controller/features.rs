@@ -11,7 +11,8 @@ use highwater_protocol::message::{UpdateFeaturesRequest, UpdateFeaturesResponse}
 
 use super::change::{Change, FeatureChange, Kind, LevelsChange};
 use super::image::Image;
-use super::{Rejection, Reply, error_fields};
+use super::{Reply, error_fields};
+use crate::rejection::Rejection;
 
 /// The formats of peer messages and of files. Data stays in its format, so this level cannot be lowered.
 pub(super) const FORMATS: &str = "highwater.version";
@@ -138,7 +139,7 @@ impl Image {
     }
 
     /// Rejects what needs that.
-    pub fn check_histories(&self) -> Result<(), (ErrorCode, String)> {
+    pub fn check_histories(&self) -> Result<(), Rejection> {
         if self.has_histories() {
             return Ok(());
         }

@@ -19,7 +19,6 @@ use uuid::Uuid;
 use super::bucket::ForwardedBucketEdit;
 use super::change::{BrokerChange, CredentialChange, LogEndChange, PartitionChange, SecretChange};
 use super::image::{Broker, LogEnd, Partition, uuid_of};
-use super::mirrors;
 use super::operations::Operation;
 use super::registration::Registration;
 use super::registry::Edit;
@@ -27,7 +26,7 @@ use super::restore::Step;
 use super::security::ClusterSecret;
 use super::security::credentials::{Credential, CredentialEdit};
 use super::subscriptions::{DeletedSubscription, Subscription, SubscriptionChange};
-use super::{Reply, Request};
+use super::{Reply, Request, mirrors};
 use crate::config::Settings;
 
 /// Why a message to or from the controller cannot be decoded.

@@ -40,8 +40,9 @@ mod unregistration;
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use highwater_protocol::error_code::ErrorCode;
-use highwater_protocol::ids::{EntryId, Monotonic};
+use highwater_protocol::ids::{EntryId, Timestamp};
 use highwater_protocol::message::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, AlterConfigsRequest, AlterConfigsResponse,
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, AlterUserScramCredentialsResponse,
@@ -64,13 +65,10 @@ use self::security::ClusterSecret;
 use self::security::credentials::CredentialEdit;
 use self::subscriptions::Subscription;
 use crate::config::Settings;
-use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use crate::rejection::Rejection;
 
 /// Number of producer ids that a broker gets at a time, as in Kafka.
 pub const PRODUCER_ID_BLOCK: i64 = 1000;
-
-/// Why a request is rejected: Kafka's error code, and a message.
-type Rejection = (ErrorCode, String);
 
 /// Length limit of an error message. It may contain text from a client, which can be as long as a string of the protocol.
 const MESSAGE_BYTES: usize = 1024;
@@ -265,7 +263,7 @@ pub enum Reply {
     AlterQuotas(AlterClientQuotasResponse),
 }
 
-/// The machine.
+/// The machine. `controller_machine.rs` implements the trait of all machines for it.
 #[derive(Default)]
 pub struct ControllerMachine {
     image: Arc<Image>,
@@ -278,14 +276,9 @@ impl ControllerMachine {
     pub fn set_full_nodes(&mut self, nodes: Vec<i32>) {
         self.full_nodes = nodes;
     }
-}
 
-impl Machine for ControllerMachine {
-    type Request = Request;
-    type Reply = Reply;
-    type View = Arc<Image>;
-
-    fn decide(&mut self, at: &LeaderContext<'_>, request: Request, token: Token, out: &mut Outcome<Reply>) {
+    /// Decides a request. Returns the command with its changes, if it has any, and the reply.
+    pub(crate) fn command_for(&self, request: Request, wall: Timestamp) -> (Option<Bytes>, Reply) {
         let image = &self.image;
         let placement = || Placement::of(image).avoiding(&self.full_nodes);
         let (changes, reply) = match request {
@@ -315,7 +308,7 @@ impl Machine for ControllerMachine {
             Request::CreateTransactionsTopic { id, fixed } => {
                 creation::create_coordinator_topic(image, &creation::TRANSACTIONS, id, &fixed, placement())
             }
-            Request::DeleteTopics(request) => deletion::delete(image, &request, at.wall),
+            Request::DeleteTopics(request) => deletion::delete(image, &request, wall),
             Request::CreatePartitions(request) => create_partitions::create(image, &request, placement()),
             Request::AlterConfigs(request, fixed) => configs::alter(image, &request, &fixed),
             Request::IncrementalAlterConfigs(request, fixed) => configs::incremental_alter(image, &request, &fixed),
@@ -336,33 +329,21 @@ impl Machine for ControllerMachine {
             Request::DeleteSubscription { name, id } => subscriptions::delete(image, &name, id),
             Request::EditRegistry(edit) => registry::decide(image, &edit),
             Request::EditBucket(edit) => bucket::decide(image, edit),
-            Request::Restore(step, fixed) => restore::decide(image, *step, &fixed, &self.full_nodes, at.wall),
+            Request::Restore(step, fixed) => restore::decide(image, *step, &fixed, &self.full_nodes, wall),
             Request::EditMirror(edit, fixed) => mirrors::decide(image, *edit, &fixed, &self.full_nodes),
             Request::AllocateProducerIds => {
                 let first = image.next_producer_id;
                 (vec![Change::next_producer_id(first + PRODUCER_ID_BLOCK)], Reply::ProducerIds(first))
             }
         };
+
         if changes.is_empty() {
-            out.replies.push((token, Until::Committed(Wait::LastFolded), reply));
-        } else {
-            out.append = Some(Append::Command(Command { changes }.encode_to_vec().into()));
-            out.replies.push((token, Until::Committed(Wait::NewEntry), reply));
+            return (None, reply);
         }
+        (Some(Command { changes }.encode_to_vec().into()), reply)
     }
 
-    fn expire(&mut self, _: &LeaderContext<'_>, _: &mut Outcome<Reply>) {}
-
-    fn elected(&mut self, _: &LeaderContext<'_>, _: &mut Outcome<Reply>) {}
-
-    fn deposed(&mut self) {}
-
-    fn deadline(&self) -> Option<Monotonic> {
-        None
-    }
-
-    fn fold(&mut self, at: EntryId, entry: Entry<'_>) -> Option<Arc<Image>> {
-        let Entry::Command(bytes) = entry else { return None };
+    pub(crate) fn fold_command(&mut self, at: EntryId, bytes: &[u8]) {
         let command = Command::decode(bytes).expect("our own command decodes once its CRC is checked");
         let image = Arc::make_mut(&mut self.image);
         for change in command.changes {
@@ -371,23 +352,21 @@ impl Machine for ControllerMachine {
         if image.has_queue_formats() {
             image.position = ImagePosition { term: at.term.0, index: at.index.0.cast_signed() };
         }
-        Some(self.view())
     }
 
-    fn view(&self) -> Arc<Image> {
+    pub(crate) fn image(&self) -> Arc<Image> {
         Arc::clone(&self.image)
     }
 
-    fn save(&self, out: &mut Vec<u8>) {
+    pub(crate) fn write_snapshot(&self, out: &mut Vec<u8>) {
         let ImagePosition { term, index } = self.image.position;
         Snapshot { changes: self.image.as_changes(), term, index }
             .encode(out)
             .expect("writing to a vector cannot fail");
     }
 
-    fn load(bytes: &[u8]) -> Result<Self, CorruptSnapshot> {
-        let Snapshot { changes, term, index } = Snapshot::decode(bytes)
-            .map_err(|error| CorruptSnapshot { machine: "controller", reason: error.to_string() })?;
+    pub(crate) fn read_snapshot(bytes: &[u8]) -> Result<Self, prost::DecodeError> {
+        let Snapshot { changes, term, index } = Snapshot::decode(bytes)?;
         let mut image = Image::default();
         image.position = ImagePosition { term, index };
         for change in changes {

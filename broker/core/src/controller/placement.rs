@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use highwater_protocol::capacity::MAX_REPLICAS_PER_BROKER;
 use highwater_protocol::error_code::ErrorCode;
 
-use super::Rejection;
 use super::change::PartitionChange;
 use super::image::{Broker, Image, Partition, ReplicaId};
 use super::operations::Mode;
 use super::topic_summary::ReplicaCounts;
+use crate::rejection::Rejection;
 
 /// Limit of new partitions per request.
 const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;

@@ -21,7 +21,8 @@ use uuid::Uuid;
 use super::change::{Change, Kind, TopicChange};
 use super::image::{Image, Partition, Topic};
 use super::placement::check_nodes;
-use super::{Rejection, Reply, error_fields};
+use super::{Reply, error_fields};
+use crate::rejection::Rejection;
 
 /// The assignment of a partition, as Kafka shows it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

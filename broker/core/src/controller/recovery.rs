@@ -10,12 +10,13 @@ use highwater_protocol::ids::EntryId;
 use prost::Message;
 use uuid::Uuid;
 
+use super::Reply;
 use super::bucket::Beginning;
 use super::change::{Change, Command, Kind};
 use super::image::{Image, LogEnd, Partition, ReplicaId};
 use super::placement::initial_partition;
 use super::tiering::check_may_start_empty;
-use super::{Rejection, Reply};
+use crate::rejection::Rejection;
 
 /// Number of replica numbers and producer id blocks to skip, because the lost nodes may have used them without the chosen
 /// one knowing.

@@ -7,7 +7,8 @@ use super::change::{Change, Kind};
 use super::features::Supported;
 use super::image::{Broker, Image, Listener, Partition, ReplicaId};
 use super::placement::initial_partition;
-use super::{Rejection, Reply, missing_replicas, operations};
+use super::{Reply, missing_replicas, operations};
+use crate::rejection::Rejection;
 
 /// Replica number of all initial voters of the controller's Raft group.
 pub const FOUNDERS_NUMBER: u32 = 1;

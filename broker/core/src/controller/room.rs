@@ -2,7 +2,7 @@
 
 use highwater_protocol::error_code::ErrorCode;
 
-use super::Rejection;
+use crate::rejection::Rejection;
 
 /// The room for one kind of thing. A cluster may have more than the limit, from a release that had none.
 pub(super) struct Room {

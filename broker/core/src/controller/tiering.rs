@@ -2,10 +2,10 @@
 
 use highwater_protocol::error_code::ErrorCode;
 
-use super::Rejection;
 use super::image::{Image, ResourceType};
 use crate::config::Settings;
 use crate::config::remote::{BUCKET, ENABLE, TieringConfig, is_true};
+use crate::rejection::Rejection;
 
 const DELETE_ON_DISABLE: &str = "remote.log.delete.on.disable";
 

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use highwater_protocol::error_code::ErrorCode;
 
-use super::Rejection;
 use super::image::Image;
-use crate::group::OFFSETS_TOPIC;
-use crate::txn::TRANSACTIONS_TOPIC;
+use crate::internal_topics::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use crate::rejection::Rejection;
 
 /// Length limit of a topic name.
 const NAME_BYTES: usize = 249;
@@ -20,7 +19,7 @@ pub fn is_internal(name: &str) -> bool {
 }
 
 /// Checks that a topic name is valid.
-pub fn check_topic_name(name: &str) -> Result<(), (ErrorCode, String)> {
+pub fn check_topic_name(name: &str) -> Result<(), Rejection> {
     let invalid = |reason: String| Err((ErrorCode::InvalidTopicException, reason));
     if name.is_empty() {
         return invalid("Topic name is invalid: the empty string is not allowed".to_owned());

@@ -6,7 +6,8 @@ use uuid::Uuid;
 
 use super::change::{Change, Kind};
 use super::image::{Image, Partition};
-use super::{Rejection, Reply, error_fields};
+use super::{Reply, error_fields};
+use crate::rejection::Rejection;
 
 /// Removes a broker, also from the controller's Raft group.
 pub(super) fn unregister(image: &Image, request: &UnregisterBrokerRequest) -> (Vec<Change>, Reply) {

@@ -8,7 +8,8 @@ use highwater_protocol::records::batch::{BatchHeader, stamp, stamp_create_time, 
 use super::producers::{self, SequenceCheck};
 use super::{Acks, BadRecord, BatchTransaction, CROWDED_EXPIRATION_MS, DataMachine, RETRY_WINDOW_MS, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
-use crate::txn::ProducerIdAndEpoch;
+use crate::producer::ProducerIdAndEpoch;
+use crate::rejection::Rejection;
 use crate::txn::verification::Waiting;
 
 /// A batch of a producer.
@@ -177,7 +178,7 @@ fn required_replicas(at: &LeaderContext<'_>) -> usize {
 }
 
 /// Rejects kinds of batches that clients must not send.
-fn unsupported_batch(header: &BatchHeader, transaction: Option<&BatchTransaction>) -> Option<(ErrorCode, String)> {
+fn unsupported_batch(header: &BatchHeader, transaction: Option<&BatchTransaction>) -> Option<Rejection> {
     let is_in_transaction = transaction.is_some() && header.is_idempotent();
     if header.is_control() || header.is_transactional() && !is_in_transaction {
         let what = if header.is_control() { "control" } else { "transactional" };
@@ -190,7 +191,7 @@ fn unsupported_batch(header: &BatchHeader, transaction: Option<&BatchTransaction
 }
 
 /// Checks the timestamps in a batch's header against the topic's limits.
-fn exceeded_limit(at: &LeaderContext<'_>, header: &BatchHeader) -> Option<(ErrorCode, String)> {
+fn exceeded_limit(at: &LeaderContext<'_>, header: &BatchHeader) -> Option<Rejection> {
     let config = at.config;
 
     if config.log_append_time {
@@ -219,7 +220,7 @@ fn exceeded_limit(at: &LeaderContext<'_>, header: &BatchHeader) -> Option<(Error
     None
 }
 
-fn earlier_batch_missing(header: &BatchHeader) -> (ErrorCode, String) {
+fn earlier_batch_missing(header: &BatchHeader) -> Rejection {
     let (id, sequence) = (header.producer_id, header.base_sequence);
     let message = format!(
         "producer {id} sent sequence {sequence}, but an earlier batch was rejected and must be sent again first"
@@ -227,7 +228,7 @@ fn earlier_batch_missing(header: &BatchHeader) -> (ErrorCode, String) {
     (ErrorCode::LeaderNotAvailable, message)
 }
 
-fn sequence_error(header: &BatchHeader, verdict: SequenceCheck) -> (ErrorCode, String) {
+fn sequence_error(header: &BatchHeader, verdict: SequenceCheck) -> Rejection {
     let (id, epoch, sequence) = (header.producer_id, header.producer_epoch, header.base_sequence);
     match verdict {
         SequenceCheck::OldEpoch { current } => (

@@ -4,9 +4,9 @@ use bytes::Bytes;
 use highwater_protocol::ids::Offset;
 use prost::Message;
 
-use super::manifest::{Row, Tier};
 use super::mirror::{Mirrored, Progress, Stop};
 use crate::config::topic::FlushMode;
+use crate::manifest::{Row, Tier};
 use crate::txn::partition::SavedTransaction;
 
 /// A command: a change of state without records.

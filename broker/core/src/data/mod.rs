@@ -7,9 +7,9 @@
 mod admit;
 mod command;
 mod copies;
-pub mod manifest;
 pub mod mirror;
 mod producers;
+mod queues;
 mod remote;
 mod transactional;
 
@@ -25,18 +25,20 @@ use prost::Message;
 use self::admit::ProducedBatch;
 use self::command::{Command, Snapshot};
 pub use self::copies::Copies;
-use self::manifest::Manifest;
 use self::mirror::{Mirrored, Position};
 pub use self::producers::Producer;
 use self::producers::Producers;
+use self::queues::Queues;
 pub use self::remote::RemoteRequest;
 use crate::config::topic::{FlushMode, TopicConfig};
 use crate::controller::bucket::Beginning;
+use crate::effect::{VerificationId, WriteMarker};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
-use crate::queue::{QueueReply, QueueRequest, Queues};
+use crate::manifest::Manifest;
+use crate::producer::{OpenTransaction, ProducerIdAndEpoch};
+use crate::queue::{QueueReply, QueueRequest};
 use crate::txn::partition::Transactions;
 use crate::txn::verification::Verifications;
-use crate::txn::{OpenTransaction, ProducerIdAndEpoch, VerificationId, WriteMarker};
 use crate::view::View;
 
 /// How often the leader checks for idle producers.
@@ -103,7 +105,7 @@ pub enum Request {
         /// The transaction that the batch belongs to. Without it, a transactional batch is rejected.
         transaction: Option<BatchTransaction>,
     },
-    /// The coordinator's answer to [`crate::txn::Verify`].
+    /// The coordinator's answer to [`crate::effect::Verify`].
     Verified {
         /// The producer.
         producer: ProducerIdAndEpoch,

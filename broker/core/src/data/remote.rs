@@ -7,10 +7,10 @@ use highwater_protocol::records::batch::{BatchHeader, stamp, verify_crc};
 use highwater_protocol::records::marker::TransactionMarker;
 
 use super::command::Command;
-use super::manifest::{MAX_ROWS, Tier};
 use super::mirror::{Progress, Stop};
 use super::{DataMachine, Reply};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
+use crate::manifest::{MAX_ROWS, Tier};
 
 /// A request of a job. Each is answered with [`Reply::Noted`] once it is committed, or as it says.
 pub enum RemoteRequest {

@@ -5,9 +5,11 @@ use highwater_protocol::ids::DecisionNumber;
 
 use super::admit::ProducedBatch;
 use super::{DataMachine, Reply};
+use crate::effect::{VerificationId, WriteMarker};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
+use crate::producer::ProducerIdAndEpoch;
+use crate::rejection::Rejection;
 use crate::txn::verification::Waiting;
-use crate::txn::{ProducerIdAndEpoch, VerificationId, WriteMarker};
 
 impl DataMachine {
     /// Handles the coordinator's answer.
@@ -83,12 +85,7 @@ impl DataMachine {
     }
 }
 
-fn reject(
-    waiting: &Waiting<ProducedBatch>,
-    until: Until,
-    (code, message): (ErrorCode, String),
-    out: &mut Outcome<Reply>,
-) {
+fn reject(waiting: &Waiting<ProducedBatch>, until: Until, (code, message): Rejection, out: &mut Outcome<Reply>) {
     out.replies.push((waiting.token, until, Reply::Rejected { code, message, records: Vec::new() }));
 }
 

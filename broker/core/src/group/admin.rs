@@ -13,10 +13,10 @@ use highwater_protocol::message::offset_fetch_response::{OffsetFetchResponseGrou
 use highwater_protocol::message::{ListGroupsRequest, OffsetDeleteRequest, OffsetDeleteResponse};
 
 use super::classic::{CONSUMER, ClassicGroup, ClassicState};
-use super::records::{self, Change};
-use super::{Decision, Group, GroupMachine, GroupReport, offsets};
+use super::{Decision, Group, GroupMachine, GroupReport, offsets, records};
 use crate::controller::image::Image;
 use crate::machine::LeaderContext;
+use crate::record::Change;
 
 impl GroupMachine {
     pub(super) fn describe(&self, group_id: String) -> DescribedGroup {

@@ -7,11 +7,11 @@ use prost::Message;
 use uuid::Uuid;
 
 use super::classic::ClassicGroup;
-use super::records::Change;
 use super::share::NO_FENCE;
 use super::{Decision, Group, GroupMachine, offsets};
 use crate::controller::image::Image;
 use crate::machine::LeaderContext;
+use crate::record::Change;
 
 /// Where a group continues.
 #[derive(Clone, PartialEq, Message)]

@@ -3,10 +3,10 @@
 use highwater_protocol::coordinator_record::OffsetCommitValue;
 
 use super::classic::ClassicGroup;
-use super::records::Change;
 use super::{Decision, Group, GroupMachine, Restored, SavedGroup, SavedOffset, offsets};
 use crate::controller::image::Image;
 use crate::machine::LeaderContext;
+use crate::record::Change;
 
 /// The commit timestamp that marks an offset as a copy.
 pub(super) const COPIED: i64 = -1;

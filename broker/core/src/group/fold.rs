@@ -4,8 +4,9 @@ use highwater_protocol::ids::Offset;
 use highwater_protocol::records::marker::TransactionMarker;
 
 use super::consumer::{ConsumerGroup, ConsumerSoftState};
-use super::records::{Change, DecodedRecord};
+use super::records::DecodedRecord;
 use super::{Group, GroupMachine, TypeChange};
+use crate::record::Change;
 
 /// Producers without an open transaction that a partition remembers, so that it recognizes a marker that comes again.
 const KEPT_PRODUCERS: usize = 10_000;

@@ -11,11 +11,11 @@ use highwater_protocol::message::{
 
 use super::classic::{self, ClassicGroup, Join, reject_join, reject_sync};
 use super::consumer::{
-    self, ConsumerGroup, ConsumerHeartbeat, ConsumerSoftState, JoinOutcome, LeaveOutcome, Rejection,
+    self, ConsumerGroup, ConsumerHeartbeat, ConsumerSoftState, GroupError, JoinOutcome, LeaveOutcome,
 };
-use super::records::Change;
 use super::{Decision, Group, GroupMachine, Reply, TypeChange, context, migrate};
 use crate::machine::{LeaderContext, Token};
+use crate::record::Change;
 
 /// From this version of OffsetCommit on, a group that does not exist gets GROUP_ID_NOT_FOUND.
 const GROUP_ID_NOT_FOUND_VERSION: i16 = 9;
@@ -153,12 +153,12 @@ impl GroupMachine {
         heartbeat: &ConsumerHeartbeat,
         at: &LeaderContext<'_>,
         out: &mut Decision,
-    ) -> Result<ConsumerGroupHeartbeatResponse, Rejection> {
+    ) -> Result<ConsumerGroupHeartbeatResponse, GroupError> {
         consumer::check_assignor(&heartbeat.request, &at.cluster.group_config.consumer.assignors)?;
         let id = &heartbeat.request.group_id;
         if self.is_share(id, &at.cluster.image) {
             let message = format!("Group {id} is a share group or a subscription: use another group id.");
-            return Err(Rejection::new(ErrorCode::GroupIdNotFound, message));
+            return Err(GroupError::new(ErrorCode::GroupIdNotFound, message));
         }
         let mut changes = Vec::new();
         let classic = match self.groups.get_mut(id) {
@@ -191,7 +191,7 @@ impl GroupMachine {
         heartbeat: &ConsumerHeartbeat,
         at: &LeaderContext<'_>,
         out: &mut Decision,
-    ) -> Result<ConsumerGroupHeartbeatResponse, Rejection> {
+    ) -> Result<ConsumerGroupHeartbeatResponse, GroupError> {
         let id = &heartbeat.request.group_id;
         match consumer::leave(self.consumer_group(id)?, &heartbeat.request, &mut out.changes)? {
             LeaveOutcome::Temporary(response) => Ok(response),
@@ -203,14 +203,14 @@ impl GroupMachine {
     }
 
     /// Finds a consumer group.
-    pub(super) fn consumer_group(&self, id: &str) -> Result<&ConsumerGroup, Rejection> {
+    pub(super) fn consumer_group(&self, id: &str) -> Result<&ConsumerGroup, GroupError> {
         let message = match self.groups.get(id) {
             Some(Group::Consumer(group, _)) => return Ok(group),
             Some(Group::Classic(_)) => format!("Group {id} is a classic group: use DescribeGroups."),
             Some(Group::Share(_)) => format!("Group {id} is a share group: use ShareGroupDescribe."),
             None => format!("Group {id} does not exist."),
         };
-        Err(Rejection::new(ErrorCode::GroupIdNotFound, message))
+        Err(GroupError::new(ErrorCode::GroupIdNotFound, message))
     }
 
     /// Removes members of a consumer group. If only classic members remain, the group is downgraded.

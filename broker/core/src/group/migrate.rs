@@ -16,12 +16,12 @@ use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 use uuid::Uuid;
 
 use super::classic::{ClassicGroup, ClassicMember, ClassicState};
-use super::consumer::{ConsumerGroup, Member as ConsumerMember, Owned, Partitions, Rejection};
+use super::consumer::{ConsumerGroup, GroupError, Member as ConsumerMember, Owned, Partitions};
 use super::embedded::{self, ByName};
-use super::records::Change;
-use super::time::millis;
 use super::{Context, Decision};
 use crate::controller::image::Image;
+use crate::record::Change;
+use crate::time::millis;
 
 /// Returns the consumer group that the first heartbeat of a member creates. It replaces the classic group with this id, if
 /// there is one.
@@ -31,13 +31,13 @@ pub(super) fn new_consumer_group(
     is_joining: bool,
     at: Context<'_>,
     out: &mut Vec<Change>,
-) -> Result<ConsumerGroup, Rejection> {
+) -> Result<ConsumerGroup, GroupError> {
     if !is_joining {
         let message = match classic {
             None => format!("Group {id} does not exist: join with epoch 0."),
             Some(_) => format!("Group {id} is a classic group: join with epoch 0."),
         };
-        return Err(Rejection::new(ErrorCode::GroupIdNotFound, message));
+        return Err(GroupError::new(ErrorCode::GroupIdNotFound, message));
     }
     let Some(classic) = classic.filter(|classic| classic.state() != ClassicState::Empty) else {
         return Ok(ConsumerGroup::new(id));
@@ -48,10 +48,10 @@ pub(super) fn new_consumer_group(
 }
 
 /// Returns the consumer group that replaces a classic group, or why the group cannot be upgraded.
-fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<ConsumerGroup, Rejection> {
+fn upgrade(id: &str, classic: &ClassicGroup, at: Context<'_>) -> Result<ConsumerGroup, GroupError> {
     let rejection = |reason: &str| {
         let message = format!("Classic group {id} cannot change to the consumer protocol: {reason}.");
-        Rejection::new(ErrorCode::GroupIdNotFound, message)
+        GroupError::new(ErrorCode::GroupIdNotFound, message)
     };
     if !at.config.consumer.migration.upgrades() {
         return Err(rejection("group.consumer.migration.policy does not allow an upgrade"));

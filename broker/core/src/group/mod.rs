@@ -25,10 +25,9 @@ mod offset_expiry;
 mod offsets;
 mod pending_offsets;
 mod place;
-pub(crate) mod records;
+mod records;
 mod request;
 mod share;
-pub(crate) mod time;
 mod transactional;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,12 +47,11 @@ use self::consumer::{ConsumerGroup, ConsumerSoftState};
 pub use self::consumer::{ConsumerHeartbeat, compile as compile_regex};
 use self::offsets::Offsets;
 use self::pending_offsets::{PendingOffsets, SavedPendingOffset};
-pub use self::place::{OFFSETS_TOPIC, partition_of};
-use self::records::{Change, DecodedRecord};
+pub use self::place::partition_of;
+use self::records::DecodedRecord;
 pub use self::request::{GroupReport, Reply, ReportedOffset, ReportedQueue, Request};
 pub use self::share::ShareHeartbeat;
 use self::share::{Queues, ShareGroup, ShareSoftState, Sweeps};
-use self::time::Deadlines;
 pub use self::transactional::OffsetsTransaction;
 use self::transactional::TransactionalCommit;
 use crate::config::group::{ConsumerSettings, GroupConfig};
@@ -61,10 +59,12 @@ use crate::config::share::ShareSettings;
 use crate::controller::image::{Image, ResourceType, Topic};
 use crate::effect::Effect;
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use crate::producer::{OpenTransaction, ProducerIdAndEpoch};
 use crate::queue::QueueId;
+use crate::record::{self, Change};
+use crate::time::Deadlines;
 use crate::txn::partition::{SavedTransaction, Transactions};
 use crate::txn::verification::Verifications;
-use crate::txn::{OpenTransaction, ProducerIdAndEpoch};
 use crate::view::View;
 
 /// Most records in one entry, if they need not be written together.
@@ -364,13 +364,13 @@ impl Machine for GroupMachine {
             self.fold_marker(&marker, Offset(header.base_offset));
         } else if header.is_transactional() {
             self.transactions.fold_batch(header);
-            for (position, change) in (header.base_offset..).map(Offset).zip(records::read(header, bytes)) {
+            for (position, change) in (header.base_offset..).map(Offset).zip(record::read(header, bytes)) {
                 if let DecodedRecord::Offset(key, Some(value)) = change.decode() {
                     self.pending.add(header.producer_id, key, value, position);
                 }
             }
         } else {
-            records::read(header, bytes).for_each(|change| self.fold_record(&change));
+            record::read(header, bytes).for_each(|change| self.fold_record(&change));
         }
         if let Some((id, change)) = self.soft.type_change.take() {
             self.finish_type_change(id, change);
@@ -472,7 +472,7 @@ impl GroupMachine {
     fn finish(&self, at: &LeaderContext<'_>, decision: Decision, out: &mut Outcome<Reply>) {
         let mut wait = Wait::LastFolded;
         if !decision.changes.is_empty() {
-            let batch = records::batch(decision.changes, decision.producer, self.next_offset, at.epoch, at.wall);
+            let batch = record::batch(decision.changes, decision.producer, self.next_offset, at.epoch, at.wall);
             out.append = Some(Append::Batch(batch));
         }
         if out.append.is_some() {

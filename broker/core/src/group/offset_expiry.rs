@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::classic::{ClassicGroup, ClassicState};
-use super::records::Change;
 use super::{Decision, Group, GroupMachine, MAX_CHANGES_PER_BATCH};
 use crate::machine::LeaderContext;
+use crate::record::Change;
 
 /// When the retention time of a group's offsets starts.
 pub(super) enum RetentionStart {

@@ -16,10 +16,10 @@ use uuid::Uuid;
 
 use super::copies::COPIED;
 use super::offset_expiry::RetentionStart;
-use super::records::{self, Change};
-use super::{ReportedOffset, SavedOffset};
+use super::{ReportedOffset, SavedOffset, records};
 use crate::controller::image::Image;
 use crate::machine::LeaderContext;
+use crate::record::Change;
 
 type TopicOffsets = BTreeMap<i32, OffsetCommitValue>;
 type GroupOffsets = BTreeMap<String, TopicOffsets>;

@@ -10,7 +10,8 @@ use highwater_protocol::ids::Offset;
 use highwater_protocol::records::marker::Marker;
 use prost::Message;
 
-use super::records::{Change, DecodedRecord};
+use super::records::DecodedRecord;
+use crate::record::Change;
 
 /// A topic's partition.
 type Partition = (String, i32);

@@ -1,8 +1,5 @@
 //! The partition of `__consumer_offsets` that a group belongs to.
 
-/// The topic whose partition leaders coordinate the groups.
-pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
-
 /// Returns the partition of a group. Clients and tools of Kafka compute the same: the hash code of a Java string, which is
 /// over UTF-16 units, without its sign.
 pub fn partition_of(group_id: &str, partitions: i32) -> i32 {

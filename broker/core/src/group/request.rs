@@ -24,8 +24,9 @@ use super::classic::Join;
 use super::consumer::ConsumerHeartbeat;
 use super::share::ShareHeartbeat;
 use super::transactional::OffsetsTransaction;
+use crate::effect::{VerificationId, WriteMarker};
+use crate::producer::{OpenTransaction, ProducerIdAndEpoch};
 use crate::queue::{StoreAnswer, StoreRequest};
-use crate::txn::{OpenTransaction, ProducerIdAndEpoch, VerificationId, WriteMarker};
 
 /// A request to the coordinator of a group. Topics have their name, and their id if it is known.
 pub enum Request {
@@ -62,7 +63,7 @@ pub enum Request {
         /// The transaction that the offsets are part of. The request is then a TxnOffsetCommit.
         transaction: Option<OffsetsTransaction>,
     },
-    /// The answer of a transaction's coordinator to [`crate::txn::Verify`].
+    /// The answer of a transaction's coordinator to [`crate::effect::Verify`].
     Verified {
         /// The producer.
         producer: ProducerIdAndEpoch,

@@ -9,9 +9,10 @@ use highwater_protocol::message::{OffsetCommitRequest, OffsetCommitResponse};
 use super::classic::ClassicGroup;
 use super::{Decision, Group, GroupMachine, Reply, offsets};
 use crate::controller::image::Image;
+use crate::effect::{VerificationId, WriteMarker};
 use crate::machine::{Append, LeaderContext, Outcome, Token, Until, Wait};
+use crate::producer::ProducerIdAndEpoch;
 use crate::txn::verification::Waiting;
-use crate::txn::{ProducerIdAndEpoch, VerificationId, WriteMarker};
 
 /// How long a commit waits for the coordinator to verify its transaction.
 const VERIFICATION_TIMEOUT_MS: u64 = 5_000;

@@ -3,31 +3,20 @@
 //! The partition's leader runs a queue as soft state, and the group's coordinator stores it. Share consumers, workers over
 //! HTTP and push subscriptions all drive the same queue. `docs/internals/queues.md` has the numbered rules.
 //!
-//! Invariant: a record below a queue's end is finished, unless the queue lists it.
+//! This folder has what both sides and their callers share: requests, settings, and the stored form. The leader's side is
+//! `data/queues`, and the coordinator's is `group/share`.
 
-mod delayed;
-mod leader;
-mod lock;
-mod messages;
 mod read;
 mod request;
-mod running;
 mod settings;
-mod settle;
-mod state;
 mod stored;
-mod window;
 
-pub use self::delayed::MAX_DELAYED;
-pub use self::leader::MAX_QUEUES;
-pub(crate) use self::leader::Queues;
 pub use self::read::{Batches, MAX_HEADERS, Read, Run};
 pub use self::request::{
     Action, Claim, DeadRecord, DropReason, Holder, Letters, Limits, LockId, LockTime, Locked, LockedRange, LogState,
     Mode, QueueError, QueueReply, QueueRequest, Settlement, Verdict, Wanted,
 };
 pub use self::settings::{LetterSettings, QueueSettings, Start};
-pub use self::state::MAX_REASON_BYTES;
 pub use self::stored::{
     DelayedRecord, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation, StoreRequest,
     StoreResult, StoredQueue, StoredRange,
@@ -35,3 +24,9 @@ pub use self::stored::{
 
 /// Longest id of a group that has queues, in bytes. Each stored record repeats it.
 pub const MAX_GROUP_ID_BYTES: usize = 255;
+/// Most queues of one partition in the leader's memory. Each produce looks at all of them.
+pub const MAX_QUEUES: usize = 10_000;
+/// With this many delayed records, a queue reads no new ones.
+pub const MAX_DELAYED: usize = 100_000;
+/// Longest reason that a worker gives for a dead letter, in bytes. It is part of each save until the letter is written.
+pub const MAX_REASON_BYTES: usize = 200;

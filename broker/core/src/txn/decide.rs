@@ -12,8 +12,10 @@ use uuid::Uuid;
 
 use super::request::{Description, Reply, Request};
 use super::state::{Phase, Transaction};
-use super::{ListedPartition, MAX_PARTITIONS, ProducerIdAndEpoch, TxnMachine};
+use super::{MAX_PARTITIONS, TxnMachine};
+use crate::effect::ListedPartition;
 use crate::machine::LeaderContext;
+use crate::producer::ProducerIdAndEpoch;
 
 /// The result of looking at a request.
 pub(super) enum Verdict {

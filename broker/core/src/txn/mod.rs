@@ -15,9 +15,7 @@
 
 mod connections;
 mod decide;
-mod marker;
 pub(crate) mod partition;
-mod producer;
 mod request;
 mod soft;
 mod state;
@@ -35,20 +33,14 @@ use prost::Message;
 pub use self::connections::Connection;
 use self::connections::Connections;
 use self::decide::Verdict;
-pub use self::marker::{ListedPartition, WriteMarker, WriteMarkers};
-pub use self::partition::OpenTransaction;
-pub use self::producer::ProducerIdAndEpoch;
 pub use self::request::{Description, Reply, Request};
 use self::soft::{SoftState, WaitingRequest};
 use self::state::{Phase, Transaction};
-pub use self::verification::{VerificationId, Verify};
-use crate::effect::Effect;
-use crate::group::records::{self, Change};
+use crate::effect::{Effect, ListedPartition, WriteMarker, WriteMarkers};
 use crate::machine::{Append, CorruptSnapshot, Entry, LeaderContext, Machine, Outcome, Token, Until, Wait};
+use crate::producer::ProducerIdAndEpoch;
+use crate::record::{self, Change};
 use crate::view::View;
-
-/// The topic whose partition leaders coordinate transactions.
-pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// After an election, clients get this long to find the new coordinator before their transactions time out.
 const MIN_TIMEOUT_MS: u64 = 10_000;
@@ -161,7 +153,7 @@ impl Machine for TxnMachine {
     fn fold(&mut self, at: EntryId, entry: Entry<'_>) -> Option<View> {
         let Entry::Batch(header, bytes) = entry else { return None };
         self.next_offset = header.next_offset();
-        records::read(header, bytes).for_each(|change| self.fold_record(at, &change));
+        record::read(header, bytes).for_each(|change| self.fold_record(at, &change));
         Some(self.view())
     }
 
@@ -303,7 +295,7 @@ impl TxnMachine {
     fn append(&self, at: &LeaderContext<'_>, changes: Vec<Change>, out: &mut Outcome<Reply>) {
         // A second entry would replace the first, whose replies and markers would still leave (transaction rule 1).
         assert!(out.append.is_none(), "one decision is one entry");
-        out.append = Some(Append::Batch(records::batch(changes, None, self.next_offset, at.epoch, at.wall)));
+        out.append = Some(Append::Batch(record::batch(changes, None, self.next_offset, at.epoch, at.wall)));
     }
 
     /// Sends the markers of a transaction to the partitions that have not confirmed theirs.

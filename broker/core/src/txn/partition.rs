@@ -11,21 +11,9 @@ use highwater_protocol::records::batch::{BatchHeader, stamp};
 use highwater_protocol::records::marker::{EndedTransaction, Marker, TransactionMarker};
 use prost::Message;
 
-use super::{ProducerIdAndEpoch, WriteMarker};
+use crate::effect::WriteMarker;
 use crate::machine::LeaderContext;
-
-/// A transaction that is open in a partition, as its leader saw it at one moment.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct OpenTransaction {
-    /// The producer.
-    pub producer: ProducerIdAndEpoch,
-    /// The offset of its first batch.
-    pub first_offset: Offset,
-    /// The leader's term.
-    pub(crate) term: LeaderEpoch,
-    /// The end of the log at that moment.
-    pub(crate) log_end: Offset,
-}
+use crate::producer::{OpenTransaction, ProducerIdAndEpoch};
 
 /// What a log knows of a transactional producer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

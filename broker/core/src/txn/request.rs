@@ -7,8 +7,10 @@ use highwater_protocol::ids::{DecisionNumber, Timestamp};
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
+use super::Connection;
 use super::state::Phase;
-use super::{Connection, ListedPartition, ProducerIdAndEpoch};
+use crate::effect::ListedPartition;
+use crate::producer::ProducerIdAndEpoch;
 
 /// A request to the coordinator of a transactional id.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -9,8 +9,8 @@ use uuid::Uuid;
 use super::connections::{Connection, Connections};
 use super::request::Request;
 use super::state::{Phase, Transaction};
-use crate::group::time::Deadlines;
 use crate::machine::Token;
+use crate::time::Deadlines;
 
 /// How long a request waits for the end of the last transaction.
 const PATIENCE_MS: u64 = 1_000;

@@ -9,8 +9,9 @@ use highwater_protocol::ids::{DecisionNumber, EntryId, Timestamp};
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
-use super::{ListedPartition, ProducerIdAndEpoch};
-use crate::group::records::Change;
+use crate::effect::ListedPartition;
+use crate::producer::ProducerIdAndEpoch;
+use crate::record::Change;
 
 /// From this epoch on, a producer gets a new id. Clients never get the last epoch, so that there is always one left for
 /// the marker that ends their transaction.

@@ -9,11 +9,11 @@ use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 
 use super::stored::AddedChange;
 use super::{Action, Mirror};
-use crate::controller::Rejection;
 use crate::controller::change::{AclChange, Change, Kind, QuotaChange};
 use crate::controller::image::Image;
 use crate::controller::security::acls;
 use crate::controller::security::quotas::{self, Entity, QuotaKey, Rate};
+use crate::rejection::Rejection;
 
 /// What one mirror has added.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

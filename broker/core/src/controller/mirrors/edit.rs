@@ -11,7 +11,8 @@ use crate::config::Settings;
 use crate::controller::change::Change;
 use crate::controller::image::Image;
 use crate::controller::topics::check_topic_name;
-use crate::controller::{Rejection, Reply, error_fields};
+use crate::controller::{Reply, error_fields};
+use crate::rejection::Rejection;
 
 /// Most mirrors of a cluster.
 pub const MIRRORS: usize = 100;
@@ -82,7 +83,7 @@ impl Edit {
     }
 
     /// Checks that the controller would accept this edit in the state of an image.
-    pub fn check(&self, image: &Image, fixed: &Settings) -> Result<(), (ErrorCode, String)> {
+    pub fn check(&self, image: &Image, fixed: &Settings) -> Result<(), Rejection> {
         changes(image, self.clone(), fixed, &[]).map(drop)
     }
 }

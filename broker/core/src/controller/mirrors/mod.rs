@@ -30,6 +30,7 @@ use super::change::Change;
 use super::image::{Image, uuid_of};
 use super::tracked_map::TrackedMap;
 use crate::config::topic::MirrorConfig;
+use crate::rejection::Rejection;
 
 /// The error for an edit that was made from an older state. The node makes another from its newer image.
 pub const CONFLICT: ErrorCode = ErrorCode::InvalidUpdateVersion;
@@ -216,7 +217,7 @@ impl Image {
 }
 
 /// Checks that all nodes know mirrors.
-pub fn check_level(image: &Image) -> Result<(), (ErrorCode, String)> {
+pub fn check_level(image: &Image) -> Result<(), Rejection> {
     if planted!(MirrorBeforeUpgrade) {
         return Ok(());
     }
@@ -228,6 +229,6 @@ pub fn check_level(image: &Image) -> Result<(), (ErrorCode, String)> {
 }
 
 /// Returns the error for a name that no mirror has.
-pub fn not_found(name: &str) -> (ErrorCode, String) {
+pub fn not_found(name: &str) -> Rejection {
     (ErrorCode::ResourceNotFound, format!("mirror {name:.255} does not exist: see `highwater mirror list`"))
 }

@@ -6,9 +6,9 @@ use prost::Message;
 
 use super::edit::own_topic;
 use super::{CONFLICT, Mirror, MirroredTopic, Phase};
-use crate::controller::Rejection;
 use crate::controller::change::Change;
 use crate::controller::image::{Image, uuid_of};
+use crate::rejection::Rejection;
 
 /// What to promote.
 #[derive(Clone, PartialEq, Message)]

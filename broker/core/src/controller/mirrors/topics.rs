@@ -13,7 +13,8 @@ use crate::controller::change::{Change, Kind};
 use crate::controller::image::{Image, ResourceType, uuid_of};
 use crate::controller::placement::Placement;
 use crate::controller::topics::{check_name, duplicates};
-use crate::controller::{Rejection, Reply, configs, create_partitions, creation, error_fields};
+use crate::controller::{Reply, configs, create_partitions, creation, error_fields};
+use crate::rejection::Rejection;
 
 /// Most topics in one edit.
 pub const TOPICS_PER_EDIT: usize = 1000;

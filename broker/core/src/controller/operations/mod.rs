@@ -21,11 +21,10 @@ pub use self::planner::{Usage, plan_balance, plan_removal};
 pub use self::voters::MAX_VOTERS;
 use super::change::{Change, Kind};
 use super::image::Image;
+use crate::rejection::Rejection;
 
 /// A topic id and a partition number.
 pub type PartitionId = (Uuid, i32);
-/// Why an operation is rejected: Kafka's error code, and a message that says what to do.
-pub type Rejection = super::Rejection;
 
 /// The part of the image that operations keep.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -7,10 +7,11 @@ use prost::{Enumeration, Message};
 use uuid::Uuid;
 
 use super::planner::{Usage, plan_evacuation};
-use super::{NodeAddress, Observation, PartitionId, Rejection, invalid, moves, named};
+use super::{NodeAddress, Observation, PartitionId, invalid, moves, named};
 use crate::controller::change::{Change, Kind};
 use crate::controller::image::{Broker, Image, Partition};
 use crate::controller::registration::Registration;
+use crate::rejection::Rejection;
 
 /// Number of earlier addresses that are kept for a node.
 const FORMER_ADDRESSES: usize = 8;

@@ -13,8 +13,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{Mode, Move, PartitionId, Rejection, invalid, named, nodes};
+use super::{Mode, Move, PartitionId, invalid, named, nodes};
 use crate::controller::image::{Broker, Image, Partition, Topic};
+use crate::rejection::Rejection;
 
 /// A node's bytes may differ from its share by one in this many.
 const TOLERANCE: i128 = 10;

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use prost::Message;
 
 use super::change::{NewVersion, Step};
-use super::{DEFAULT_CONTEXT, Definition, Registry, SubjectName, VersionName};
+use super::{Definition, Registry, SubjectName, VersionName};
+use crate::config::schema::DEFAULT_CONTEXT;
 use crate::controller::change::Change;
 
 /// What a topic needs of another registry.

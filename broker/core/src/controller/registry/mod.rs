@@ -29,7 +29,7 @@ pub use self::deletion::Deletion;
 pub(super) use self::edit::decide;
 pub use self::edit::{Action, CONFLICT, Configuration, Edit, Registration, VERSIONS, check_level};
 pub use self::error::{Code, RegistryError};
-pub use self::name::{DEFAULT_CONTEXT, NAME_BYTES, SubjectName, VersionName, context_name};
+pub use self::name::{NAME_BYTES, SubjectName, VersionName, context_name};
 pub use self::schema::{Definition, Reference};
 pub use self::settings::{Compatibility, Config, Mode, SubjectSettings};
 

@@ -5,14 +5,12 @@ use std::fmt;
 use prost::Message;
 
 use super::{Code, RegistryError};
+use crate::config::schema::{DEFAULT_CONTEXT, parse_context};
 
-/// The context of all subjects that name none.
-pub const DEFAULT_CONTEXT: &str = ".";
 /// Has no subjects. Its settings are the defaults of all contexts.
 const GLOBAL_CONTEXT: &str = ".__GLOBAL";
 /// Longest name of a subject or a reference.
 pub const NAME_BYTES: usize = 1024;
-const CONTEXT_BYTES: usize = 255;
 
 /// A subject in its context. With an empty name, it stands for the context.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Message)]
@@ -110,15 +108,7 @@ impl SubjectName {
 
 /// Reads the name of a context, with or without its dot and colons.
 pub fn context_name(text: &str) -> Result<String, RegistryError> {
-    let name = text.trim().trim_matches(':');
-    let name = name.strip_prefix('.').unwrap_or(name);
-    let is_plain = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
-    if name.len() >= CONTEXT_BYTES || !name.chars().all(is_plain) {
-        return Err(invalid(format!(
-            "{text:.CONTEXT_BYTES$} is no name for a context: use up to {CONTEXT_BYTES} letters, digits, '.', '_' and '-'"
-        )));
-    }
-    Ok(format!(".{name}"))
+    parse_context(text).map_err(invalid)
 }
 
 fn invalid(message: String) -> RegistryError {

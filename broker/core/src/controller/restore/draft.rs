@@ -19,7 +19,8 @@ use crate::controller::placement::Placement;
 use crate::controller::security::{acls, quotas};
 use crate::controller::subscriptions::{self, Subscription};
 use crate::controller::topics::{check_name, is_internal};
-use crate::controller::{Rejection, configs, creation, recovery, tiering};
+use crate::controller::{configs, creation, recovery, tiering};
+use crate::rejection::Rejection;
 
 /// The old cluster may have given out this many producer ids after its last backup.
 const SKIPPED_PRODUCER_IDS: i64 = 1 << 32;

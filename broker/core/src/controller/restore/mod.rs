@@ -19,8 +19,9 @@ use self::draft::Draft;
 pub use self::steps::Step;
 use super::change::Change;
 use super::image::{Image, uuid_of};
-use super::{Rejection, Reply, error_fields};
+use super::{Reply, error_fields};
 use crate::config::Settings;
+use crate::rejection::Rejection;
 
 /// How far the restore of a whole cluster has come. A cluster has at most one, because its topics keep their ids.
 #[derive(Clone, PartialEq, Eq, Message)]
@@ -73,7 +74,7 @@ impl Image {
         &self,
         steps: impl IntoIterator<Item = &'a Step>,
         fixed: &Settings,
-    ) -> Result<(Self, Vec<String>), (ErrorCode, String)> {
+    ) -> Result<(Self, Vec<String>), Rejection> {
         let mut draft = Draft::new(self, fixed, &[], Timestamp(0));
         for step in steps {
             draft.make(step.clone())?;

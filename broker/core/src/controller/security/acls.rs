@@ -20,8 +20,9 @@ use super::super::change::{AclChange, Change, Kind};
 use super::super::features::FORMATS;
 use super::super::image::Image;
 use super::super::room::Room;
-use super::super::{Rejection, Reply, error_fields};
+use super::super::{Reply, error_fields};
 use super::check_level;
+use crate::rejection::Rejection;
 
 /// Once the filters of a DeleteAcls request have read this many rules, the others are rejected.
 const RULES_READ_PER_REQUEST: usize = 2 * MAX_ACLS;
@@ -475,7 +476,7 @@ fn deletion_filter(filter: &DeleteAclsFilter) -> Result<AclFilter, Rejection> {
 
 /// Reads the filter of a request: the numbers of resource type, pattern type, operation and permission, and the names of
 /// resource, principal and host.
-pub fn parse_filter(numbers: [i8; 4], names: [Option<&String>; 3]) -> Result<AclFilter, (ErrorCode, String)> {
+pub fn parse_filter(numbers: [i8; 4], names: [Option<&String>; 3]) -> Result<AclFilter, Rejection> {
     const ANY: i8 = 1;
     fn part<T>(number: i8, found: Option<T>, what: &str) -> Result<Option<T>, Rejection> {
         if number != ANY && found.is_none() {

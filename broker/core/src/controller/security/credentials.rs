@@ -12,8 +12,9 @@ use rpds::RedBlackTreeMapSync;
 use super::super::change::{Change, CredentialChange, CredentialRemovedChange, Kind};
 use super::super::image::Image;
 use super::super::room::Room;
-use super::super::{Rejection, Reply, error_fields};
+use super::super::{Reply, error_fields};
 use super::check_level;
+use crate::rejection::Rejection;
 
 /// Number of hash iterations that Kafka allows.
 pub const ITERATIONS: std::ops::RangeInclusive<i32> = 4096..=16384;

@@ -12,9 +12,10 @@ use highwater_protocol::scram::ImportOutcome;
 use super::super::change::Change;
 use super::super::image::Image;
 use super::super::room::Room;
-use super::super::{Rejection, Reply, error_fields};
+use super::super::{Reply, error_fields};
 use super::check_level;
 use super::credentials::{Credential, CredentialEdit, ITERATIONS, ScramMechanism, checked};
+use crate::rejection::Rejection;
 
 /// Imports each user as a whole, or not at all.
 pub(in super::super) fn import(image: &Image, request: &ImportUsersRequest) -> (Vec<Change>, Reply) {

@@ -15,6 +15,7 @@ use self::quotas::Quotas;
 use super::Reply;
 use super::change::{Change, Kind, SecretChange};
 use super::image::Image;
+use crate::rejection::Rejection;
 
 /// The principal of a node that acts for itself, and may do everything. Those of all clients begin with `User:`.
 pub const NODE_PRINCIPAL: &str = "Node:highwater";
@@ -95,7 +96,7 @@ pub(super) fn create_secret(image: &Image, secret: &ClusterSecret) -> (Vec<Chang
 }
 
 /// Rejects changes that brokers of older releases would skip: one of them could let in who is forbidden.
-pub fn check_level(image: &Image) -> Result<(), (ErrorCode, String)> {
+pub fn check_level(image: &Image) -> Result<(), Rejection> {
     if image.has_security() {
         return Ok(());
     }

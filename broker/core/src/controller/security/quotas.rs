@@ -14,8 +14,9 @@ use rpds::RedBlackTreeMapSync;
 use super::super::change::{Change, Kind, QuotaChange, QuotaSubject};
 use super::super::image::Image;
 use super::super::room::Room;
-use super::super::{Rejection, Reply, error_fields};
+use super::super::{Reply, error_fields};
 use super::check_level;
+use crate::rejection::Rejection;
 
 /// Values that are whole numbers may differ from one by this much, as in Kafka.
 const WHOLE: f64 = 1e-6;

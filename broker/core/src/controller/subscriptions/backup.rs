@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::endpoint::{SECRET_BYTES, secret_of};
 use super::settings::{SECRET, URL, is_public_setting};
 use super::{Subscription, SubscriptionChange};
-use crate::controller::Rejection;
+use crate::rejection::Rejection;
 
 impl Subscription {
     /// Returns it as a restore creates it: paused, and without the secret, the headers and the query of its URL.

@@ -12,6 +12,7 @@ use super::settings::{DeliverySettings, HEADERS, SECRET, START, URL, normalized,
 use super::{Owner, Subscription, check_name, exists};
 use crate::config::Settings;
 use crate::controller::image::Image;
+use crate::rejection::Rejection;
 
 /// How long a replaced secret still signs requests.
 const ROTATION_MS: i64 = 24 * 60 * 60 * 1000;
@@ -42,7 +43,7 @@ pub struct Edited {
 
 impl Edit<'_> {
     /// Returns a new subscription.
-    pub fn create(&self, image: &Image, name: &str, id: Uuid) -> Result<Edited, (ErrorCode, String)> {
+    pub fn create(&self, image: &Image, name: &str, id: Uuid) -> Result<Edited, Rejection> {
         check_name(name)?;
         if image.subscription(name).is_some() {
             return Err(exists(name));
@@ -66,7 +67,7 @@ impl Edit<'_> {
     }
 
     /// Returns the next revision of a subscription.
-    pub fn alter(&self, image: &Image, old: &Subscription) -> Result<Edited, (ErrorCode, String)> {
+    pub fn alter(&self, image: &Image, old: &Subscription) -> Result<Edited, Rejection> {
         let (given, secret) = self.applied_to(&old.given).map_err(invalid)?;
         let names: BTreeSet<&String> = given.keys().chain(old.given.keys()).collect();
         let is_changed = |name: &&String| value_of(&given, name) != value_of(&old.given, name);
@@ -134,6 +135,6 @@ impl Subscription {
     }
 }
 
-fn invalid(message: String) -> (ErrorCode, String) {
+fn invalid(message: String) -> Rejection {
     (ErrorCode::InvalidConfig, message)
 }

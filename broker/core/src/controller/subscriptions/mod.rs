@@ -27,8 +27,9 @@ pub(super) use self::stored::{DeletedSubscription, SubscriptionChange};
 use super::change::{Change, Kind};
 use super::image::Image;
 use super::topics::check_topic_name;
-use super::{Rejection, Reply, error_fields};
+use super::{Reply, error_fields};
 use crate::config::Settings;
+use crate::rejection::Rejection;
 
 /// Most subscriptions of a cluster.
 pub const SUBSCRIPTIONS: usize = 1000;
@@ -109,7 +110,7 @@ impl Subscription {
 }
 
 /// Checks that all nodes know subscriptions.
-pub fn check_level(image: &Image) -> Result<(), (ErrorCode, String)> {
+pub fn check_level(image: &Image) -> Result<(), Rejection> {
     if image.share_version() >= 1 {
         return Ok(());
     }
@@ -119,7 +120,7 @@ pub fn check_level(image: &Image) -> Result<(), (ErrorCode, String)> {
 }
 
 /// Checks that the controller would store this revision.
-pub fn check(image: &Image, new: &Subscription) -> Result<(), (ErrorCode, String)> {
+pub fn check(image: &Image, new: &Subscription) -> Result<(), Rejection> {
     check_level(image)?;
     check_name(&new.name)?;
     let settings = new.settings.as_ref().map_err(|why| (ErrorCode::InvalidConfig, why.clone()))?;
@@ -194,7 +195,7 @@ fn check_cycle(image: &Image, new: &Subscription) -> Result<(), Rejection> {
 }
 
 /// Returns the error for a name that no subscription has.
-pub fn not_found(name: &str) -> (ErrorCode, String) {
+pub fn not_found(name: &str) -> Rejection {
     (ErrorCode::ResourceNotFound, format!("subscription {name:.255} does not exist: see `highwater subscription list`"))
 }
 

@@ -7,9 +7,9 @@ use highwater_protocol::message::{JoinGroupRequest, JoinGroupResponse};
 
 use super::{ClassicGroup, ClassicMember, ClassicState, Phase, reject_join, reject_sync};
 use crate::config::group::GroupConfig;
-use crate::group::time::millis;
 use crate::group::{Context, Decision, Reply};
 use crate::machine::Token;
+use crate::time::millis;
 
 /// Limit of protocols per member. Clients have a handful.
 const MAX_PROTOCOLS: usize = 64;

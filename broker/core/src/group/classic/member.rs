@@ -7,8 +7,8 @@ use highwater_protocol::message::JoinGroupRequest;
 use highwater_protocol::message::join_group_request::JoinGroupRequestProtocol;
 
 use super::Join;
-use crate::group::time::millis;
 use crate::machine::Token;
+use crate::time::millis;
 
 #[derive(Debug)]
 pub(in crate::group) struct ClassicMember {

@@ -19,11 +19,10 @@ pub use self::join::Join;
 pub(super) use self::join::MEMBER_ID_REQUIRED_VERSION;
 pub(super) use self::join::check_join;
 pub(super) use self::member::ClassicMember;
-use super::embedded;
-use super::records::Change;
-use super::time::millis;
-use super::{Context, Decision, Reply};
+use super::{Context, Decision, Reply, embedded};
 use crate::machine::Token;
+use crate::record::Change;
+use crate::time::millis;
 
 /// The protocol type of consumers.
 pub(super) const CONSUMER: &str = "consumer";

@@ -17,9 +17,9 @@ use super::heartbeat::MemberUpdate;
 use super::member::{Member, MemberState};
 use super::{ConsumerGroup, ConsumerSoftState, metadata_hash};
 use crate::group::classic::{CONSUMER, Join, MEMBER_ID_REQUIRED_VERSION};
-use crate::group::records::Change;
-use crate::group::time::millis;
 use crate::group::{Context, embedded, migrate};
+use crate::record::Change;
+use crate::time::millis;
 
 /// The result of a JoinGroup.
 pub(in crate::group) enum JoinOutcome {

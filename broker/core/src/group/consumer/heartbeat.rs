@@ -10,12 +10,12 @@ use highwater_protocol::message::{ConsumerGroupHeartbeatRequest, ConsumerGroupHe
 use super::member::{self, Member, MemberState, Owned, Partitions};
 use super::reconcile::{Goal, reconcile};
 use super::target::{self, Membership};
-use super::{ConsumerGroup, ConsumerRecords, ConsumerSoftState, Rejection, metadata_hash, regex};
+use super::{ConsumerGroup, ConsumerRecords, ConsumerSoftState, GroupError, metadata_hash, regex};
 use crate::config::group::Assignor;
 use crate::controller::security::acls::Viewer;
 use crate::group::Context;
-use crate::group::records::Change;
-use crate::group::time::millis;
+use crate::record::Change;
+use crate::time::millis;
 
 /// From this version on, members generate their ids themselves.
 const CLIENT_MEMBER_ID_VERSION: i16 = 1;
@@ -41,13 +41,13 @@ impl ConsumerHeartbeat {
     ) -> Result<Self, ConsumerGroupHeartbeatResponse> {
         match check(&request, version) {
             Ok(()) => Ok(Self { request, client_id, client_host, new_member_id, viewer: None }),
-            Err(message) => Err(rejection_response(Rejection::new(ErrorCode::InvalidRequest, message))),
+            Err(message) => Err(rejection_response(GroupError::new(ErrorCode::InvalidRequest, message))),
         }
     }
 }
 
 /// Returns the response for a rejection.
-pub(in crate::group) fn rejection_response(rejection: Rejection) -> ConsumerGroupHeartbeatResponse {
+pub(in crate::group) fn rejection_response(rejection: GroupError) -> ConsumerGroupHeartbeatResponse {
     ConsumerGroupHeartbeatResponse {
         error_code: rejection.code.number(),
         error_message: Some(rejection.message),
@@ -95,7 +95,7 @@ fn check(request: &ConsumerGroupHeartbeatRequest, version: i16) -> Result<(), &'
 pub(in crate::group) fn check_assignor(
     request: &ConsumerGroupHeartbeatRequest,
     assignors: &[Assignor],
-) -> Result<(), Rejection> {
+) -> Result<(), GroupError> {
     let Some(wanted) = &request.server_assignor else { return Ok(()) };
     if assignors.iter().any(|assignor| assignor.name() == wanted) {
         return Ok(());
@@ -103,7 +103,7 @@ pub(in crate::group) fn check_assignor(
     let known: Vec<&str> = assignors.iter().map(|assignor| assignor.name()).collect();
     let message =
         format!("Unknown assignor {wanted}: choose one of {}, or send null for the first one.", known.join(", "));
-    Err(Rejection::new(ErrorCode::UnsupportedAssignor, message))
+    Err(GroupError::new(ErrorCode::UnsupportedAssignor, message))
 }
 
 /// A member with the changes of one request, before it is reconciled.
@@ -126,7 +126,7 @@ pub(in crate::group) fn heartbeat(
     heartbeat: &ConsumerHeartbeat,
     at: Context<'_>,
     out: &mut Vec<Change>,
-) -> Result<ConsumerGroupHeartbeatResponse, Rejection> {
+) -> Result<ConsumerGroupHeartbeatResponse, GroupError> {
     let ConsumerHeartbeat { request, client_id, client_host, new_member_id, viewer } = heartbeat;
     let instance = request.instance_id.as_deref();
     group.check_room(&request.member_id, instance, at.config.consumer.max_size)?;
@@ -191,7 +191,7 @@ impl ConsumerGroup {
         id: &str,
         request: &ConsumerGroupHeartbeatRequest,
         owned: Option<&[OwnedPartitions]>,
-    ) -> Result<Member, Rejection> {
+    ) -> Result<Member, GroupError> {
         let member = match self.member(id) {
             Err(_) if request.member_epoch == 0 => Member::default(),
             known => known?.clone(),
@@ -207,7 +207,7 @@ impl ConsumerGroup {
         instance: &str,
         request: &ConsumerGroupHeartbeatRequest,
         owned: Option<&[OwnedPartitions]>,
-    ) -> Result<(Member, Option<String>), Rejection> {
+    ) -> Result<(Member, Option<String>), GroupError> {
         let known = self.static_member(instance).and_then(|known| Some((known, self.members.get(known)?)));
         if request.member_epoch == 0 {
             let Some((former, existing)) = known else {
@@ -219,7 +219,7 @@ impl ConsumerGroup {
                      its session has timed out.",
                     self.id
                 );
-                return Err(Rejection::new(ErrorCode::UnreleasedInstanceId, message));
+                return Err(GroupError::new(ErrorCode::UnreleasedInstanceId, message));
             }
             return Ok((existing.rejoining(), Some(former.clone())));
         }
@@ -229,16 +229,16 @@ impl ConsumerGroup {
     }
 
     /// Finds the member with an instance id, and checks its member id.
-    pub(super) fn check_instance(&self, id: &str, instance: &str) -> Result<&Member, Rejection> {
+    pub(super) fn check_instance(&self, id: &str, instance: &str) -> Result<&Member, GroupError> {
         let known = self.static_member(instance).and_then(|known| Some((known, self.members.get(known)?)));
         let Some((known, member)) = known else {
             let message =
                 format!("Group {} has no static member with instance id {instance}: join with epoch 0.", self.id);
-            return Err(Rejection::new(ErrorCode::UnknownMemberId, message));
+            return Err(GroupError::new(ErrorCode::UnknownMemberId, message));
         };
         if known != id {
             let message = format!("Instance id {instance} now belongs to member {known}, not to {id}.");
-            return Err(Rejection::new(ErrorCode::FencedInstanceId, message));
+            return Err(GroupError::new(ErrorCode::FencedInstanceId, message));
         }
         Ok(member)
     }
@@ -251,7 +251,7 @@ impl ConsumerGroup {
         member_update: &MemberUpdate<'_>,
         at: Context<'_>,
         out: &mut Vec<Change>,
-    ) -> Result<Member, Rejection> {
+    ) -> Result<Member, GroupError> {
         let (epoch, has_resubscribed) = self.record_update(soft, member_update, at, out)?;
         let replaces = member_update.replaces.as_deref();
         let settings = at.consumer(&self.id);
@@ -273,7 +273,7 @@ impl ConsumerGroup {
         member_update: &MemberUpdate<'_>,
         at: Context<'_>,
         out: &mut Vec<Change>,
-    ) -> Result<(i32, bool), Rejection> {
+    ) -> Result<(i32, bool), GroupError> {
         let change = ConsumerRecords(&self.id);
         let MemberUpdate { id, before, member, replaces, .. } = member_update;
         let has_new_regex = regex::check_change(self, before, member)?;
@@ -318,7 +318,7 @@ impl ConsumerGroup {
         has_resubscribed: bool,
         at: Context<'_>,
         out: &mut Vec<Change>,
-    ) -> Result<Member, Rejection> {
+    ) -> Result<Member, GroupError> {
         let MemberUpdate { id, member, owned, .. } = member_update;
         if !has_resubscribed && member.is_reconciled_to(epoch) {
             return Ok(member.clone());
@@ -368,13 +368,13 @@ impl Member {
     }
 }
 
-fn check_epoch(member: &Member, epoch: i32, owned: Option<&[OwnedPartitions]>) -> Result<(), Rejection> {
+fn check_epoch(member: &Member, epoch: i32, owned: Option<&[OwnedPartitions]>) -> Result<(), GroupError> {
     let known = member.epoch;
     let fenced = || {
         let message = format!(
             "The member sent epoch {epoch}, but its epoch is {known}: it must give up all partitions and rejoin with epoch 0."
         );
-        Err(Rejection::new(ErrorCode::FencedMemberEpoch, message))
+        Err(GroupError::new(ErrorCode::FencedMemberEpoch, message))
     };
     if epoch == 0 || epoch == known {
         return Ok(());

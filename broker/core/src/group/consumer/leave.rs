@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_protocol::message::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 
 use super::member::{self, Member, Owned};
-use super::{ConsumerGroup, ConsumerRecords, ConsumerSoftState, Rejection, metadata_hash};
+use super::{ConsumerGroup, ConsumerRecords, ConsumerSoftState, GroupError, metadata_hash};
 use crate::controller::image::Image;
-use crate::group::records::Change;
+use crate::record::Change;
 
 /// The result of a heartbeat with which a member leaves.
 pub(in crate::group) enum LeaveOutcome {
@@ -22,7 +22,7 @@ pub(in crate::group) fn leave(
     group: &ConsumerGroup,
     request: &ConsumerGroupHeartbeatRequest,
     out: &mut Vec<Change>,
-) -> Result<LeaveOutcome, Rejection> {
+) -> Result<LeaveOutcome, GroupError> {
     let id = &request.member_id;
     let response = ConsumerGroupHeartbeatResponse {
         member_id: Some(id.clone()),

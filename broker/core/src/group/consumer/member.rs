@@ -10,7 +10,7 @@ use highwater_protocol::coordinator_record::{
 use highwater_protocol::ids::Monotonic;
 use uuid::Uuid;
 
-use crate::group::time::millis;
+use crate::time::millis;
 
 /// Partitions by topic. There are no topics without partitions.
 pub(in crate::group) type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;

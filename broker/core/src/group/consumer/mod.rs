@@ -46,8 +46,8 @@ use self::records::ConsumerRecords;
 pub use self::regex::compile;
 pub(super) use self::regex::resolve;
 pub(super) use self::soft_state::ConsumerSoftState;
-use super::records::Change;
 use crate::controller::image::Image;
+use crate::record::Change;
 
 /// The epoch of a group whose records have none, as in Kafka.
 pub(super) const FIRST_EPOCH: i32 = 1;
@@ -56,12 +56,12 @@ const MESSAGE_BYTES: usize = 1024;
 
 /// Why a request is rejected.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Rejection {
+pub(super) struct GroupError {
     pub(super) code: ErrorCode,
     pub(super) message: String,
 }
 
-impl Rejection {
+impl GroupError {
     pub(super) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         let mut message = message.into();
         message.truncate(message.floor_char_boundary(MESSAGE_BYTES));
@@ -158,10 +158,10 @@ impl ConsumerGroup {
         self.members.is_empty()
     }
 
-    pub(super) fn member(&self, id: &str) -> Result<&Member, Rejection> {
+    pub(super) fn member(&self, id: &str) -> Result<&Member, GroupError> {
         self.members.get(id).ok_or_else(|| {
             let message = format!("Group {} has no member {id}: join with epoch 0.", self.id);
-            Rejection::new(ErrorCode::UnknownMemberId, message)
+            GroupError::new(ErrorCode::UnknownMemberId, message)
         })
     }
 
@@ -416,7 +416,7 @@ mod tests {
 
     #[test]
     fn a_long_message_is_cut_between_characters() {
-        let rejection = Rejection::new(ErrorCode::InvalidRequest, format!("a{}", "\u{e9}".repeat(20_000)));
+        let rejection = GroupError::new(ErrorCode::InvalidRequest, format!("a{}", "\u{e9}".repeat(20_000)));
         assert_eq!(rejection.message.len(), MESSAGE_BYTES - 1);
     }
 }

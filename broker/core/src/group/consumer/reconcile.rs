@@ -7,7 +7,7 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::consumer_group_heartbeat_request::TopicPartitions;
 use uuid::Uuid;
 
-use super::Rejection;
+use super::GroupError;
 use super::member::{Member, MemberState, Owned, Partitions};
 
 /// The target of a member, and what may delay it.
@@ -29,7 +29,7 @@ pub(super) struct Goal<'a> {
 }
 
 /// Returns the member after its next step, or unchanged.
-pub(super) fn reconcile(member: &Member, goal: &Goal<'_>) -> Result<Member, Rejection> {
+pub(super) fn reconcile(member: &Member, goal: &Goal<'_>) -> Result<Member, GroupError> {
     Ok(match member.state {
         MemberState::Stable if member.epoch != goal.epoch => next(member, member.epoch, goal),
         MemberState::Unrevoked if !goal.awaits_revocation(&member.revoking) => next(member, member.epoch, goal),
@@ -40,7 +40,7 @@ pub(super) fn reconcile(member: &Member, goal: &Goal<'_>) -> Result<Member, Reje
         MemberState::Unknown => {
             let message =
                 "The group's records have this member in a state that this version does not know: rejoin with epoch 0.";
-            return Err(Rejection::new(ErrorCode::FencedMemberEpoch, message));
+            return Err(GroupError::new(ErrorCode::FencedMemberEpoch, message));
         }
     })
 }

@@ -11,7 +11,7 @@ use highwater_protocol::coordinator_record::{
 };
 
 use super::{Member, Partitions, ResolvedRegex};
-use crate::group::records::Change;
+use crate::record::Change;
 
 /// All records of consumer groups have this version.
 const VERSION: i16 = 0;

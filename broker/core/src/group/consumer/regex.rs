@@ -11,11 +11,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_protocol::error_code::ErrorCode;
 use regex::bytes::{Regex, RegexBuilder};
 
-use super::{ConsumerGroup, ConsumerRecords, ConsumerSoftState, Member, Rejection, ResolvedRegex, metadata_hash, re2};
+use super::{ConsumerGroup, ConsumerRecords, ConsumerSoftState, GroupError, Member, ResolvedRegex, metadata_hash, re2};
 use crate::controller::image::Image;
 use crate::controller::security::acls::Viewer;
 use crate::group::Context;
-use crate::group::records::Change;
+use crate::record::Change;
 
 /// Size limit of an expression's automaton.
 const AUTOMATON_BYTES: usize = 1 << 20;
@@ -39,7 +39,7 @@ pub(super) enum RegexChange {
 }
 
 /// Returns whether a member has changed its regular expression. Rejects an invalid one.
-pub(super) fn check_change(group: &ConsumerGroup, before: &Member, member: &Member) -> Result<RegexChange, Rejection> {
+pub(super) fn check_change(group: &ConsumerGroup, before: &Member, member: &Member) -> Result<RegexChange, GroupError> {
     if before.regex == member.regex {
         return Ok(RegexChange::No);
     }
@@ -55,7 +55,7 @@ pub(super) fn check_change(group: &ConsumerGroup, before: &Member, member: &Memb
 
 /// Rejects an expression that exceeds the group's limit. The member's old expression does not count if no other member uses
 /// it.
-fn check_room(group: &ConsumerGroup, before: &Member) -> Result<(), Rejection> {
+fn check_room(group: &ConsumerGroup, before: &Member) -> Result<(), GroupError> {
     let given_up = usize::from(group.regex_subscriber_count(&before.regex) == 1);
     if group.regex_subscribers.len() - given_up < MAX_REGEXES {
         return Ok(());
@@ -65,7 +65,7 @@ fn check_room(group: &ConsumerGroup, before: &Member) -> Result<(), Rejection> {
          subscribe to topics by name.",
         group.id
     );
-    Err(Rejection::new(ErrorCode::InvalidRegularExpression, message))
+    Err(GroupError::new(ErrorCode::InvalidRegularExpression, message))
 }
 
 /// Deletes the result of an expression that no member uses any more, and schedules matching if it is necessary.
@@ -157,10 +157,10 @@ fn matching_topics(regex: &str, viewers: &BTreeSet<&Viewer>, image: &Image) -> B
 }
 
 /// Rejects an invalid expression.
-fn check(regex: &str) -> Result<(), Rejection> {
+fn check(regex: &str) -> Result<(), GroupError> {
     compile(regex).map(drop).map_err(|reason| {
         let message = format!("`{regex}` is not a regular expression in RE2's syntax: {reason}.");
-        Rejection::new(ErrorCode::InvalidRegularExpression, message)
+        GroupError::new(ErrorCode::InvalidRegularExpression, message)
     })
 }
 

@@ -9,7 +9,7 @@ use super::ConsumerGroup;
 use super::member::MemberState;
 use crate::controller::security::acls::Viewer;
 use crate::group::Context;
-use crate::group::time::millis;
+use crate::time::millis;
 
 /// Soft state of a consumer group.
 #[derive(Debug, Default)]

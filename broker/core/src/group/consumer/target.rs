@@ -7,10 +7,10 @@ use uuid::Uuid;
 
 use super::assignors::{self, Spec, Subscriber};
 use super::member::{Member, Partitions};
-use super::{ConsumerGroup, ConsumerRecords, Rejection};
+use super::{ConsumerGroup, ConsumerRecords, GroupError};
 use crate::config::group::ConsumerConfig;
 use crate::controller::image::Image;
-use crate::group::records::Change;
+use crate::record::Change;
 
 /// The members of a group, with the changes of the current request.
 pub(super) struct Membership<'a> {
@@ -87,13 +87,13 @@ impl ConsumerGroup {
     }
 
     /// Rejects a new member if the group is full.
-    pub(super) fn check_room(&self, id: &str, instance: Option<&str>, max_size: usize) -> Result<(), Rejection> {
+    pub(super) fn check_room(&self, id: &str, instance: Option<&str>, max_size: usize) -> Result<(), GroupError> {
         let is_known = self.members.contains_key(id)
             || instance.is_some_and(|instance| self.static_members.contains_key(instance));
         if is_known || self.members.len() < max_size {
             return Ok(());
         }
         let message = format!("Group {} is full: group.consumer.max.size is {max_size}.", self.id);
-        Err(Rejection::new(ErrorCode::GroupMaxSizeReached, message))
+        Err(GroupError::new(ErrorCode::GroupMaxSizeReached, message))
     }
 }

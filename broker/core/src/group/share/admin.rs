@@ -22,11 +22,12 @@ use super::queues::{GroupQueues, Queue, topic_record};
 use super::records::PartitionId;
 use super::{ShareGroup, check_id};
 use crate::controller::image::{Image, ResourceType, Topic};
-use crate::group::consumer::Rejection;
-use crate::group::records::{Change, within_limit};
+use crate::group::consumer::GroupError;
+use crate::group::records::within_limit;
 use crate::group::{Decision, GroupMachine, ReportedQueue};
 use crate::machine::LeaderContext;
 use crate::queue::{Origin, QueueId, StoredQueue};
+use crate::record::Change;
 
 /// The start offset of a queue that has not begun.
 const NOT_BEGUN: i64 = -1;
@@ -137,7 +138,7 @@ impl GroupMachine {
         starts: &BTreeMap<PartitionId, StoredQueue>,
         at: &LeaderContext<'_>,
         out: &mut Decision,
-    ) -> Result<(), Rejection> {
+    ) -> Result<(), GroupError> {
         let (image, generation) = (&at.cluster.image, self.next_generation(at));
         let mut changes = Vec::new();
         if self.idle_share_group(id, image)?.is_none() && !starts.is_empty() {
@@ -161,7 +162,7 @@ impl GroupMachine {
         out.changes =
             within_limit(changes.into_iter().chain(resets).chain(kept), at.config.max_message_bytes).ok_or_else(|| {
                 let message = format!("{} partitions and their delayed records do not fit into one entry: send several requests, or reset to offsets before the delayed records.", starts.len());
-                Rejection::new(ErrorCode::MessageTooLarge, message)
+                GroupError::new(ErrorCode::MessageTooLarge, message)
             })?;
 
         out.replaced.extend(starts.keys().filter(|at| queues.queue(**at).is_some()).map(|at| queue_id(id, *at)));
@@ -191,7 +192,7 @@ impl GroupMachine {
                 Ok(())
             } else {
                 let message = format!("Group {id} has no offsets in topic {topic_name}.");
-                Err(Rejection::new(ErrorCode::UnknownTopicOrPartition, message))
+                Err(GroupError::new(ErrorCode::UnknownTopicOrPartition, message))
             };
             let (error_code, error_message) = error_fields(verdict);
             responses.push(DeleteShareGroupOffsetsResponseTopic { topic_name, topic_id, error_code, error_message });
@@ -205,7 +206,7 @@ impl GroupMachine {
     }
 
     /// Finds a share group whose queues may be replaced, because it has no members and no running subscription.
-    fn idle_share_group(&self, id: &str, image: &Image) -> Result<Option<&ShareGroup>, Rejection> {
+    fn idle_share_group(&self, id: &str, image: &Image) -> Result<Option<&ShareGroup>, GroupError> {
         let group = self.share_group(id)?;
         let subscription = image.subscription(id).filter(|_| group.is_none_or(ShareGroup::has_subscription));
         let (code, message) = if group.is_some_and(|group| group.differs_from(id, image)) {
@@ -217,18 +218,18 @@ impl GroupMachine {
         } else {
             return Ok(group);
         };
-        Err(Rejection::new(code, message))
+        Err(GroupError::new(code, message))
     }
 }
 
-fn check_reset(image: &Image, topic: &str, partition: i32, start: i64) -> Result<(), Rejection> {
+fn check_reset(image: &Image, topic: &str, partition: i32, start: i64) -> Result<(), GroupError> {
     if image.topic(topic).and_then(|topic| image.partition(topic.id, partition)).is_none() {
         let message = format!("Partition {topic}-{partition} does not exist.");
-        return Err(Rejection::new(ErrorCode::UnknownTopicOrPartition, message));
+        return Err(GroupError::new(ErrorCode::UnknownTopicOrPartition, message));
     }
     if start < NOT_BEGUN {
         let message = format!("The start offset is {start}: send an offset, or -1 for share.auto.offset.reset.");
-        return Err(Rejection::new(ErrorCode::InvalidRequest, message));
+        return Err(GroupError::new(ErrorCode::InvalidRequest, message));
     }
     Ok(())
 }
@@ -278,10 +279,10 @@ fn queue_id(group: &str, (topic_id, partition): PartitionId) -> QueueId {
     QueueId { group: group.to_owned(), topic_id, partition }
 }
 
-fn missing(id: &str) -> Rejection {
-    Rejection::new(ErrorCode::GroupIdNotFound, format!("Group {id} does not exist."))
+fn missing(id: &str) -> GroupError {
+    GroupError::new(ErrorCode::GroupIdNotFound, format!("Group {id} does not exist."))
 }
 
-fn error_fields(verdict: Result<(), Rejection>) -> (i16, Option<String>) {
+fn error_fields(verdict: Result<(), GroupError>) -> (i16, Option<String>) {
     verdict.map_or_else(|rejection| (rejection.code.number(), Some(rejection.message)), |()| (0, None))
 }

@@ -6,10 +6,10 @@ use super::queues::{COPIED, GroupQueues, Queue, topic_record};
 use super::records::PartitionId;
 use super::{ShareGroup, check_id};
 use crate::controller::image::Image;
-use crate::group::records::Change;
 use crate::group::{Decision, GroupMachine, Restored, SavedGroup, SavedOffset};
 use crate::machine::LeaderContext;
 use crate::queue::{Fence, Origin, QueueId, StoredQueue};
+use crate::record::Change;
 
 impl GroupMachine {
     /// Returns nothing if the group is no share group, or that of a deleted subscription.

@@ -14,11 +14,11 @@ use super::assignor::{self, Subscriber};
 use super::queues::{GroupQueues, topic_record};
 use super::{ShareGroup, ShareSoftState, check_id, taken_by_subscription};
 use crate::controller::image::Image;
-use crate::group::consumer::{Partitions, Rejection, metadata_hash};
-use crate::group::records::Change;
+use crate::group::consumer::{GroupError, Partitions, metadata_hash};
 use crate::group::{Context, Decision, Group, GroupMachine, context};
 use crate::machine::LeaderContext;
 use crate::queue::{Generation, Origin};
+use crate::record::Change;
 
 /// The epoch with which a member leaves.
 const LEAVE_EPOCH: i32 = -1;
@@ -146,13 +146,13 @@ impl GroupMachine {
         self.schedule(id);
     }
 
-    fn check_share_member(&self, request: &ShareGroupHeartbeatRequest, at: Context<'_>) -> Result<(), Rejection> {
+    fn check_share_member(&self, request: &ShareGroupHeartbeatRequest, at: Context<'_>) -> Result<(), GroupError> {
         let ShareGroupHeartbeatRequest { group_id: id, member_id, member_epoch: epoch, .. } = request;
         let group = self.share_group(id)?;
         if group.map_or_else(|| at.image.subscription(id).is_some(), ShareGroup::has_subscription) {
             return Err(taken_by_subscription(id));
         }
-        let reject = |code, message: String| Err(Rejection::new(code, message));
+        let reject = |code, message: String| Err(GroupError::new(code, message));
         let Some(group) = group else {
             return match epoch {
                 0 => Ok(()),
@@ -276,7 +276,7 @@ fn assignment(topics: Vec<AssignedTopic>) -> Assignment {
     Assignment { topic_partitions: topics.into_iter().map(topic).collect() }
 }
 
-fn rejection_response(rejection: Rejection) -> ShareGroupHeartbeatResponse {
+fn rejection_response(rejection: GroupError) -> ShareGroupHeartbeatResponse {
     ShareGroupHeartbeatResponse {
         error_code: rejection.code.number(),
         error_message: Some(rejection.message),
@@ -284,7 +284,7 @@ fn rejection_response(rejection: Rejection) -> ShareGroupHeartbeatResponse {
     }
 }
 
-fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), Rejection> {
+fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), GroupError> {
     let is_blank = |text: &str| text.chars().all(|letter| letter <= ' ');
     let subscription_bytes: usize = request.subscribed_topic_names.iter().flatten().map(String::len).sum();
     let message = if is_blank(&request.member_id) || request.member_id.chars().count() > MAX_MEMBER_ID_CHARS {
@@ -304,5 +304,5 @@ fn check(request: &ShareGroupHeartbeatRequest) -> Result<(), Rejection> {
     } else {
         return check_id(&request.group_id);
     };
-    Err(Rejection::new(ErrorCode::InvalidRequest, message))
+    Err(GroupError::new(ErrorCode::InvalidRequest, message))
 }

@@ -30,12 +30,12 @@ pub(super) use self::queues::NO_FENCE;
 pub(super) use self::queues::Queues;
 pub(super) use self::records::ShareRecord;
 pub(super) use self::sweep::Sweeps;
-use super::consumer::{FIRST_EPOCH, Partitions, Rejection};
-use super::records::Change;
+use super::consumer::{FIRST_EPOCH, GroupError, Partitions};
 use super::{Group, GroupMachine};
 use crate::controller::image::{Image, ImagePosition};
 use crate::machine::LeaderContext;
 use crate::queue::{Generation, MAX_GROUP_ID_BYTES, Origin};
+use crate::record::Change;
 
 /// The replicated state of a share group, without its queues.
 #[derive(Clone, Default)]
@@ -134,7 +134,7 @@ impl GroupMachine {
     }
 
     /// Finds a share group. Fails if a group of another type has the id.
-    fn share_group(&self, id: &str) -> Result<Option<&ShareGroup>, Rejection> {
+    fn share_group(&self, id: &str) -> Result<Option<&ShareGroup>, GroupError> {
         let kind = match self.groups.get(id) {
             None => return Ok(None),
             Some(Group::Share(group)) => return Ok(Some(group)),
@@ -142,7 +142,7 @@ impl GroupMachine {
             Some(Group::Consumer(..)) => "consumer",
         };
         let message = format!("Group {id} is a {kind} group, not a share group: use another id, or delete that group.");
-        Err(Rejection::new(ErrorCode::GroupIdNotFound, message))
+        Err(GroupError::new(ErrorCode::GroupIdNotFound, message))
     }
 
     /// Returns the queues of the share group with an id.
@@ -187,16 +187,16 @@ impl GroupMachine {
 }
 
 /// Checks the id of a group that is about to be created.
-fn check_id(id: &str) -> Result<(), Rejection> {
+fn check_id(id: &str) -> Result<(), GroupError> {
     if (1..=MAX_GROUP_ID_BYTES).contains(&id.len()) {
         return Ok(());
     }
     let message = format!("The group id has {} bytes: a share group needs 1 to {MAX_GROUP_ID_BYTES}.", id.len());
-    Err(Rejection::new(ErrorCode::InvalidRequest, message))
+    Err(GroupError::new(ErrorCode::InvalidRequest, message))
 }
 
 /// Rejects a client that uses the group of a subscription.
-fn taken_by_subscription(id: &str) -> Rejection {
+fn taken_by_subscription(id: &str) -> GroupError {
     let message = format!("Group {id} belongs to the subscription of that name: use another group id.");
-    Rejection::new(ErrorCode::GroupIdNotFound, message)
+    GroupError::new(ErrorCode::GroupIdNotFound, message)
 }

@@ -12,8 +12,8 @@ use uuid::Uuid;
 use super::ShareGroup;
 use super::records::{PartitionId, QueueRecord};
 use crate::controller::image::{Image, ImagePosition, Topic};
-use crate::group::records::Change;
 use crate::queue::{Fence, Generation, StoredQueue, StoredRange};
+use crate::record::Change;
 
 /// The fence of a queue that no leader has loaded. It is lower than any leader's.
 pub(in crate::group) const NO_FENCE: Fence = Fence { term: -1, sequence: 0 };

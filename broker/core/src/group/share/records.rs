@@ -6,8 +6,8 @@ use highwater_protocol::coordinator_record::{
 };
 use uuid::Uuid;
 
-use crate::group::records::Change;
 use crate::queue::{Generation, StoredRange};
+use crate::record::Change;
 
 /// The only version of all these values.
 const VERSION: i16 = 0;

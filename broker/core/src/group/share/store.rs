@@ -9,14 +9,14 @@ use uuid::Uuid;
 use super::queues::{GroupQueues, Queue, Ranges, topic_record};
 use super::{ShareGroup, check_id, taken_by_subscription};
 use crate::controller::image::Image;
-use crate::group::consumer::Rejection;
-use crate::group::records::Change;
+use crate::group::consumer::GroupError;
 use crate::group::{Decision, GroupMachine};
 use crate::machine::LeaderContext;
 use crate::queue::{
     DelayedRecord, Fence, Generation, Loaded, Origin, QueueId, Save, StoreAnswer, StoreOperation, StoreRequest,
     StoreResult,
 };
+use crate::record::Change;
 
 /// Once an entry and its answers have this many ranges and delayed records, the other leaders have to ask again.
 const MAX_ITEMS: usize = 200_000;
@@ -88,9 +88,9 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns the origin of the queue's group, or `None` if this node's image may be older than that of the sender.
-    fn find_or_create_group(&mut self, queue: &QueueId, caller: Origin) -> Result<Option<i32>, Rejection> {
+    fn find_or_create_group(&mut self, queue: &QueueId, caller: Origin) -> Result<Option<i32>, GroupError> {
         let id = &queue.group;
-        let no_group = |message: String| Rejection::new(ErrorCode::GroupIdNotFound, message);
+        let no_group = |message: String| GroupError::new(ErrorCode::GroupIdNotFound, message);
         let mut has_queues = self.image.share_version() > 0;
         if planted!(QueuesBeforeUpgrade) {
             has_queues = true;

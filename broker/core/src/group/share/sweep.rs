@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use highwater_protocol::ids::Monotonic;
 
 use crate::controller::image::Image;
-use crate::group::records::Change;
 use crate::group::{Decision, Group, GroupMachine, MAX_CHANGES_PER_BATCH};
 use crate::machine::LeaderContext;
+use crate::record::Change;
 
 /// The pause after a full entry, in which the coordinator serves requests.
 const PAUSE_MS: u64 = 10;

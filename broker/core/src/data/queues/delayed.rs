@@ -3,10 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeBounds;
 
-use super::stored::DelayedRecord;
-
-/// With this many delayed records, a queue reads no new ones.
-pub const MAX_DELAYED: usize = 100_000;
+use crate::queue::{DelayedRecord, MAX_DELAYED};
 
 /// Delayed records, and which of them the coordinator does not know as they are.
 #[derive(Default)]

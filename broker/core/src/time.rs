@@ -1,11 +1,11 @@
-//! Deadlines of groups.
+//! Timeouts, and the deadlines of groups, transactions and queues.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_protocol::ids::Monotonic;
 
 /// Converts a timeout in milliseconds. A negative one counts as 0.
-pub(super) fn millis(timeout_ms: i32) -> u64 {
+pub(crate) fn millis(timeout_ms: i32) -> u64 {
     u64::try_from(timeout_ms).unwrap_or(0)
 }
 

@@ -6,7 +6,7 @@ use highwater_protocol::ids::DecisionNumber;
 use highwater_protocol::records::marker::Marker;
 use uuid::Uuid;
 
-use super::ProducerIdAndEpoch;
+use crate::producer::ProducerIdAndEpoch;
 
 /// Ends a transaction in other partitions.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,13 +2,11 @@
 
 use highwater_protocol::error_code::ErrorCode;
 
-use super::delayed::MAX_DELAYED;
 use super::lock::{TOO_OLD, count};
-use super::request::{Claim, DropReason, Holder, LockId, LockTime, QueueError, Settlement, Verdict};
 use super::state::QueueState;
-use super::stored::Origin;
 use super::window::{Span, State};
 use crate::machine::LeaderContext;
+use crate::queue::{Claim, DropReason, Holder, LockId, LockTime, MAX_DELAYED, Origin, QueueError, Settlement, Verdict};
 
 impl QueueState {
     /// Settles all records, or none.

@@ -1,10 +1,14 @@
 //! Effects: what one machine wants done in another partition. The node carries them there, repeats them until there is an
 //! answer, and submits the answer to the machine as an ordinary request.
 
+mod marker;
+mod verify;
+
 use std::sync::Arc;
 
+pub use self::marker::{ListedPartition, WriteMarker, WriteMarkers};
+pub use self::verify::{VerificationId, Verify};
 use crate::queue::{DropReason, Origin, QueueId, StoreRequest};
-use crate::txn::{Verify, WriteMarkers};
 
 /// An effect.
 #[derive(Clone, PartialEq, Eq, Debug)]

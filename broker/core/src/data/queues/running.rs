@@ -8,15 +8,16 @@ use highwater_protocol::ids::{Monotonic, Timestamp};
 use uuid::Uuid;
 
 use super::messages::Messages;
-use super::request::{Action, LogState, QueueError, QueueReply};
-use super::settings::{QueueSettings, Start};
 use super::state::QueueState;
-use super::stored::{Fence, Loaded, Origin, QueueId, StoreAnswer, StoreOperation, StoreRequest, StoreResult};
 use crate::cluster::Cluster;
 use crate::controller::image::Image;
 use crate::data::Reply;
 use crate::effect::Effect;
 use crate::machine::{LeaderContext, Outcome, Token, Until, Wait};
+use crate::queue::{
+    Action, Fence, Loaded, LogState, Origin, QueueError, QueueId, QueueReply, QueueSettings, Start, StoreAnswer,
+    StoreOperation, StoreRequest, StoreResult,
+};
 use crate::view::View;
 
 /// How long a request waits for the coordinator.

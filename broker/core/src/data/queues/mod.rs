@@ -1,25 +1,31 @@
-//! All queues that the leader of one partition runs.
+//! All queues that the leader of one partition runs. [`crate::queue`] has their requests and settings.
+//!
+//! Invariant: a record below a queue's end is finished, unless the queue lists it.
+
+mod delayed;
+mod lock;
+mod messages;
+mod running;
+mod settle;
+mod state;
+mod window;
 
 use std::collections::BTreeMap;
 
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::{Monotonic, Offset};
 
-use super::request::{Action, QueueError, QueueReply, QueueRequest};
-use super::running::{RunningQueue, Step};
-use super::stored::Origin;
+use self::running::{RunningQueue, Step};
+use super::Reply;
 use crate::controller::image::Image;
-use crate::data::Reply;
-use crate::group::time::Deadlines;
 use crate::machine::{LeaderContext, Outcome, Token, Wait};
+use crate::queue::{Action, MAX_QUEUES, Origin, QueueError, QueueReply, QueueRequest};
+use crate::time::Deadlines;
 use crate::view::View;
-
-/// Most queues of one partition in the leader's memory. Each produce looks at all of them.
-pub const MAX_QUEUES: usize = 10_000;
 
 /// Soft state of the data machine.
 #[derive(Default)]
-pub(crate) struct Queues {
+pub(super) struct Queues {
     /// Boxed, because the map makes room for eleven, and most partitions have one.
     by_group: BTreeMap<String, Box<RunningQueue>>,
     deadlines: Deadlines,
@@ -29,7 +35,7 @@ pub(crate) struct Queues {
 
 impl Queues {
     /// Decides a request. `view` is as of the last folded entry.
-    pub(crate) fn decide(
+    pub(super) fn decide(
         &mut self,
         at: &LeaderContext<'_>,
         view: View,
@@ -75,7 +81,7 @@ impl Queues {
     }
 
     /// Wakes a waiter of each queue once the new entry is committed. `view` is as of the entry before it.
-    pub(crate) fn wake_for_batch(&mut self, at: &LeaderContext<'_>, view: View, out: &mut Outcome<Reply>) {
+    pub(super) fn wake_for_batch(&mut self, at: &LeaderContext<'_>, view: View, out: &mut Outcome<Reply>) {
         // Whether the batch is readable for a group shows when the waiter looks.
         let after = Offset(view.high_watermark.0 + 1);
         let view = View { high_watermark: after, last_stable_offset: after, ..view };
@@ -87,7 +93,7 @@ impl Queues {
         }
     }
 
-    pub(crate) fn expire(&mut self, at: &LeaderContext<'_>, view: View, out: &mut Outcome<Reply>) {
+    pub(super) fn expire(&mut self, at: &LeaderContext<'_>, view: View, out: &mut Outcome<Reply>) {
         while let Some((_, group)) = self.deadlines.first().filter(|(due, _)| *due <= at.now).cloned() {
             self.deadlines.set(&group, None);
             if let Some(queue) = self.by_group.get_mut(&group) {
@@ -97,11 +103,11 @@ impl Queues {
         }
     }
 
-    pub(crate) fn deadline(&self) -> Option<Monotonic> {
+    pub(super) fn deadline(&self) -> Option<Monotonic> {
         self.deadlines.first().map(|(due, _)| *due)
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.by_group.is_empty()
     }
 

@@ -2,11 +2,10 @@
 
 use highwater_protocol::ids::{Monotonic, Offset};
 
-use super::read::{Read, Run};
-use super::request::{DropReason, Holder, Limits, LockId, LockTime, Locked, LockedRange, Mode, Wanted};
 use super::state::QueueState;
 use super::window::{RESENT, Span, State};
 use crate::machine::LeaderContext;
+use crate::queue::{DropReason, Holder, Limits, LockId, LockTime, Locked, LockedRange, Mode, Read, Run, Wanted};
 use crate::view::View;
 
 /// The reason in the dead letter of a record that is older than the maximum age.

@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use highwater_protocol::ids::Monotonic;
 
-use super::request::Holder;
-use super::stored::StoredRange;
+use crate::queue::{Holder, StoredRange};
 
 /// Stands in place of a time for a record that was sent again by hand: it is due at once, whatever its age.
 pub(super) const RESENT: i64 = -1;

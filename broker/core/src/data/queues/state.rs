@@ -3,17 +3,16 @@
 use highwater_protocol::ids::{LeaderEpoch, Monotonic, Offset, Timestamp};
 
 use super::delayed::Delayed;
-use super::request::{DeadRecord, DropReason, Letters, LogState};
-use super::settings::{QueueSettings, Start};
-use super::stored::{DelayedRecord, Generation, Loaded, Origin, Save, StoredQueue};
 use super::window::{RESENT, Span, State, Window};
 use crate::machine::LeaderContext;
+use crate::queue::{
+    DeadRecord, DelayedRecord, DropReason, Generation, Letters, Loaded, LogState, MAX_REASON_BYTES, Origin,
+    QueueSettings, Save, Start, StoredQueue,
+};
 use crate::view::View;
 
 /// Longest back-off of a group.
 const MAX_BACKOFF_MS: u64 = 3_600_000;
-/// Longest reason that a worker gives for a dead letter, in bytes. It is part of each save until the letter is written.
-pub const MAX_REASON_BYTES: usize = 200;
 /// Room for what the node puts before such a reason.
 const REASON_PREFIX_BYTES: usize = 30;
 
