@@ -82,7 +82,7 @@ impl Summary {
                 }
             }
             if !is_json {
-                return Ok(());
+                continue;
             }
             for (letter, outcome) in outcomes {
                 output::object(&json!({
