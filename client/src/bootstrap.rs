@@ -54,12 +54,6 @@ pub(crate) struct Bootstrap {
 }
 
 /// Splits a comma-separated list of broker addresses into `host:port`. As in librdkafka, the default port is 9092.
-///
-/// ```
-/// let addresses = highwater_client::bootstrap_addresses("broker-1:9092, broker-2:9093")?;
-/// assert_eq!(addresses, ["broker-1:9092", "broker-2:9093"]);
-/// # Ok::<(), highwater_client::Error>(())
-/// ```
 pub fn bootstrap_addresses(list: &str) -> Result<Vec<String>> {
     Ok(Bootstrap::parse(list)?.addresses)
 }

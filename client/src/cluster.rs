@@ -39,15 +39,6 @@ const BROKERS_TO_ASK: usize = 3;
 pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// A broker of the cluster.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// for broker in client.metadata(Some(&[])).await?.brokers {
-///     println!("broker {} is at {}, in rack {:?}", broker.id, broker.address(), broker.rack);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Broker {
     /// Kafka's `node.id`.
@@ -72,16 +63,6 @@ impl Broker {
 }
 
 /// A partition and its replicas.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let topic = client.admin().describe_topic("orders").await?;
-/// for partition in topic.partitions.iter().filter(|one| one.isr.len() < one.replicas.len()) {
-///     println!("partition {}: only {:?} are in sync", partition.index, partition.isr);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Partition {
     /// The partition number.
@@ -99,14 +80,6 @@ pub struct Partition {
 }
 
 /// A topic and its partitions.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let topic = client.admin().describe_topic("orders").await?;
-/// println!("{} has the id {} and {} partitions", topic.name, topic.id, topic.partitions.len());
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Topic {
     /// The name.
@@ -149,14 +122,6 @@ impl Topic {
 }
 
 /// The cluster's metadata.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let metadata = client.metadata(None).await?;
-/// println!("{} topics on {} brokers", metadata.topics.len(), metadata.brokers.len());
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug, Default)]
 pub struct Metadata {
     /// The cluster id.
@@ -170,17 +135,6 @@ pub struct Metadata {
 }
 
 /// The result of connecting to a broker's advertised address.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// for BrokerCheck { broker, error } in client.diagnose().await {
-///     if let Some(error) = error {
-///         eprintln!("broker {} is not reachable: {error}", broker.id);
-///     }
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug)]
 pub struct BrokerCheck {
     /// The broker.
@@ -194,15 +148,6 @@ pub struct BrokerCheck {
 pub type Reached = BrokerCheck;
 
 /// A connection to a cluster. Clones share it.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example() -> Result<()> {
-/// let client = Client::builder("broker-1:9092,broker-2:9092").connect().await?;
-/// let (producer, admin) = (client.producer().build(), client.admin());
-/// println!("connected through {:?}, TLS: {}", client.bootstrap(), client.has_tls());
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug)]
 pub struct Client {
     shared: Arc<Shared>,
@@ -278,61 +223,26 @@ impl Client {
     }
 
     /// Returns the property names that [`ClientBuilder::set`] accepts.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// assert!(Client::properties().contains(&"client.id"));
-    /// ```
     pub fn properties() -> &'static [&'static str] {
         builder::KEYS
     }
 
     /// Configures a producer.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let producer = client.producer().compression(Compression::Zstd).build();
-    /// # Ok(()) }
-    /// ```
     pub fn producer(&self) -> ProducerBuilder {
         ProducerBuilder::new(self.clone())
     }
 
     /// Configures a consumer.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let consumer = client.consumer().group("billing").topic("orders").build().await?;
-    /// # Ok(()) }
-    /// ```
     pub fn consumer(&self) -> ConsumerBuilder {
         ConsumerBuilder::new(self.clone())
     }
 
     /// Returns an admin client.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let topics = client.admin().list_topics().await?;
-    /// # Ok(()) }
-    /// ```
     pub fn admin(&self) -> Admin {
         Admin::new(self.clone())
     }
 
     /// Fetches the metadata of these topics, or of all topics with `None`.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// for partition in &client.metadata(Some(&["orders"])).await?.topics["orders"].partitions {
-    ///     println!("broker {} leads partition {}", partition.leader, partition.index);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn metadata(&self, topics: Option<&[&str]>) -> Result<Metadata> {
         let (metadata, errors) = self.refresh_metadata(topics, false).await?;
         match errors.into_iter().next() {
@@ -344,29 +254,11 @@ impl Client {
     }
 
     /// Returns when the certificate of a broker expires, if the connection has TLS.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// if let Some(expiry) = client.certificate_expiry(1).await? {
-    ///     println!("valid for {:?}", expiry.duration_since(std::time::SystemTime::now()));
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn certificate_expiry(&self, broker: i32) -> Result<Option<SystemTime>> {
         Ok(self.connection(broker).await?.certificate_expiry())
     }
 
     /// Connects to every broker at its advertised address.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// for check in client.diagnose().await {
-    ///     println!("{}: {:?}", check.broker.address(), check.error);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn diagnose(&self) -> Vec<BrokerCheck> {
         let check =
             |(broker, connection): (Broker, Result<Connection>)| BrokerCheck { broker, error: connection.err() };

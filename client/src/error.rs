@@ -8,13 +8,6 @@ use highwater_protocol::error_code::ErrorCode;
 use crate::denial::{Denial, denied_type};
 
 /// The result of a call to the cluster.
-///
-/// ```
-/// # use highwater_client::*;
-/// async fn count_topics(client: &Client) -> Result<usize> {
-///     Ok(client.admin().list_topics().await?.len())
-/// }
-/// ```
 pub type Result<T> = std::result::Result<T, Error>;
 
 /// What went wrong.
@@ -115,13 +108,6 @@ impl Error {
     /// If the broker denied something, says that this operation was wanted, as in "orders may not write to topic payments".
     ///
     /// A program that looks up a topic to write to it may not even see it. The permission to write is then what it lacks.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let topic = admin.describe_topic("payments").await.map_err(|error| error.needing(Operation::Write))?;
-    /// # Ok(()) }
-    /// ```
     #[must_use]
     pub fn needing(mut self, operation: Operation) -> Self {
         if let Some(denial) = &self.denial {

@@ -27,99 +27,26 @@ use crate::error::Error;
 /// ```
 pub trait Hooks: Send + Sync + 'static {
     /// An attempt to connect to a broker has ended, including TLS and the login.
-    ///
-    /// ```
-    /// # use highwater_client::{hooks::*, *};
-    /// # struct Log;
-    /// impl Hooks for Log {
-    ///     fn on_connect(&self, attempt: &ConnectAttempt<'_>) {
-    ///         println!("connecting to {} took {:?}", attempt.address, attempt.duration);
-    ///     }
-    /// }
-    /// ```
     fn on_connect(&self, _attempt: &ConnectAttempt<'_>) {}
 
     /// A request has got its response or has failed. With `acks=0`, it was written.
-    ///
-    /// ```
-    /// # use highwater_client::{hooks::*, *};
-    /// # struct Log;
-    /// impl Hooks for Log {
-    ///     fn on_request(&self, request: &FinishedRequest<'_>) {
-    ///         println!("{} to {} took {:?}", request.api, request.address, request.duration);
-    ///     }
-    /// }
-    /// ```
     fn on_request(&self, _request: &FinishedRequest<'_>) {}
 
     /// A batch was acknowledged. Its deliveries may have their results a moment earlier;
     /// [`Producer::close`](crate::Producer::close) waits for this call.
-    ///
-    /// ```
-    /// # use highwater_client::{hooks::*, *};
-    /// # struct Log;
-    /// impl Hooks for Log {
-    ///     fn on_batch_written(&self, batch: &TransferredBatch<'_>) {
-    ///         println!("wrote {} records to {}-{}", batch.records, batch.topic, batch.partition);
-    ///     }
-    /// }
-    /// ```
     fn on_batch_written(&self, _batch: &TransferredBatch<'_>) {}
 
     /// A producer has stopped retrying a batch. Each of its records fails with this error.
-    ///
-    /// ```
-    /// # use highwater_client::{hooks::*, *};
-    /// # struct Log;
-    /// impl Hooks for Log {
-    ///     fn on_batch_failed(&self, batch: &FailedBatch<'_>) {
-    ///         eprintln!("{} records for {} failed: {}", batch.records, batch.topic, batch.error);
-    ///     }
-    /// }
-    /// ```
     fn on_batch_failed(&self, _batch: &FailedBatch<'_>) {}
 
     /// A consumer has fetched a batch. After a seek or a rebalance, it may fetch the same records again.
-    ///
-    /// ```
-    /// # use highwater_client::{hooks::*, *};
-    /// # struct Log;
-    /// impl Hooks for Log {
-    ///     fn on_batch_fetched(&self, batch: &TransferredBatch<'_>) {
-    ///         println!("fetched {} bytes of {}-{}", batch.compressed_bytes, batch.topic, batch.partition);
-    ///     }
-    /// }
-    /// ```
     fn on_batch_fetched(&self, _batch: &TransferredBatch<'_>) {}
 
     /// A broker has answered a produce or a fetch with a delay, because the client exceeds a quota.
-    ///
-    /// ```
-    /// # use highwater_client::{hooks::*, *};
-    /// # use std::time::Duration;
-    /// # struct Log;
-    /// impl Hooks for Log {
-    ///     fn on_throttle(&self, broker: i32, delay: Duration) {
-    ///         eprintln!("broker {broker} throttles this client for {delay:?}");
-    ///     }
-    /// }
-    /// ```
     fn on_throttle(&self, _broker: i32, _delay: Duration) {}
 }
 
 /// An attempt to connect.
-///
-/// ```
-/// # use highwater_client::{hooks::*, *};
-/// # struct Log;
-/// impl Hooks for Log {
-///     fn on_connect(&self, attempt: &ConnectAttempt<'_>) {
-///         if let Some(error) = attempt.error {
-///             eprintln!("connecting to {} failed after {:?}: {error}", attempt.address, attempt.duration);
-///         }
-///     }
-/// }
-/// ```
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct ConnectAttempt<'a> {
@@ -132,19 +59,6 @@ pub struct ConnectAttempt<'a> {
 }
 
 /// A request that has ended.
-///
-/// ```
-/// # use highwater_client::{hooks::*, *};
-/// # use std::time::Duration;
-/// # struct Log;
-/// impl Hooks for Log {
-///     fn on_request(&self, request: &FinishedRequest<'_>) {
-///         if request.api == "Produce" && request.duration > Duration::from_secs(1) {
-///             eprintln!("{} was slow to accept {} bytes", request.address, request.request_bytes);
-///         }
-///     }
-/// }
-/// ```
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct FinishedRequest<'a> {
@@ -163,16 +77,6 @@ pub struct FinishedRequest<'a> {
 }
 
 /// A batch that was written or fetched.
-///
-/// ```
-/// # use highwater_client::{hooks::*, *};
-/// # struct Log;
-/// impl Hooks for Log {
-///     fn on_batch_written(&self, batch: &TransferredBatch<'_>) {
-///         println!("{}: {} bytes were compressed to {}", batch.topic, batch.bytes, batch.compressed_bytes);
-///     }
-/// }
-/// ```
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct TransferredBatch<'a> {
@@ -189,18 +93,6 @@ pub struct TransferredBatch<'a> {
 }
 
 /// A batch that was not acknowledged.
-///
-/// ```
-/// # use highwater_client::{hooks::*, *};
-/// # struct Log;
-/// impl Hooks for Log {
-///     fn on_batch_failed(&self, batch: &FailedBatch<'_>) {
-///         if !batch.error.possibly_written() {
-///             eprintln!("{} records are not in {}-{}", batch.records, batch.topic, batch.partition);
-///         }
-///     }
-/// }
-/// ```
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct FailedBatch<'a> {

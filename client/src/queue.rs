@@ -74,13 +74,6 @@ struct Shared {
 
 impl Client {
     /// Returns the queues of a share group. The first receive creates the group.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # fn example(client: Client) {
-    /// let queue = client.queue("billing");
-    /// # }
-    /// ```
     pub fn queue(&self, group: &str) -> Queue {
         // Short-lived queues must not all begin with the same leader.
         let turn = AtomicUsize::new(Uuid::new_v4().as_fields().0 as usize);

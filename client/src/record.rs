@@ -24,12 +24,6 @@ pub struct Record {
 
 impl Record {
     /// Creates a record without a key and with a null value.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// // With a key and no value, the record deletes that key from a compacted topic.
-    /// let tombstone = Record::new("customers").key("42");
-    /// ```
     pub fn new(topic: impl Into<String>) -> Self {
         Self { topic: topic.into(), ..Self::default() }
     }
@@ -84,15 +78,6 @@ impl Record {
 
 /// A record to send that borrows its bytes, so that it allocates nothing.
 /// [`Producer::enqueue_ref`](crate::Producer::enqueue_ref) sends it.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(producer: Producer, line: String) -> Result<()> {
-/// let headers = [Header { key: "source".into(), value: Some("web".into()) }];
-/// let record = RecordRef::new("lines").key("42").value(&line).headers(&headers);
-/// let delivery = producer.enqueue_ref(record.partition(3).timestamp(1_767_225_600_000)).await?;
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[must_use]
 pub struct RecordRef<'a> {
@@ -106,12 +91,6 @@ pub struct RecordRef<'a> {
 
 impl<'a> RecordRef<'a> {
     /// Creates a record without a key and with a null value.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// let buffer = b"42 paid";
-    /// let record = RecordRef::new("orders").key(&buffer[..2]).value(&buffer[3..]);
-    /// ```
     #[inline]
     pub fn new(topic: &'a str) -> Self {
         Self { topic, partition: None, timestamp: None, key: None, value: None, headers: &[] }
@@ -158,14 +137,6 @@ impl<'a> RecordRef<'a> {
 }
 
 /// Where a record was written.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(producer: Producer) -> Result<()> {
-/// let meta = producer.send(Record::new("orders").value("paid")).await?;
-/// println!("{}-{} offset {}, at {}", meta.topic, meta.partition, meta.offset, meta.timestamp);
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordMeta {
     /// The topic.
@@ -179,17 +150,6 @@ pub struct RecordMeta {
 }
 
 /// A record read from a topic. It shares memory with the response that contained it.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # use std::time::Duration;
-/// # async fn example(mut consumer: Consumer) -> Result<()> {
-/// for record in consumer.poll(500, Duration::from_secs(1)).await? {
-///     let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
-///     println!("{}-{} offset {}: {value}", record.topic, record.partition, record.offset);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConsumerRecord {
     /// The topic.
@@ -216,23 +176,11 @@ pub struct ConsumerRecord {
 
 impl ConsumerRecord {
     /// Returns the value of the last header with this key; `None` if there is none, or if its value is null.
-    ///
-    /// ```no_run
-    /// # fn example(record: highwater_client::ConsumerRecord) {
-    /// let is_from_web = record.header("source") == Some(b"web");
-    /// # }
-    /// ```
     pub fn header(&self, key: impl AsRef<[u8]>) -> Option<&[u8]> {
         self.header_values(key).next_back()?
     }
 
     /// Returns the values of all headers with this key, in their original order. `None` is a null value.
-    ///
-    /// ```no_run
-    /// # fn example(record: highwater_client::ConsumerRecord) {
-    /// let hops = record.header_values("via").count();
-    /// # }
-    /// ```
     pub fn header_values(&self, key: impl AsRef<[u8]>) -> impl DoubleEndedIterator<Item = Option<&[u8]>> {
         self.headers.iter().filter(move |header| header.key == key.as_ref()).map(|header| header.value.as_deref())
     }

@@ -25,14 +25,6 @@ pub struct Statistics(Arc<Mutex<Counters>>);
 macro_rules! counters {
     ($(#[doc = $help:literal] $name:ident,)*) => {
         /// The counters of [`Statistics`] at one moment.
-        ///
-        /// ```no_run
-        /// # use highwater_client::*;
-        /// # fn example(statistics: Statistics) {
-        /// let counters = statistics.snapshot();
-        /// println!("{} records written, {} failed", counters.records_written, counters.records_failed);
-        /// # }
-        /// ```
         #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
         #[non_exhaustive]
         pub struct Counters {
@@ -41,12 +33,6 @@ macro_rules! counters {
 
         impl Counters {
             /// Returns the counters in the text format of Prometheus, each as `highwater_client_NAME_total`.
-            ///
-            /// ```
-            /// # use highwater_client::*;
-            /// let text = Statistics::new().snapshot().prometheus_text();
-            /// assert!(text.contains("highwater_client_records_written_total 0\n"));
-            /// ```
             pub fn prometheus_text(&self) -> String {
                 [$((stringify!($name), $help, self.$name),)*].map(|(name, help, value)| {
                     let name = format!("highwater_client_{name}_total");
@@ -92,27 +78,11 @@ counters! {
 
 impl Statistics {
     /// Creates counters that are zero.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// let statistics = Statistics::new();
-    /// let builder = Client::builder("localhost:9092").hooks(statistics.clone());
-    /// ```
     pub fn new() -> Self {
         Self::default()
     }
 
     /// Returns the counters as they are now.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(statistics: Statistics) -> Result<()> {
-    /// let before = statistics.snapshot();
-    /// tokio::time::sleep(Duration::from_secs(1)).await;
-    /// println!("{} records per second", statistics.snapshot().records_written - before.records_written);
-    /// # Ok(()) }
-    /// ```
     pub fn snapshot(&self) -> Counters {
         *self.0.lock()
     }

@@ -45,31 +45,16 @@ pub struct Tls {
 
 impl Tls {
     /// Trusts the CAs that the operating system trusts.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// let builder = Client::builder("broker.example:9093").tls(Tls::system());
-    /// ```
     pub fn system() -> Self {
         Self { is_enabled: true, ..Self::default() }
     }
 
     /// Trusts the CAs and the certificates of brokers in a file: PEM, DER, or a PKCS#12 key store without a password.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// let builder = Client::builder("broker.example:9093").tls(Tls::ca("tls/ca.crt"));
-    /// ```
     pub fn ca(file: impl Into<PathBuf>) -> Self {
         Self { ca: Some(Source::File(file.into())), ..Self::system() }
     }
 
     /// Takes everything from a directory as `highwater certificates` makes it: `ca.crt`, and `tls.crt` and `tls.key` if they exist.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// let builder = Client::builder("broker.example:9093").tls(Tls::directory("tls/orders"));
-    /// ```
     pub fn directory(path: impl AsRef<Path>) -> Self {
         let path = path.as_ref();
         let (certificate, key) = (path.join("tls.crt"), path.join("tls.key"));

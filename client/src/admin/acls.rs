@@ -17,16 +17,6 @@ const ANY: i8 = 1;
 
 impl Admin {
     /// Returns the ACLs that a filter finds, in order.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let filter = AclFilter { principal: Some("User:billing".to_owned()), ..AclFilter::default() };
-    /// for acl in admin.list_acls(&filter).await? {
-    ///     println!("{} {} on {}", acl.permission.name(), acl.operation.name(), acl.resource_name);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn list_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>> {
         let request = DescribeAclsRequest {
             resource_type_filter: filter.resource_type.map_or(ANY, ResourceType::number),

@@ -27,16 +27,6 @@ pub const FORMATS: &str = "highwater.version";
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// A cluster and its brokers.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let cluster = admin.describe_cluster().await?;
-/// for broker in cluster.brokers.iter().filter(|broker| cluster.fenced.contains(&broker.id)) {
-///     println!("{} is fenced", broker.address());
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ClusterDescription {
     /// The cluster id.
@@ -50,15 +40,6 @@ pub struct ClusterDescription {
 }
 
 /// The Raft group of the controller.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let quorum = admin.describe_quorum().await?;
-/// let voters = quorum.members.iter().filter(|member| member.is_voter).count();
-/// println!("broker {} leads {voters} voters in epoch {}", quorum.leader, quorum.epoch);
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Quorum {
     /// The leader's broker id.
@@ -72,16 +53,6 @@ pub struct Quorum {
 }
 
 /// A member of the controller's Raft group.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let quorum = admin.describe_quorum().await?;
-/// for member in quorum.members.iter().filter(|member| member.log_end < quorum.high_watermark) {
-///     println!("broker {} is {} behind", member.broker, quorum.high_watermark - member.log_end);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumMember {
     /// The broker id.
@@ -95,15 +66,6 @@ pub struct QuorumMember {
 }
 
 /// A feature and its levels.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// if let Some(formats) = admin.describe_features().await?.get(FORMATS) {
-///     println!("level {} is in use, {} to {} are supported", formats.level, formats.lowest, formats.highest);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Feature {
     /// The level that the cluster uses; 0 if it does not use the feature.
@@ -116,14 +78,6 @@ pub struct Feature {
 
 impl Admin {
     /// Returns the brokers and the controller of the cluster.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let cluster = admin.describe_cluster().await?;
-    /// println!("cluster {} has {} brokers", cluster.cluster_id, cluster.brokers.len());
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_cluster(&self) -> Result<ClusterDescription> {
         let request = |version| DescribeClusterRequest {
             endpoint_type: BROKERS,
@@ -153,15 +107,6 @@ impl Admin {
     }
 
     /// Returns the members of the controller's Raft group and the end of each one's log.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for member in admin.describe_quorum().await?.members {
-    ///     println!("the log of broker {} ends at {}", member.broker, member.log_end);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_quorum(&self) -> Result<Quorum> {
         let partitions = vec![PartitionData { partition_index: 0 }];
         let request =
@@ -190,42 +135,16 @@ impl Admin {
     }
 
     /// Returns the features that any of the brokers supports or the cluster uses, by name.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for (name, feature) in admin.describe_features().await? {
-    ///     println!("{name} is at level {}", feature.level);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_features(&self) -> Result<BTreeMap<String, Feature>> {
         features(self.client.call_any(&api_versions_request()).await?)
     }
 
     /// Like [`Admin::describe_features`], for one broker. During an upgrade, brokers differ.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for broker in admin.describe_cluster().await?.brokers {
-    ///     let features = admin.describe_broker_features(broker.id).await?;
-    ///     println!("broker {} supports {:?}", broker.id, features.get(FORMATS).map(|formats| formats.highest));
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_broker_features(&self, broker: i32) -> Result<BTreeMap<String, Feature>> {
         features(self.client.call(broker, &api_versions_request()).await?)
     }
 
     /// Sets the level of a feature for the whole cluster. Lowering it needs `lower`.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.set_feature(TRANSACTION_VERSION, 2, false).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn set_feature(&self, name: &str, level: i16, lower: bool) -> Result<()> {
         let (upgrade, downgrade) = (1, 2);
         let request = |version| {
@@ -244,14 +163,6 @@ impl Admin {
     }
 
     /// Removes a broker that will not return from the cluster.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// // The host of broker 4 is permanently lost.
-    /// admin.unregister_broker(4).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn unregister_broker(&self, broker: i32) -> Result<()> {
         let response = self.client.call_controller(&UnregisterBrokerRequest { broker_id: broker }).await?;
         check_code(response.error_code, || format!("unregistering broker {broker}"), response.error_message.as_deref())

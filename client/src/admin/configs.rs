@@ -21,15 +21,6 @@ use crate::error::{Result, check_code};
 const BROKER_LOGGER: i8 = 8;
 
 /// A topic or broker with settings.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for resource in [ConfigResource::Topic("orders".to_owned()), ConfigResource::Broker(1)] {
-///     println!("{resource} has {} settings", admin.describe_configs(&resource, None, false).await?.len());
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConfigResource {
     /// A topic, by name.
@@ -61,16 +52,6 @@ impl Display for ConfigResource {
 }
 
 /// A setting and its value.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let entries = admin.describe_configs(&ConfigResource::Broker(1), None, false).await?;
-/// for entry in entries.iter().filter(|entry| !entry.is_default) {
-///     println!("{}={} from {}", entry.name, entry.value.as_deref().unwrap_or("(secret)"), entry.source);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigEntry {
     /// The name.
@@ -196,15 +177,6 @@ impl Admin {
 
     /// Returns the settings that a new topic of this name would have, and creates nothing. The list is empty if this client may
     /// not see them.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for entry in admin.settings_of_new_topic("refunds").await? {
-    ///     println!("{} would be {:?}", entry.name, entry.value);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn settings_of_new_topic(&self, name: &str) -> Result<Vec<ConfigEntry>> {
         let topic =
             CreatableTopic { name: name.to_owned(), num_partitions: 1, replication_factor: 1, ..Default::default() };
@@ -228,14 +200,6 @@ impl Admin {
     }
 
     /// Changes settings: all of them, or none if one is invalid. With `validate_only`, only checks them.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let one_hour = ConfigChange::Set("retention.ms".to_owned(), "3600000".to_owned());
-    /// admin.alter_configs(&ConfigResource::Topic("orders".to_owned()), &[one_hour], false).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn alter_configs(
         &self,
         resource: &ConfigResource,

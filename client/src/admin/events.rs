@@ -23,12 +23,6 @@ const PATIENCE: Duration = Duration::from_secs(3);
 const SAME_EVENT_MS: u64 = 5000;
 
 /// How serious an event is.
-///
-/// ```
-/// # use highwater_client::{admin::*, *};
-/// assert!(EventLevel::Error > EventLevel::Warn);
-/// assert_eq!(EventLevel::Warn.name(), "WARN");
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 #[non_exhaustive]
 pub enum EventLevel {
@@ -52,27 +46,12 @@ impl EventLevel {
     }
 
     /// Returns the level with this name, in any letter case.
-    ///
-    /// ```
-    /// # use highwater_client::{admin::*, *};
-    /// assert_eq!(EventLevel::from_name("warn"), Some(EventLevel::Warn));
-    /// assert_eq!(EventLevel::from_name("debug"), None);
-    /// ```
     pub fn from_name(name: &str) -> Option<Self> {
         [Self::Info, Self::Warn, Self::Error].into_iter().find(|level| level.name().eq_ignore_ascii_case(name.trim()))
     }
 }
 
 /// Something that happened. Clients choose parts of its texts, which may have any characters.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for event in admin.events(&EventQuery::default()).await?.events {
-///     println!("{} on nodes {:?}: {:?} {:?}", event.level.name(), event.nodes, event.message, event.fields);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Event {
@@ -89,14 +68,6 @@ pub struct Event {
 }
 
 /// Which events to return. The default is all that the nodes have.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin, now_ms: i64) -> Result<()> {
-/// let query = EventQuery::default().since_ms(now_ms - 3_600_000).nodes([1, 2]).level(EventLevel::Warn).limit(20);
-/// let recent_warnings = admin.events(&query).await?.events;
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug, Default)]
 pub struct EventQuery {
     since_ms: i64,
@@ -149,17 +120,6 @@ impl EventQuery {
 }
 
 /// The answer to an [`EventQuery`].
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let answer = admin.events(&EventQuery::default()).await?;
-/// println!("{} events from nodes {:?}", answer.events.len(), answer.answered);
-/// for (node, error) in &answer.unanswered {
-///     eprintln!("the events of node {node} are missing: {error}");
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Events {

@@ -16,15 +16,6 @@ const GROUP: i8 = 32;
 
 impl Admin {
     /// Returns all settings of a group. Those that are set for it have the source `group`.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for entry in admin.describe_group_configs("thumbnails").await? {
-    ///     println!("{}: {:?}", entry.name, entry.value);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_group_configs(&self, group: &str) -> Result<Vec<ConfigEntry>> {
         let wanted =
             DescribeConfigsResource { resource_type: GROUP, resource_name: group.to_owned(), configuration_keys: None };
@@ -51,13 +42,6 @@ impl Admin {
     }
 
     /// Returns the ids of groups that may have settings of their own, in order. Apache Kafka names the groups that exist.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// println!("{:?}", admin.list_configured_groups().await?);
-    /// # Ok(()) }
-    /// ```
     pub async fn list_configured_groups(&self) -> Result<Vec<String>> {
         let response = self.client.call_any(&ListConfigResourcesRequest { resource_types: vec![GROUP] }).await?;
         let checked = check_code(response.error_code, || "listing the groups that have settings".to_owned(), None);

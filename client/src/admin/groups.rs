@@ -25,15 +25,6 @@ use crate::group::subscription::decode_assignment;
 const RETRY: Duration = Duration::from_millis(100);
 
 /// A group in a list.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for listing in admin.list_groups().await?.iter().filter(|listing| listing.state == "Empty") {
-///     println!("{} group {} has no members", listing.kind, listing.group);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct GroupListing {
     /// The group id.
@@ -47,14 +38,6 @@ pub struct GroupListing {
 }
 
 /// A group and its members.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let group = admin.describe_group("billing").await?;
-/// println!("{} members, assignor {}, coordinator {}", group.members.len(), group.protocol, group.coordinator);
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupDescription {
     /// The group id.
@@ -76,15 +59,6 @@ pub struct GroupDescription {
 }
 
 /// A member of a group.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for member in admin.describe_group("billing").await?.members {
-///     println!("{} on {} reads {:?}", member.client, member.host, member.partitions);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MemberDescription {
     /// The member id.
@@ -102,17 +76,6 @@ pub struct MemberDescription {
 }
 
 /// The target assignment of a member in the consumer protocol.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for member in admin.describe_group("billing").await?.members {
-///     if let Some(target) = member.target {
-///         println!("{} owns {:?} and will own {:?}", member.member, member.partitions, target.partitions);
-///     }
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MemberTarget {
     /// The member epoch.
@@ -122,14 +85,6 @@ pub struct MemberTarget {
 }
 
 /// A group's committed offset of a partition.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let skip_ahead = CommittedOffset { topic: "orders".to_owned(), partition: 0, offset: 1000 };
-/// admin.alter_group_offsets("billing", &[skip_ahead]).await?;
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct CommittedOffset {
     /// The topic.
@@ -142,15 +97,6 @@ pub struct CommittedOffset {
 
 impl Admin {
     /// Returns all groups, ordered by id.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for listing in admin.list_groups().await? {
-    ///     println!("{}: {}", listing.group, listing.state);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn list_groups(&self) -> Result<Vec<GroupListing>> {
         let metadata = self.client.metadata(Some(&[])).await?;
         let mut groups = Vec::new();
@@ -162,14 +108,6 @@ impl Admin {
     }
 
     /// Returns a consumer group of either protocol, or a share group. Fails if it does not exist.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let group = admin.describe_group("billing").await?;
-    /// println!("{}, with {} members", group.state, group.members.len());
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_group(&self, group: &str) -> Result<GroupDescription> {
         // It is another type of group, or the broker does not support this type.
         let is_other_type = |error: &Error| {
@@ -266,15 +204,6 @@ impl Admin {
     }
 
     /// Returns the committed offsets of a group, ordered by topic and partition.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for CommittedOffset { topic, partition, offset } in admin.group_offsets("billing").await? {
-    ///     println!("{topic}-{partition} continues at {offset}");
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn group_offsets(&self, group: &str) -> Result<Vec<CommittedOffset>> {
         let wanted = OffsetFetchRequestGroup { group_id: group.to_owned(), topics: None, ..Default::default() };
         let request = |version| OffsetFetchRequest { require_stable: false, ..offset_fetch_request(&wanted, version) };
@@ -352,13 +281,6 @@ impl Admin {
     }
 
     /// Deletes a group and its offsets. The group must have no active members.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.delete_group("billing").await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn delete_group(&self, group: &str) -> Result<()> {
         let request = DeleteGroupsRequest { groups_names: vec![group.to_owned()] };
         let (_, response) = self

@@ -15,17 +15,6 @@ use crate::error::{Error, Kind, Result, check_code};
 pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// The groups that could be listed.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # use std::time::Duration;
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let listed = admin.list_live_groups(Duration::from_secs(5)).await?;
-/// for error in &listed.missing {
-///     eprintln!("there may be more than {} groups: {error}", listed.groups.len());
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug, Default)]
 pub struct LiveGroups {
     /// By id.
@@ -37,16 +26,6 @@ pub struct LiveGroups {
 impl Admin {
     /// Lists the groups of all brokers that answer. While some do not, or partitions of the offsets topic have no leader, it tries again
     /// for up to `time`: other brokers take over the groups of a lost one.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # use std::time::Duration;
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for listing in admin.list_live_groups(Duration::from_secs(5)).await?.groups {
-    ///     println!("{}: {}", listing.group, listing.state);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn list_live_groups(&self, time: Duration) -> Result<LiveGroups> {
         let deadline = Instant::now() + time;
         loop {

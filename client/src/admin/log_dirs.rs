@@ -8,17 +8,6 @@ use crate::denial::Needs;
 use crate::error::{Result, check_code};
 
 /// A broker's log directory.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for dir in admin.describe_log_dirs(1).await? {
-///     if let (Some(free), Some(total)) = (dir.usable_bytes, dir.total_bytes) {
-///         println!("{}: {free} of {total} bytes are free", dir.path);
-///     }
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LogDir {
     /// The path on the broker's host.
@@ -32,16 +21,6 @@ pub struct LogDir {
 }
 
 /// The size of a replica.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let replicas = admin.describe_log_dirs(1).await?.into_iter().flat_map(|dir| dir.replicas);
-/// if let Some(largest) = replicas.max_by_key(|replica| replica.bytes) {
-///     println!("{}-{} has {} bytes", largest.topic, largest.partition, largest.bytes);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaSize {
     /// The topic.
@@ -54,15 +33,6 @@ pub struct ReplicaSize {
 
 impl Admin {
     /// Returns the log directories of a broker and the replicas in them.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for dir in admin.describe_log_dirs(1).await? {
-    ///     println!("{} holds {} replicas", dir.path, dir.replicas.len());
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_log_dirs(&self, broker: i32) -> Result<Vec<LogDir>> {
         let what = || format!("describing the log directories of broker {broker}");
         let response = self.client.call(broker, &DescribeLogDirsRequest { topics: None }).await?;

@@ -13,14 +13,6 @@ use crate::denial::Needs;
 use crate::error::{Result, check_code};
 
 /// The nodes of a cluster, and what is moving between them.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let cluster = admin.describe_nodes().await?;
-/// println!("{} nodes, {} moves, controller {:?}", cluster.nodes.len(), cluster.moves.len(), cluster.controller);
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Nodes {
@@ -35,15 +27,6 @@ pub struct Nodes {
 }
 
 /// A node.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for node in admin.describe_nodes().await?.nodes.iter().filter(|node| node.is_alive) {
-///     println!("node {} has {} replicas and leads {}", node.id, node.replicas, node.leaders);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct NodeStatus {
@@ -80,15 +63,6 @@ pub struct NodeStatus {
 }
 
 /// What a node is used for.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for node in admin.describe_nodes().await?.nodes.iter().filter(|node| node.mode != NodeMode::Active) {
-///     println!("node {} is {}", node.id, node.mode.name());
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NodeMode {
@@ -115,15 +89,6 @@ impl NodeMode {
 }
 
 /// A move of a partition's replicas.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for one in admin.describe_nodes().await?.moves {
-///     println!("{} moves from {:?} to {:?}: {} bytes left", one.partition, one.from, one.to, one.bytes_left);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PartitionMove {
@@ -209,15 +174,6 @@ impl Admin {
 
     /// Starts a change, or with `dry_run` only checks it. Returns the moves that it makes or cancels. The cluster makes them by itself,
     /// and [`Admin::describe_nodes`] shows how far they are.
-    ///
-    /// ```no_run
-    /// # use highwater_client::admin::{Admin, NodeChange};
-    /// # async fn example(admin: Admin) -> highwater_client::Result<()> {
-    /// let moves = admin.alter_nodes(NodeChange::Balance, true).await?;
-    /// println!("a balance would copy {} bytes", moves.iter().map(|one| one.bytes).sum::<i64>());
-    /// # Ok(())
-    /// # }
-    /// ```
     pub async fn alter_nodes(&self, change: NodeChange, dry_run: bool) -> Result<Vec<PartitionMove>> {
         let (operation, node_id, what) = match &change {
             NodeChange::Add(id, _) => (NodeOperation::Add, *id, format!("adding node {id}")),

@@ -50,33 +50,11 @@ pub struct ListedOffset {
 
 impl Admin {
     /// Looks up offsets and returns them in the order of `wanted`. Retries while leaders move.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let wanted = [StartFrom::Earliest, StartFrom::Latest].map(|start| ("orders".to_owned(), 0, start));
-    /// let listed = admin.list_offsets(&wanted).await?;
-    /// println!("orders-0 starts at {} and ends at {}", listed[0].offset, listed[1].offset);
-    /// # Ok(()) }
-    /// ```
     pub async fn list_offsets(&self, wanted: &[(String, i32, StartFrom)]) -> Result<Vec<ListedOffset>> {
         self.list_offsets_each(wanted).await?.into_iter().collect()
     }
 
     /// Like [`Admin::list_offsets`], but with a separate result for each partition.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let wanted = [0, 1, 2].map(|partition| ("orders".to_owned(), partition, StartFrom::Latest));
-    /// for result in admin.list_offsets_each(&wanted).await? {
-    ///     match result {
-    ///         Ok(listed) => println!("partition {} ends at {}", listed.partition, listed.offset),
-    ///         Err(error) => eprintln!("{error}"),
-    ///     }
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn list_offsets_each(&self, wanted: &[(String, i32, StartFrom)]) -> Result<Vec<Result<ListedOffset>>> {
         let may_pass = |error: &Error| error.is_retriable() && error.code() != Some(ErrorCode::UnknownTopicOrPartition);
         if self.client.trusts_cached_leaders

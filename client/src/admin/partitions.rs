@@ -27,15 +27,6 @@ const DEBUG_REPLICA_ID: i32 = -2;
 const LATEST: i64 = -1;
 
 /// A partition that is moving to other brokers.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for Reassignment { partition, adding, removing, .. } in admin.reassignments().await? {
-///     println!("{partition} moves from {removing:?} to {adding:?}");
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Reassignment {
     /// The partition.
@@ -51,13 +42,6 @@ pub struct Reassignment {
 impl Admin {
     /// Starts to move a partition to these brokers. The first one becomes the preferred leader. `None` cancels a
     /// running move.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.reassign(&TopicPartition::new("orders", 0), Some(&[4, 2, 3])).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn reassign(&self, partition: &TopicPartition, brokers: Option<&[i32]>) -> Result<()> {
         let wanted =
             ReassignablePartition { partition_index: partition.partition, replicas: brokers.map(<[i32]>::to_vec) };
@@ -112,15 +96,6 @@ impl Admin {
 
     /// Makes the preferred replicas, the first in the list, the leaders of these partitions. Skips those that already
     /// lead.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let topic = admin.describe_topic("orders").await?;
-    /// let all: Vec<_> = topic.partitions.iter().map(|one| TopicPartition::new("orders", one.index)).collect();
-    /// admin.elect_preferred_leaders(&all).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn elect_preferred_leaders(&self, partitions: &[TopicPartition]) -> Result<()> {
         self.elect(partitions, PREFERRED).await
     }
@@ -140,14 +115,6 @@ impl Admin {
     }
 
     /// Returns the end of one broker's replica, committed or not, and the leader epoch of its last record.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let (end, epoch) = admin.replica_log_end(&TopicPartition::new("orders", 0), 2).await?;
-    /// println!("the replica on broker 2 ends at {end}, in epoch {epoch}");
-    /// # Ok(()) }
-    /// ```
     pub async fn replica_log_end(&self, partition: &TopicPartition, broker: i32) -> Result<(i64, i32)> {
         let wanted = ListOffsetsPartition {
             partition_index: partition.partition,

@@ -15,26 +15,9 @@ use crate::error::{Result, check_code};
 type LimitChanges = BTreeMap<String, Option<f64>>;
 
 /// Whom a quota is for: names by type, which is `user`, `client-id` or `ip`. `None` stands for all without a quota of their own.
-///
-/// ```
-/// # use highwater_client::{admin::*, *};
-/// let user_billing = QuotaEntity::from([("user".to_owned(), Some("billing".to_owned()))]);
-/// let other_users = QuotaEntity::from([("user".to_owned(), None)]);
-/// ```
 pub type QuotaEntity = BTreeMap<String, Option<String>>;
 
 /// The limits of one entity on each broker.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for quota in admin.list_quotas().await? {
-///     if let Some(rate) = quota.limits.get("producer_byte_rate") {
-///         println!("{:?} may write {rate} bytes per second to each broker", quota.entity);
-///     }
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Debug)]
 pub struct Quota {
     /// Whom it is for.
@@ -45,15 +28,6 @@ pub struct Quota {
 
 impl Admin {
     /// Returns all quotas.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for Quota { entity, limits } in admin.list_quotas().await? {
-    ///     println!("{entity:?}: {limits:?}");
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn list_quotas(&self) -> Result<Vec<Quota>> {
         let response = self.client.call_any(&DescribeClientQuotasRequest::default()).await?;
         check_code(response.error_code, || "listing quotas".to_owned(), response.error_message.as_deref()).needs(
@@ -83,16 +57,6 @@ impl Admin {
     }
 
     /// Checks whether [`Admin::alter_quota`] is possible, and changes nothing.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin, user: QuotaEntity) -> Result<()> {
-    /// let limits = [("producer_byte_rate".to_owned(), Some(1_000_000.0))];
-    /// if let Err(error) = admin.check_quota(&user, &limits.into()).await {
-    ///     eprintln!("the change would fail: {error}");
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn check_quota(&self, entity: &QuotaEntity, limits: &BTreeMap<String, Option<f64>>) -> Result<()> {
         only(self.alter_quotas(&[(entity, limits)], true).await?)
     }

@@ -13,14 +13,6 @@ use crate::denial::Needs;
 use crate::error::{Result, check_code};
 
 /// The result of [`Admin::describe_remote_storage`]. Ages are by the clock of the node.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let found: RemoteStorage = admin.describe_remote_storage(1, None, false).await?;
-/// println!("{} bytes", found.partitions.iter().map(|partition| partition.remote_bytes).sum::<i64>());
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct RemoteStorage {
@@ -31,16 +23,6 @@ pub struct RemoteStorage {
 }
 
 /// The bucket, as one node sees it.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let found = admin.describe_remote_storage(1, Some(&[]), true).await?;
-/// if let Some(NodeBucket { problem: Some(problem), .. }) = found.bucket {
-///     eprintln!("node 1 cannot use its bucket: {problem}");
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct NodeBucket {
@@ -69,13 +51,6 @@ pub struct NodeBucket {
 }
 
 /// What the object `owner` says, which decides whether a cluster may change its objects.
-///
-/// ```no_run
-/// # use highwater_client::admin::*;
-/// # fn example(bucket: NodeBucket) {
-/// let may_upload = bucket.owner == BucketOwner::Ours;
-/// # }
-/// ```
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum BucketOwner {
@@ -92,13 +67,6 @@ pub enum BucketOwner {
 }
 
 /// How far the backup of a partition, or of the cluster's state, has come.
-///
-/// ```no_run
-/// # use highwater_client::admin::*;
-/// # fn example(backup: Backup) {
-/// let is_late = backup.age_or_wait() > 2 * backup.interval;
-/// # }
-/// ```
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Backup {
@@ -111,15 +79,6 @@ pub struct Backup {
 }
 
 /// A partition, as its leader sees it.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for partition in admin.describe_remote_storage(1, Some(&["orders"]), false).await?.partitions {
-///     println!("{}: {} bytes wait for their upload", partition.partition, partition.waiting_bytes);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct RemotePartition {
@@ -167,16 +126,6 @@ impl Admin {
     /// describe. `with_bucket` adds the state of the bucket itself, and needs the right to describe the cluster.
     ///
     /// The result is empty for Apache Kafka, and for a release without tiered storage.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for node in admin.describe_cluster().await?.brokers {
-    ///     let found = admin.describe_remote_storage(node.id, Some(&["orders"]), false).await?;
-    ///     println!("node {} leads {} partitions that use the bucket", node.id, found.partitions.len());
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_remote_storage(
         &self,
         node: i32,

@@ -63,15 +63,6 @@ pub enum Restore {
 }
 
 /// Which backup of a cluster or a topic to restore. The default is the newest.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin, id: String) -> Result<()> {
-/// let mut options = RestoreOptions::default();
-/// options.history = Some(0);
-/// admin.restore_with(Restore::Cluster(id), options, false).await?;
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct RestoreOptions {
@@ -84,14 +75,6 @@ pub struct RestoreOptions {
 }
 
 /// What the bucket has, or what a restore brings back.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let report = admin.list_backups().await?;
-/// println!("{} has {} clusters and {} deleted topics", report.bucket, report.clusters.len(), report.topics.len());
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct BackupReport {
@@ -106,13 +89,6 @@ pub struct BackupReport {
 }
 
 /// A cluster in the bucket.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let lost = admin.list_backups().await?.clusters.into_iter().find(|cluster| cluster.state == "stopped");
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct ClusterBackup {
@@ -137,15 +113,6 @@ pub struct ClusterBackup {
 }
 
 /// The backups from before a recovery that has lost records.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for history in &admin.list_backups().await?.clusters[0].histories {
-///     println!("history {} has records of {:?}", history.number, history.topics);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct LeftHistory {
@@ -158,15 +125,6 @@ pub struct LeftHistory {
 }
 
 /// A topic in the bucket.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for topic in admin.list_backups().await?.topics {
-///     println!("{} with the id {} was deleted", topic.name, topic.id);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct TopicBackup {
@@ -185,13 +143,6 @@ pub struct TopicBackup {
 }
 
 /// How far the bucket has a partition.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let has_holes = admin.backup_ends("orders").await?.iter().any(|end| !end.is_whole);
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct BackupEnd {
@@ -204,15 +155,6 @@ pub struct BackupEnd {
 }
 
 /// Something that an operator should know before a restore.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin, id: String) -> Result<()> {
-/// for warning in admin.restore(Restore::Cluster(id), true).await?.warnings {
-///     println!("{}: {:?}", warning.message, warning.subjects);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct RestoreWarning {
@@ -226,26 +168,12 @@ pub struct RestoreWarning {
 
 impl Admin {
     /// Returns the backups in the cluster's bucket, and the deleted topics that can be restored.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// println!("{} clusters", admin.list_backups().await?.clusters.len());
-    /// # Ok(()) }
-    /// ```
     pub async fn list_backups(&self) -> Result<BackupReport> {
         self.call_restore(request(RestoreOperation::List, None)?, "listing backups").await.map(report)
     }
 
     /// Starts a restore, or with `dry_run` only reports what it would do. It can be repeated after any failure. Afterwards the
     /// partitions fetch their records, and [`Admin::unserved_partitions`] shows which of them are not done.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin, id: String) -> Result<()> {
-    /// println!("{} topics come back", admin.restore(Restore::Cluster(id), false).await?.topics.len());
-    /// # Ok(()) }
-    /// ```
     pub async fn restore(&self, restore: Restore, dry_run: bool) -> Result<BackupReport> {
         self.restore_with(restore, RestoreOptions::default(), dry_run).await
     }
@@ -294,13 +222,6 @@ impl Admin {
     }
 
     /// Returns the partitions of a topic that could be recovered from the bucket.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// println!("{:?}", admin.backup_ends("orders").await?);
-    /// # Ok(()) }
-    /// ```
     pub async fn backup_ends(&self, topic: &str) -> Result<Vec<BackupEnd>> {
         let request = with_topic(request(RestoreOperation::Ends, None)?, topic.to_owned());
         let ends = self.call_restore(request, "reading backups").await?.ends.into_iter();
@@ -310,25 +231,11 @@ impl Admin {
     }
 
     /// Removes the findings of restores and promotions from the warnings of the cluster.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.dismiss_findings().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn dismiss_findings(&self) -> Result<()> {
         self.call_restore(request(RestoreOperation::Dismiss, None)?, "dismissing findings").await.map(drop)
     }
 
     /// Returns those of the partitions that do not answer clients right now, for example because they are being restored.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let is_back = admin.unserved_partitions(&[TopicPartition::new("orders", 0)]).await?.is_empty();
-    /// # Ok(()) }
-    /// ```
     pub async fn unserved_partitions(&self, partitions: &[TopicPartition]) -> Result<Vec<TopicPartition>> {
         let wanted: Vec<_> =
             partitions.iter().map(|one| (one.topic.clone(), one.partition, StartFrom::Latest)).collect();

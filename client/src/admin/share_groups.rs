@@ -28,13 +28,6 @@ use crate::error::{Result, check_code};
 const SHARE: &str = "share";
 
 /// How far a share group has come in a partition.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let waiting: i64 = admin.share_group_offsets("thumbnails").await?.iter().filter_map(|one| one.lag).sum();
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub struct ShareGroupOffset {
@@ -64,13 +57,6 @@ impl GroupDescription {
 
 impl Admin {
     /// Returns a share group. Fails if it does not exist, or if it is another type of group.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// println!("{} workers", admin.describe_share_group("thumbnails").await?.members.len());
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_share_group(&self, group: &str) -> Result<GroupDescription> {
         let request =
             ShareGroupDescribeRequest { group_ids: vec![group.to_owned()], include_authorized_operations: false };
@@ -93,15 +79,6 @@ impl Admin {
     }
 
     /// Returns start and lag of a share group in each partition, ordered by topic and partition.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for one in admin.share_group_offsets("thumbnails").await? {
-    ///     println!("{}-{} starts at {:?}, with {:?} to do", one.topic, one.partition, one.start, one.lag);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn share_group_offsets(&self, group: &str) -> Result<Vec<ShareGroupOffset>> {
         let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id: group.to_owned(), topics: None }];
         let code = |response: &DescribeShareGroupOffsetsResponse| response.groups.first().map(|one| one.error_code);
@@ -134,13 +111,6 @@ impl Admin {
 
     /// Returns how many records wait for their time, by topic and partition. They are no lag. A record counts once the
     /// group has come to it, and partitions without any are left out. Only Highwater has delayed records.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let later: i64 = admin.delayed_records("thumbnails").await?.values().sum();
-    /// # Ok(()) }
-    /// ```
     pub async fn delayed_records(&self, group: &str) -> Result<BTreeMap<(String, i32), i64>> {
         let request = DescribeLagsRequest { share_group: group.to_owned(), offsets: Vec::new() };
         let code = |response: &DescribeLagsResponse| Some(response.error_code);
@@ -152,14 +122,6 @@ impl Admin {
 
     /// Lets a share group start again at these offsets, and creates it if necessary. The group must have no members. It
     /// forgets which records of these partitions are done, and how often the others were delivered.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let start = CommittedOffset { topic: "photos".to_owned(), partition: 0, offset: 0 };
-    /// admin.alter_share_group_offsets("thumbnails", &[start]).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn alter_share_group_offsets(&self, group: &str, offsets: &[CommittedOffset]) -> Result<()> {
         let mut topics: BTreeMap<&str, Vec<AlterShareGroupOffsetsRequestPartition>> = BTreeMap::new();
         for one in offsets {
@@ -187,13 +149,6 @@ impl Admin {
     }
 
     /// Makes a share group forget these topics, as if it had never read them. The group must have no members.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.delete_share_group_offsets("thumbnails", &["photos".to_owned()]).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn delete_share_group_offsets(&self, group: &str, topics: &[String]) -> Result<()> {
         let topics = topics.iter().map(|name| DeleteShareGroupOffsetsRequestTopic { topic_name: name.clone() });
         let request = DeleteShareGroupOffsetsRequest { group_id: group.to_owned(), topics: topics.collect() };

@@ -22,14 +22,6 @@ use crate::error::{Error, Kind, Result, check_code};
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// A push subscription. Its name is also the id of a share group, which has its offsets and its lag.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let subscription = admin.describe_subscription("billing").await?;
-/// println!("{:?} go to {:?}", subscription.topics(), subscription.setting("url"));
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Subscription {
@@ -60,15 +52,6 @@ impl Subscription {
 }
 
 /// A setting of a subscription.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # fn example(subscription: Subscription) {
-/// for setting in subscription.settings.iter().filter(|setting| !setting.is_default && !setting.is_secret) {
-///     println!("{} = {:?}", setting.name, setting.value);
-/// }
-/// # }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct SubscriptionSetting {
@@ -83,15 +66,6 @@ pub struct SubscriptionSetting {
 }
 
 /// What the leader of a partition does for a subscription.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # fn example(subscription: Subscription) {
-/// for delivery in subscription.partitions.iter().filter(|delivery| delivery.state != DeliveryState::Delivering) {
-///     println!("{}-{}: {:?}", delivery.topic, delivery.partition, delivery.last_error);
-/// }
-/// # }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct PartitionDelivery {
@@ -114,14 +88,6 @@ pub struct PartitionDelivery {
 }
 
 /// The result of creating or altering a subscription.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let altered = admin.alter_subscription("billing", &[("secret", Some("new"))], false).await?;
-/// println!("give this to the endpoint: {:?}", altered.secret);
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct AlteredSubscription {
@@ -160,13 +126,6 @@ impl Admin {
 
     /// Changes these settings, or with `dry_run` only checks them. `None` restores the default. The caller becomes the
     /// owner. A new `url` drops the `headers.NAME` that the same call does not set. `start` cannot be changed.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.alter_subscription("billing", &[("lanes", Some("16")), ("max_age_ms", None)], false).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn alter_subscription(
         &self,
         name: &str,
@@ -177,51 +136,21 @@ impl Admin {
     }
 
     /// Stops delivery. Requests that are on their way get another 5 s, and a partition has [`DeliveryState::Paused`] after them.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.pause_subscription("billing").await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn pause_subscription(&self, name: &str) -> Result<()> {
         self.change_subscription(name, SubscriptionOperation::Pause, &[], false).await.map(drop)
     }
 
     /// Continues delivery. Records that wait for their next attempt are sent at once, also if it was not paused.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.resume_subscription("billing").await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn resume_subscription(&self, name: &str) -> Result<()> {
         self.change_subscription(name, SubscriptionOperation::Resume, &[], false).await.map(drop)
     }
 
     /// Deletes a subscription. The cluster then deletes its group.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.delete_subscription("billing").await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn delete_subscription(&self, name: &str) -> Result<()> {
         self.change_subscription(name, SubscriptionOperation::Delete, &[], false).await.map(drop)
     }
 
     /// Returns the subscriptions that the client may see, by name, without their partitions. Asks one node.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for subscription in admin.list_subscriptions().await? {
-    ///     println!("{}", subscription.name);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn list_subscriptions(&self) -> Result<Vec<Subscription>> {
         let request = DescribeSubscriptionsRequest { names: None, include_partitions: false };
         subscriptions_of(self.client.call_any(&request).await?)
@@ -229,29 +158,12 @@ impl Admin {
 
     /// Returns a subscription with its partitions. Fails with [`ErrorCode::ResourceNotFound`](crate::ErrorCode) if there
     /// is none.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// println!("paused: {}", admin.describe_subscription("billing").await?.is_paused);
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_subscription(&self, name: &str) -> Result<Subscription> {
         let subscription = self.describe_subscriptions(Some(&[name])).await?.pop();
         subscription.ok_or_else(|| Error::new(Kind::Protocol, format!("the answer lacks subscription {name}")))
     }
 
     /// Returns these subscriptions, or all that the client may see, with their partitions. Asks all nodes.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for subscription in admin.describe_subscriptions(None).await? {
-    ///     let worst = subscription.partitions.iter().map(|delivery| delivery.state).max();
-    ///     println!("{}: {worst:?}", subscription.name);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_subscriptions(&self, names: Option<&[&str]>) -> Result<Vec<Subscription>> {
         let names = names.map(|names| names.iter().map(|name| (*name).to_owned()).collect());
         let request = DescribeSubscriptionsRequest { names, include_partitions: false };

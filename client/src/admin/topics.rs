@@ -40,13 +40,6 @@ pub struct NewTopic {
 
 impl NewTopic {
     /// Creates a description with the broker's default number of partitions and replicas.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.create_topic(NewTopic::new("orders"), false).await?;
-    /// # Ok(()) }
-    /// ```
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), partitions: -1, replication: -1, configs: Vec::new() }
     }
@@ -130,13 +123,6 @@ impl Admin {
     }
 
     /// Deletes a topic.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.delete_topic("orders").await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
         only(self.delete_topics(&[name.to_owned()]).await?)
     }
@@ -168,15 +154,6 @@ impl Admin {
     }
 
     /// Returns all topics, ordered by name.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for topic in admin.list_topics().await?.iter().filter(|topic| !topic.is_internal) {
-    ///     println!("{}", topic.name);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn list_topics(&self) -> Result<Vec<Topic>> {
         let (metadata, _) = self.client.refresh_metadata(None, false).await?;
         let mut topics: Vec<Topic> = metadata.topics.into_values().collect();
@@ -185,15 +162,6 @@ impl Admin {
     }
 
     /// Returns a topic. Fails if it does not exist.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for partition in admin.describe_topic("orders").await?.partitions {
-    ///     println!("broker {} leads partition {}", partition.leader, partition.index);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_topic(&self, name: &str) -> Result<Topic> {
         let (mut metadata, errors) = self.client.refresh_metadata(Some(&[name]), false).await?;
         let missing = || {
@@ -204,14 +172,6 @@ impl Admin {
     }
 
     /// Adds partitions to a topic until it has `total`. With `validate_only`, only checks whether that is possible.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// // Grow the topic to 12 partitions. Keys may then map to other partitions than before.
-    /// admin.create_partitions("orders", 12, false).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn create_partitions(&self, name: &str, total: i32, validate_only: bool) -> Result<()> {
         only(self.grow_topics(&[(name, total)], validate_only).await?)
     }

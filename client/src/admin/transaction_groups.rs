@@ -15,14 +15,6 @@ impl Admin {
     ///
     /// Brokers do not say which transaction a group waits for. So a group that waits for another one is listed too, if both have
     /// offsets in the same partition of `__consumer_offsets`.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let transaction = admin.describe_transaction("transfers-0").await?;
-    /// println!("it holds offsets of {:?}", admin.transaction_groups(&transaction).await?);
-    /// # Ok(()) }
-    /// ```
     pub async fn transaction_groups(&self, transaction: &TransactionDescription) -> Result<Vec<String>> {
         let Some((_, partitions)) = transaction.partitions.iter().find(|(topic, _)| topic == OFFSETS_TOPIC) else {
             return Ok(Vec::new());

@@ -24,15 +24,6 @@ use crate::group::milliseconds;
 const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A transactional id in a list.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for listing in admin.list_transactions().await?.iter().filter(|listing| listing.state == "Ongoing") {
-///     println!("{} is open, with producer id {}", listing.id, listing.producer_id);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct TransactionListing {
@@ -47,16 +38,6 @@ pub struct TransactionListing {
 }
 
 /// A transactional id and its last transaction.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let transaction = admin.describe_transaction("transfers-0").await?;
-/// if transaction.is_open() {
-///     println!("open since {:?}, in {:?}", transaction.started_at, transaction.partitions);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct TransactionDescription {
@@ -86,17 +67,6 @@ impl TransactionDescription {
 }
 
 /// An idempotent or transactional producer that a partition remembers.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for producer in admin.describe_producers("orders").await? {
-///     if let Some(offset) = producer.transaction_start {
-///         println!("producer {} blocks partition {} at {offset}", producer.producer_id, producer.partition);
-///     }
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct ActiveProducer {
@@ -116,15 +86,6 @@ pub struct ActiveProducer {
 
 impl Admin {
     /// Returns all transactional ids, in order.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for listing in admin.list_transactions().await? {
-    ///     println!("{}: {}", listing.id, listing.state);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn list_transactions(&self) -> Result<Vec<TransactionListing>> {
         while_leaders_move(|| self.list_transactions_once()).await
     }
@@ -147,14 +108,6 @@ impl Admin {
     }
 
     /// Returns the state of a transactional id. Fails if it does not exist.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// let transaction = admin.describe_transaction("transfers-0").await?;
-    /// println!("{}, with a timeout of {:?}", transaction.state, transaction.timeout);
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_transaction(&self, id: &str) -> Result<TransactionDescription> {
         let request = |_| DescribeTransactionsRequest { transactional_ids: vec![id.to_owned()] };
         let code = |response: &DescribeTransactionsResponse| Some(response.transaction_states.first()?.error_code);
@@ -182,15 +135,6 @@ impl Admin {
 
     /// Aborts the open transaction of an id by fencing its producer, as a new instance would. A commit that reaches the
     /// coordinator first still counts. Returns false, and changes nothing, if no transaction is open.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// if !admin.abort_transaction("transfers-0").await? {
-    ///     println!("no transaction was open");
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn abort_transaction(&self, id: &str) -> Result<bool> {
         let found = self.describe_transaction(id).await.map_err(|error| error.needing(Operation::Write))?;
         if !found.is_open() {
@@ -209,33 +153,12 @@ impl Admin {
     }
 
     /// Returns the producers that the partitions of a topic remember, ordered by partition and producer id.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for producer in admin.describe_producers("orders").await? {
-    ///     println!("producer {} wrote to partition {}", producer.producer_id, producer.partition);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_producers(&self, topic: &str) -> Result<Vec<ActiveProducer>> {
         self.describe_producers_each(topic).await?.into_iter().collect()
     }
 
     /// Like [`Admin::describe_producers`], but partitions whose leader is missing or does not answer do not hide the others.
     /// Their errors come after the producers.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for producer in admin.describe_producers_each("orders").await? {
-    ///     match producer {
-    ///         Ok(producer) => println!("producer {} wrote to partition {}", producer.producer_id, producer.partition),
-    ///         Err(error) => eprintln!("{error}"),
-    ///     }
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_producers_each(&self, topic: &str) -> Result<Vec<Result<ActiveProducer>>> {
         let deadline = Instant::now() + LEADER_TIMEOUT;
         loop {

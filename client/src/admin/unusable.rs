@@ -5,15 +5,6 @@ use highwater_protocol::message::describe_nodes_response::DescribedReplica;
 use crate::TopicPartition;
 
 /// A replica that does not work, and may not until an operator acts.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for replica in admin.describe_nodes().await?.unusable_replicas {
-///     println!("{} on node {}: {:?}", replica.partition, replica.node, replica.fault);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct UnusableReplica {
@@ -26,14 +17,6 @@ pub struct UnusableReplica {
 }
 
 /// What is wrong with a replica.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let replicas = admin.describe_nodes().await?.unusable_replicas;
-/// println!("{} conflicts", replicas.iter().filter(|replica| replica.fault == ReplicaFault::Conflict).count());
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ReplicaFault {
@@ -46,15 +29,6 @@ pub enum ReplicaFault {
 }
 
 /// Why a node does not run with its data directory.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// for node in admin.describe_nodes().await?.nodes.iter().filter(|node| node.refusal == Some(NodeRefusal::OldCopy)) {
-///     println!("node {} was restored from an old copy", node.id);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum NodeRefusal {

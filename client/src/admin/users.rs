@@ -22,16 +22,6 @@ use crate::sasl::ScramMechanism;
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(4096).expect("not zero");
 
 /// A user with a password.
-///
-/// ```no_run
-/// # use highwater_client::{admin::*, *};
-/// # async fn example(admin: Admin) -> Result<()> {
-/// let user = admin.describe_user("billing").await?;
-/// for (mechanism, rounds) in &user.mechanisms {
-///     println!("{} can log in with {mechanism}, {rounds} rounds", user.name);
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct User {
     /// The name.
@@ -42,30 +32,11 @@ pub struct User {
 
 impl Admin {
     /// Returns all users with a password, by name.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for user in admin.list_users().await? {
-    ///     println!("{}", user.name);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn list_users(&self) -> Result<Vec<User>> {
         self.describe_users(None).await
     }
 
     /// Returns a user. Fails with [`ErrorCode::ResourceNotFound`] if there is none.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// match admin.describe_user("billing").await {
-    ///     Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => println!("the user does not exist"),
-    ///     result => println!("{:?}", result?.mechanisms),
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn describe_user(&self, name: &str) -> Result<User> {
         let users = self.describe_users(Some(vec![UserName { name: name.to_owned() }])).await?;
         users.into_iter().next().ok_or_else(missing_result)
@@ -92,13 +63,6 @@ impl Admin {
     }
 
     /// Creates a user who can log in with these mechanisms, or changes the password for them.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin, password: String) -> Result<()> {
-    /// admin.set_password("billing", &password, &ScramMechanism::ALL).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn set_password(&self, user: &str, password: &str, mechanisms: &[ScramMechanism]) -> Result<()> {
         check_password(password, mechanisms)?;
         // A request may name a user only once.
@@ -141,13 +105,6 @@ impl Admin {
     }
 
     /// Deletes the password of a user for one mechanism.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.delete_password("billing", ScramMechanism::Sha256).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn delete_password(&self, user: &str, mechanism: ScramMechanism) -> Result<()> {
         let deletions = vec![deletion(user, mechanism)];
         let request = AlterUserScramCredentialsRequest { deletions, upsertions: Vec::new() };
@@ -155,13 +112,6 @@ impl Admin {
     }
 
     /// Deletes a user. A broker then ends the user's connections; in Apache Kafka they live on.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// admin.delete_user("billing").await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn delete_user(&self, user: &str) -> Result<()> {
         for (mechanism, _) in self.describe_user(user).await?.mechanisms {
             match self.delete_password(user, mechanism).await {

@@ -12,30 +12,12 @@ use crate::error::{Result, check_code};
 impl Admin {
     /// Returns the warnings of a node, such as ACLs that it does not enforce. Each is a sentence that says what to do.
     /// A node of an older release returns none.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// for warning in admin.node_warnings(1).await? {
-    ///     eprintln!("{warning}");
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn node_warnings(&self, node: i32) -> Result<Vec<String>> {
         Ok(self.node_report(node).await?.warnings)
     }
 
     /// Returns for how long a flush of a node has waited for the disk, if that is 10 s or more. A node of an older release
     /// returns `None`.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{admin::*, *};
-    /// # async fn example(admin: Admin) -> Result<()> {
-    /// if let Some(waited) = admin.stuck_flush(1).await? {
-    ///     eprintln!("the disk of node 1 has not responded for {waited:?}");
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn stuck_flush(&self, node: i32) -> Result<Option<Duration>> {
         let waited_ms = self.node_report(node).await?.stuck_flush_ms;
         Ok(u64::try_from(waited_ms).ok().filter(|ms| *ms > 0).map(Duration::from_millis))

@@ -242,15 +242,6 @@ impl ClientBuilder {
     /// Asks a bootstrap address for the brokers, and connects to each at its advertised address.
     ///
     /// Fails if none of them is reachable; the error then lists the reason for each.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example() -> Result<()> {
-    /// // The broker may start later than this program.
-    /// let client = Client::builder("localhost:9092").wait_for_broker(Duration::from_secs(60)).connect().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn connect(mut self) -> Result<Client> {
         let bootstrap = self.check()?;
         let wait = self.wait;

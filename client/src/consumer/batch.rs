@@ -15,18 +15,6 @@ use crate::record::ConsumerRecord;
 
 /// Consecutive records of one partition, at least one. [`Consumer::next_batch`](super::Consumer::next_batch) returns
 /// them.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(mut consumer: Consumer) -> Result<()> {
-/// while let Some(batch) = consumer.next_batch().await {
-///     let batch = batch?;
-///     assert!(!batch.is_empty());
-///     println!("{} records of {}-{}", batch.len(), batch.topic(), batch.partition());
-///     println!("up to offset {}, written in epoch {}", batch.last_offset(), batch.leader_epoch());
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug)]
 pub struct ConsumerBatch {
     topic: Arc<str>,
@@ -44,18 +32,6 @@ pub struct ConsumerBatch {
 }
 
 /// A record that borrows its bytes from a [`ConsumerBatch`].
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # fn example(batch: ConsumerBatch) {
-/// for record in &batch {
-///     match record.value {
-///         Some(value) => println!("offset {}: {}", record.offset, String::from_utf8_lossy(value)),
-///         None => println!("offset {} deletes {:?}", record.offset, record.key),
-///     }
-/// }
-/// # }
-/// ```
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub struct ConsumerRecordRef<'a> {
@@ -73,14 +49,6 @@ pub struct ConsumerRecordRef<'a> {
 }
 
 /// An iterator over the records of a [`ConsumerBatch`].
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # fn example(batch: ConsumerBatch) {
-/// let records: consumer::BatchRecords<'_> = batch.iter();
-/// let tombstones = records.filter(|record| record.value.is_none()).count();
-/// # }
-/// ```
 #[derive(Clone, Debug)]
 pub struct BatchRecords<'a> {
     batch: &'a ConsumerBatch,
@@ -122,13 +90,6 @@ impl ConsumerBatch {
     }
 
     /// Returns the records in order.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # fn example(batch: ConsumerBatch) {
-    /// let value_bytes: usize = batch.iter().filter_map(|record| record.value).map(<[u8]>::len).sum();
-    /// # }
-    /// ```
     #[inline]
     pub fn iter(&self) -> BatchRecords<'_> {
         BatchRecords { batch: self, left: &self.bytes[self.position..] }
@@ -252,42 +213,17 @@ impl<'a> Iterator for BatchRecords<'a> {
 
 impl<'a> ConsumerRecordRef<'a> {
     /// Returns key and value of the headers in their original order, including duplicates.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # fn example(record: ConsumerRecordRef<'_>) {
-    /// for (key, value) in record.headers() {
-    ///     println!("{}: {value:?}", String::from_utf8_lossy(key));
-    /// }
-    /// # }
-    /// ```
     pub fn headers(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> + use<'a> {
         let mut left = self.headers;
         std::iter::from_fn(move || header(&mut left).ok())
     }
 
     /// Returns the value of the last header with this key; `None` if there is none, or if its value is null.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # fn example(record: ConsumerRecordRef<'_>) {
-    /// let is_from_web = record.header("source") == Some(b"web");
-    /// # }
-    /// ```
     pub fn header(&self, key: impl AsRef<[u8]>) -> Option<&'a [u8]> {
         self.headers().filter(|(name, _)| *name == key.as_ref()).last()?.1
     }
 
     /// Returns a record that can outlive the batch. It shares the memory of the batch.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # fn example(batch: ConsumerBatch) {
-    /// let newest: Option<ConsumerRecord> = batch.iter().last().map(|record| record.to_record());
-    /// drop(batch);
-    /// println!("{newest:?}");
-    /// # }
-    /// ```
     #[inline]
     pub fn to_record(&self) -> ConsumerRecord {
         let batch = self.batch;

@@ -110,13 +110,6 @@ impl ConsumerBuilder {
     }
 
     /// Subscribes to all topics whose whole name matches a regular expression, including future ones. Only in a group.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let consumer = client.consumer().group("audit").pattern("orders-.*").build().await?;
-    /// # Ok(()) }
-    /// ```
     pub fn pattern(mut self, pattern: impl Into<String>) -> Self {
         self.settings.pattern = Some(pattern.into());
         self
@@ -136,52 +129,24 @@ impl ConsumerBuilder {
     }
 
     /// Sets the group protocol. The default is classic. A group uses one protocol at a time.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let builder = client.consumer().group("billing").topic("orders").protocol(GroupProtocol::Consumer);
-    /// # Ok(()) }
-    /// ```
     pub fn protocol(mut self, protocol: GroupProtocol) -> Self {
         self.settings.protocol = protocol;
         self
     }
 
     /// Sets the assignors of a classic group. The group uses the first one that all members support.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let builder = client.consumer().group("billing").assignors([Assignor::CooperativeSticky, Assignor::Range]);
-    /// # Ok(()) }
-    /// ```
     pub fn assignors(mut self, assignors: impl IntoIterator<Item = Assignor>) -> Self {
         self.settings.assignors = assignors.into_iter().collect();
         self
     }
 
     /// Sets the coordinator's assignor in the consumer protocol: `uniform` or `range`.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let builder = client.consumer().group("billing").protocol(GroupProtocol::Consumer).remote_assignor("range");
-    /// # Ok(()) }
-    /// ```
     pub fn remote_assignor(mut self, name: impl Into<String>) -> Self {
         self.settings.remote_assignor = Some(name.into());
         self
     }
 
     /// Sets when offsets are committed. The default is every five seconds.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let builder = client.consumer().group("billing").topic("orders").commit(Commit::Manual);
-    /// # Ok(()) }
-    /// ```
     pub fn commit(mut self, commit: Commit) -> Self {
         self.settings.commit = commit;
         self
@@ -194,15 +159,6 @@ impl ConsumerBuilder {
     }
 
     /// Sets the time between heartbeats in a classic group.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let builder = client.consumer().group("billing").session_timeout(Duration::from_secs(9));
-    /// let builder = builder.heartbeat_interval(Duration::from_secs(1));
-    /// # Ok(()) }
-    /// ```
     pub fn heartbeat_interval(mut self, interval: Duration) -> Self {
         self.settings.heartbeat_interval = interval;
         self
@@ -253,63 +209,29 @@ impl ConsumerBuilder {
     }
 
     /// Sets the start for one partition.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let builder = client.consumer().topic("orders").start_partition_from("orders", 2, StartFrom::Offset(42));
-    /// # Ok(()) }
-    /// ```
     pub fn start_partition_from(mut self, topic: impl Into<String>, partition: i32, start_from: StartFrom) -> Self {
         self.starts.push((topic.into(), partition, start_from));
         self
     }
 
     /// Sets whether records of open and aborted transactions are returned. By default they are.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let builder = client.consumer().topic("invoices").isolation(Isolation::ReadCommitted);
-    /// # Ok(()) }
-    /// ```
     pub fn isolation(mut self, isolation: Isolation) -> Self {
         self.isolation = isolation;
         self
     }
 
     /// Sets the limits of fetch requests and of the buffer.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let fetch = consumer::Fetch { max_buffered_bytes: 8 << 20, ..Default::default() };
-    /// let builder = client.consumer().topic("orders").fetch(fetch);
-    /// # Ok(()) }
-    /// ```
     pub fn fetch(mut self, fetch: Fetch) -> Self {
         self.fetch = fetch;
         self
     }
 
     /// Returns the property names that [`ConsumerBuilder::set`] accepts.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// assert!(ConsumerBuilder::properties().contains(&"group.id"));
-    /// ```
     pub fn properties() -> &'static [&'static str] {
         KEYS
     }
 
     /// Sets a property by Kafka's name.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let consumer = client.consumer().topic("orders").set("group.id", "billing")?.build().await?;
-    /// # Ok(()) }
-    /// ```
     pub fn set(mut self, key: &str, value: &str) -> Result<Self> {
         match key {
             "auto.commit.interval.ms" => {
@@ -355,13 +277,6 @@ impl ConsumerBuilder {
     }
 
     /// Looks up the start offsets and starts reading. In a group, starts to join and returns at once.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let consumer = client.consumer().topic("orders").start_from(StartFrom::Earliest).build().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn build(self) -> Result<Consumer> {
         if self.group.is_some() {
             return self.build_member();

@@ -46,30 +46,12 @@ impl Membership {
 
 impl Consumer {
     /// Returns the partitions that the group has assigned, or, without a group, those that were configured.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(consumer: Consumer) -> Result<()> {
-    /// for TopicPartition { topic, partition } in consumer.assignment() {
-    ///     println!("{topic}-{partition} is at {:?}", consumer.position(&topic, partition));
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub fn assignment(&self) -> Vec<TopicPartition> {
         self.shared.owned()
     }
 
     /// Returns the offset that is read next in a partition; `None` if the partition is not assigned or its start is not
     /// known yet.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # fn example(consumer: Consumer) {
-    /// if let Some(offset) = consumer.position("orders", 0) {
-    ///     println!("orders-0 continues at {offset}");
-    /// }
-    /// # }
-    /// ```
     pub fn position(&self, topic: &str, partition: i32) -> Option<i64> {
         let partitions = self.shared.partitions.lock();
         let found = partitions.iter().find(|one| one.is_owned && &*one.topic == topic && one.partition == partition);
@@ -96,26 +78,11 @@ impl Consumer {
 
     /// Commits these offsets and waits for the result. [`OffsetAndMetadata::after`] returns the offset to commit for a
     /// record.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(consumer: Consumer) -> Result<()> {
-    /// consumer.commit_offsets([(TopicPartition::new("orders", 0), OffsetAndMetadata::new(42))].into()).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn commit_offsets(&self, offsets: BTreeMap<TopicPartition, OffsetAndMetadata>) -> Result<()> {
         self.group()?.commit(offsets, false).await
     }
 
     /// Commits a record and all records before it in its partition, and waits for the result.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(consumer: Consumer, record: ConsumerRecord) -> Result<()> {
-    /// println!("{:?}", record.value);
-    /// consumer.commit_record(&record).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn commit_record(&self, record: &ConsumerRecord) -> Result<()> {
         let partition = TopicPartition::new(&*record.topic, record.partition);
         self.commit_offsets(BTreeMap::from([(partition, OffsetAndMetadata::after(record))])).await
@@ -142,15 +109,6 @@ impl Consumer {
     }
 
     /// Returns the offsets that the group has committed for these partitions. Partitions without one are left out.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(consumer: Consumer) -> Result<()> {
-    /// for (partition, committed) in consumer.committed(&consumer.assignment()).await? {
-    ///     println!("{partition:?}: {}", committed.offset);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn committed(
         &self,
         partitions: &[TopicPartition],
@@ -163,17 +121,6 @@ impl Consumer {
     /// A static member stays in the group, because it is expected to restart. An error means that the commit failed;
     /// the consumer has left the group nevertheless. It is [`Kind::Lost`] if a partition with uncommitted records was
     /// revoked or lost after the last request for a record.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(mut consumer: Consumer) -> Result<()> {
-    /// for record in consumer.poll(500, Duration::from_secs(1)).await? {
-    ///     println!("{:?}", record.value);
-    /// }
-    /// consumer.close().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn close(mut self) -> Result<()> {
         self.shared.mark_processed(&mut self.unprocessed);
         self.leave_and_check(true).await

@@ -35,14 +35,6 @@ use crate::record::ConsumerRecord;
 const YIELD_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The first record to read.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let new_year = StartFrom::Timestamp(1_767_225_600_000);
-/// let consumer = client.consumer().topic("orders").start_from(new_year).build().await?;
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StartFrom {
     /// The first record that still exists.
@@ -56,13 +48,6 @@ pub enum StartFrom {
 }
 
 /// Which records of transactions a consumer returns.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let consumer = client.consumer().topic("orders").isolation(Isolation::ReadCommitted).build().await?;
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Isolation {
     /// All of them, including those of open and aborted transactions.
@@ -186,16 +171,6 @@ impl Consumer {
 
     /// Waits up to `wait` for a record, and returns it at once with those that are already fetched, up to `limit` in
     /// all. Fails with [`Kind::Closed`] once the consumer has ended.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(mut consumer: Consumer) -> Result<()> {
-    /// for record in consumer.poll(500, Duration::from_secs(1)).await? {
-    ///     println!("offset {}: {:?}", record.offset, record.value);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn poll(&mut self, limit: usize, wait: Duration) -> Result<Vec<ConsumerRecord>> {
         let now = Instant::now();
         let deadline = now + wait.min(MAX_DURATION);
@@ -263,33 +238,11 @@ impl Consumer {
     }
 
     /// Returns whether the consumer has ended because the group rejected it.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(mut consumer: Consumer) -> Result<()> {
-    /// while !consumer.is_ended() {
-    ///     match consumer.poll(500, Duration::from_secs(1)).await {
-    ///         Ok(records) => println!("{} records", records.len()),
-    ///         Err(error) => eprintln!("{error}"),
-    ///     }
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub fn is_ended(&self) -> bool {
         self.is_ended
     }
 
     /// Returns topic, partition and next offset of each partition.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(consumer: Consumer) -> Result<()> {
-    /// for (topic, partition, offset) in consumer.positions() {
-    ///     println!("{topic}-{partition} continues at {offset}");
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub fn positions(&self) -> Vec<(String, i32, i64)> {
         let partitions = self.shared.partitions.lock();
         let known = partitions.iter().filter(|one| one.is_owned && one.delivered >= 0);
@@ -298,13 +251,6 @@ impl Consumer {
 
     /// Returns topic, partition and lag of each partition: the records up to the end that the last fetch reported.
     /// Partitions whose lag is not known yet are left out.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(consumer: Consumer) -> Result<()> {
-    /// let behind: i64 = consumer.lag().iter().map(|(_, _, lag)| lag).sum();
-    /// # Ok(()) }
-    /// ```
     pub fn lag(&self) -> Vec<(String, i32, i64)> {
         let partitions = self.shared.partitions.lock();
         let lag = |one: &PartitionState| one.end.map(|end| end.saturating_sub(one.delivered).max(0));
@@ -329,16 +275,6 @@ impl Consumer {
     ///
     /// As in the Java client, the pause ends when the partition is revoked. An eager rebalance revokes all partitions,
     /// including those that this consumer gets again.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(mut consumer: Consumer) -> Result<()> {
-    /// consumer.pause("orders", 0)?;
-    /// let from_other_partitions = consumer.poll(500, Duration::from_secs(1)).await?;
-    /// consumer.resume("orders", 0)?;
-    /// # Ok(()) }
-    /// ```
     pub fn pause(&mut self, topic: &str, partition: i32) -> Result<()> {
         self.shared.update(topic, partition, |one| {
             one.is_paused = true;
@@ -347,15 +283,6 @@ impl Consumer {
     }
 
     /// Resumes a paused partition.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(mut consumer: Consumer) -> Result<()> {
-    /// for TopicPartition { topic, partition } in consumer.assignment() {
-    ///     consumer.resume(&topic, partition)?;
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<()> {
         self.shared.update(topic, partition, |one| one.is_paused = false)
     }

@@ -9,13 +9,6 @@ use super::{Group, OffsetAndMetadata, TopicPartition};
 use crate::error::Result;
 
 /// The future that a listener's method returns. The rebalance waits for it.
-///
-/// ```
-/// # use highwater_client::{group::*, *};
-/// fn flush(partitions: &[TopicPartition]) -> ListenerFuture<'_> {
-///     Box::pin(async move { println!("write out the results of {partitions:?}") })
-/// }
-/// ```
 pub type ListenerFuture<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
 /// The old name of [`ListenerFuture`].
@@ -39,16 +32,6 @@ pub type Heard<'a> = ListenerFuture<'a>;
 /// ```
 pub trait RebalanceListener: Send + Sync + 'static {
     /// Partitions were assigned. No record of them was returned yet; [`Rebalance::seek`] changes where they start.
-    ///
-    /// ```
-    /// # use highwater_client::{group::*, *};
-    /// # struct Listener;
-    /// impl RebalanceListener for Listener {
-    ///     fn assigned<'a>(&'a self, _: &'a Rebalance, partitions: &'a [TopicPartition]) -> ListenerFuture<'a> {
-    ///         Box::pin(async move { println!("load the state of {partitions:?}") })
-    ///     }
-    /// }
-    /// ```
     fn assigned<'a>(&'a self, rebalance: &'a Rebalance, partitions: &'a [TopicPartition]) -> ListenerFuture<'a> {
         let _ignored = (rebalance, partitions);
         Box::pin(std::future::ready(()))
@@ -56,32 +39,12 @@ pub trait RebalanceListener: Send + Sync + 'static {
 
     /// Partitions are revoked. No more of their records are returned. Commits are still accepted until this method
     /// returns.
-    ///
-    /// ```
-    /// # use highwater_client::{group::*, *};
-    /// # struct Listener;
-    /// impl RebalanceListener for Listener {
-    ///     fn revoked<'a>(&'a self, _: &'a Rebalance, partitions: &'a [TopicPartition]) -> ListenerFuture<'a> {
-    ///         Box::pin(async move { println!("save the state of {partitions:?}") })
-    ///     }
-    /// }
-    /// ```
     fn revoked<'a>(&'a self, rebalance: &'a Rebalance, partitions: &'a [TopicPartition]) -> ListenerFuture<'a> {
         let _ignored = (rebalance, partitions);
         Box::pin(std::future::ready(()))
     }
 
     /// Partitions were lost. Other members may already be reading them, so commits are rejected.
-    ///
-    /// ```
-    /// # use highwater_client::{group::*, *};
-    /// # struct Listener;
-    /// impl RebalanceListener for Listener {
-    ///     fn lost<'a>(&'a self, partitions: &'a [TopicPartition]) -> ListenerFuture<'a> {
-    ///         Box::pin(async move { eprintln!("discard the state of {partitions:?}") })
-    ///     }
-    /// }
-    /// ```
     fn lost<'a>(&'a self, partitions: &'a [TopicPartition]) -> ListenerFuture<'a> {
         let _ignored = partitions;
         Box::pin(std::future::ready(()))
@@ -89,15 +52,6 @@ pub trait RebalanceListener: Send + Sync + 'static {
 }
 
 /// What a listener can do during a rebalance.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(rebalance: group::Rebalance) -> Result<()> {
-/// if let Some(offset) = rebalance.position("orders", 0) {
-///     rebalance.commit([(TopicPartition::new("orders", 0), OffsetAndMetadata::new(offset))].into()).await?;
-/// }
-/// # Ok(()) }
-/// ```
 #[derive(Debug)]
 pub struct Rebalance {
     pub(super) group: Arc<Group>,
@@ -105,14 +59,6 @@ pub struct Rebalance {
 
 impl Rebalance {
     /// Commits offsets and waits for the result.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{group::*, *};
-    /// # async fn example(rebalance: &Rebalance, last_saved: ConsumerRecord) -> Result<()> {
-    /// let partition = TopicPartition::new(&*last_saved.topic, last_saved.partition);
-    /// rebalance.commit([(partition, OffsetAndMetadata::after(&last_saved))].into()).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn commit(&self, offsets: BTreeMap<TopicPartition, OffsetAndMetadata>) -> Result<()> {
         self.group.commit(offsets, false).await
     }
@@ -135,15 +81,6 @@ impl Rebalance {
 
     /// Returns the offset after the last returned record of a partition; `None` if it is not assigned or its start is
     /// not known yet.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{group::*, *};
-    /// # fn example(rebalance: &Rebalance, partitions: &[TopicPartition]) {
-    /// for one in partitions {
-    ///     println!("{one} is at {:?}", rebalance.position(&one.topic, one.partition));
-    /// }
-    /// # }
-    /// ```
     pub fn position(&self, topic: &str, partition: i32) -> Option<i64> {
         let wanted = TopicPartition::new(topic, partition);
         self.group.delivered().get(&wanted).map(|position| position.offset)

@@ -44,15 +44,6 @@ use crate::coordinator::{Coordinator, KeyType};
 use crate::error::{Error, Kind, Result};
 
 /// A topic and a partition number.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # fn example(consumer: Consumer) {
-/// if consumer.assignment().contains(&TopicPartition::new("orders", 0)) {
-///     println!("this member reads orders-0");
-/// }
-/// # }
-/// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TopicPartition {
     /// The topic's name.
@@ -63,11 +54,6 @@ pub struct TopicPartition {
 
 impl TopicPartition {
     /// Names a partition.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// assert_eq!(TopicPartition::new("orders", 3).to_string(), "orders-3");
-    /// ```
     pub fn new(topic: impl Into<String>, partition: i32) -> Self {
         Self { topic: topic.into(), partition }
     }

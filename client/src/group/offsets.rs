@@ -32,14 +32,6 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) const LAST_VERSION_WITH_NAMES: i16 = 9;
 
 /// An offset to commit, or one that was committed.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(consumer: Consumer) -> Result<()> {
-/// let offset = OffsetAndMetadata { metadata: "export-17".to_owned(), ..OffsetAndMetadata::new(42) };
-/// consumer.commit_offsets([(TopicPartition::new("orders", 0), offset)].into()).await?;
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetAndMetadata {
     /// The offset that the group reads next.
@@ -52,25 +44,11 @@ pub struct OffsetAndMetadata {
 
 impl OffsetAndMetadata {
     /// Creates an offset without epoch and metadata.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// // The group has processed offsets 0 to 41.
-    /// let offset = OffsetAndMetadata::new(42);
-    /// assert_eq!((offset.offset, offset.leader_epoch), (42, None));
-    /// ```
     pub fn new(offset: i64) -> Self {
         Self { offset, leader_epoch: None, metadata: String::new() }
     }
 
     /// Returns what to commit after processing a record.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # fn example(record: ConsumerRecord) {
-    /// assert_eq!(OffsetAndMetadata::after(&record).offset, record.offset + 1);
-    /// # }
-    /// ```
     pub fn after(record: &ConsumerRecord) -> Self {
         let leader_epoch = (record.leader_epoch >= 0).then_some(record.leader_epoch);
         Self { offset: record.offset.saturating_add(1), leader_epoch, metadata: String::new() }

@@ -11,13 +11,6 @@ use crate::error::{Error, Kind, Result};
 use crate::property;
 
 /// The protocol between members and coordinator.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let builder = client.consumer().group("billing").protocol(GroupProtocol::Consumer).remote_assignor("range");
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum GroupProtocol {
     /// JoinGroup and SyncGroup: one of the members assigns the partitions.
@@ -41,13 +34,6 @@ impl FromStr for GroupProtocol {
 }
 
 /// When to commit offsets.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let builder = client.consumer().group("billing").commit(Commit::Manual);
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Commit {
     /// Commit processed records at this interval, before partitions are revoked, and when the consumer is closed. A

@@ -51,15 +51,6 @@ impl Producer {
 
     /// Returns the number of records without an acknowledgement, and why the first of them fails to be written, if it
     /// has failed already. The producer continues to retry.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// if let (records, Some(cause)) = producer.unacknowledged() {
-    ///     eprintln!("{records} records wait: {cause}");
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub fn unacknowledged(&self) -> (usize, Option<Error>) {
         self.handle.shared.accumulator.lock().unacknowledged()
     }
@@ -68,16 +59,6 @@ impl Producer {
     ///
     /// While no broker is reachable, this takes up to [`delivery_timeout`](super::ProducerBuilder::delivery_timeout), and a warning gives the
     /// reason. To wait no longer than a given time, use [`Producer::close_checked`].
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// let delivery = producer.enqueue(Record::new("orders").value("paid")).await?;
-    /// producer.close().await;
-    /// // Only the delivery says whether the record was written.
-    /// delivery.await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn close(self) {
         if tokio::time::timeout(CLOSE_WARNING_DELAY, self.wait_until_ended()).await.is_err() {
             let (records, cause) = self.unacknowledged();
@@ -95,14 +76,6 @@ impl Producer {
     /// The error has the number of all records that failed during this call, and a reason. It is
     /// [`possibly_written`](Error::possibly_written) if one of them is. After the limit, the call waits up to 200 ms more
     /// for the hooks. A hook that blocks a thread of the runtime can delay it further.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// producer.close_within(Duration::from_secs(10)).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn close_within(self, time: Duration) -> Result<()> {
         self.handle.shared.accumulator.lock().failures();
         let _elapsed = tokio::time::timeout(time.min(property::MAX_DURATION), self.wait_until_ended()).await;

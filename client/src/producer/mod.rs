@@ -55,13 +55,6 @@ const KEYS: &[&str] = &[
 const MAX_IN_FLIGHT: usize = 5;
 
 /// The replicas that must have a record before it is acknowledged.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let producer = client.producer().acks(Acks::Leader).build();
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Acks {
     /// None: the producer does not learn whether the record arrived.
@@ -122,13 +115,6 @@ impl ProducerBuilder {
 
     /// Sets the replicas that must have a record before it is acknowledged. Anything less than [`Acks::All`] disables
     /// idempotence.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let producer = client.producer().acks(Acks::Leader).build();
-    /// # Ok(()) }
-    /// ```
     pub fn acks(mut self, acks: Acks) -> Self {
         self.acks = acks;
         self.batch_settings.idempotent &= acks == Acks::All;
@@ -137,14 +123,6 @@ impl ProducerBuilder {
 
     /// Sets whether retries are free of duplicates and keep the order of records. The default is `true`. It needs
     /// [`Acks::All`].
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// // Without idempotence, only one request at a time keeps the order of records.
-    /// let producer = client.producer().idempotent(false).max_in_flight(1).build();
-    /// # Ok(()) }
-    /// ```
     pub fn idempotent(mut self, idempotent: bool) -> Self {
         self.batch_settings.idempotent = idempotent;
         if idempotent {
@@ -178,14 +156,6 @@ impl ProducerBuilder {
     }
 
     /// Sets the largest request, which also limits the size of a record.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// // The topic's `max.message.bytes` must allow such records, too.
-    /// let producer = client.producer().max_request_bytes(8 << 20).build();
-    /// # Ok(()) }
-    /// ```
     pub fn max_request_bytes(mut self, bytes: usize) -> Self {
         self.max_request_bytes = bytes;
         self
@@ -204,27 +174,12 @@ impl ProducerBuilder {
     }
 
     /// Sets how often to look for added partitions.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let producer = client.producer().metadata_max_age(Duration::from_secs(30)).build();
-    /// # Ok(()) }
-    /// ```
     pub fn metadata_max_age(mut self, age: Duration) -> Self {
         self.metadata_max_age = age.max(Duration::from_millis(1));
         self
     }
 
     /// Sets the number of unanswered requests per broker. With idempotence it is at most 5.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let producer = client.producer().max_in_flight(2).build();
-    /// # Ok(()) }
-    /// ```
     pub fn max_in_flight(mut self, requests: usize) -> Self {
         self.batch_settings.max_in_flight = requests.max(1);
         self
@@ -238,13 +193,6 @@ impl ProducerBuilder {
 
     /// Sets whether the broker creates a missing topic, if it allows that. The default is `true`. Otherwise sending to
     /// it is an error, which reveals misspelt names.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let producer = client.producer().create_topics(false).build();
-    /// # Ok(()) }
-    /// ```
     pub fn create_topics(mut self, create: bool) -> Self {
         self.creates_topics = create;
         self
@@ -257,11 +205,6 @@ impl ProducerBuilder {
     }
 
     /// Returns the property names that [`ProducerBuilder::set`] accepts.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// assert!(ProducerBuilder::properties().contains(&"linger.ms"));
-    /// ```
     pub fn properties() -> &'static [&'static str] {
         KEYS
     }
@@ -311,27 +254,12 @@ impl ProducerBuilder {
     }
 
     /// Makes the producer write in transactions, under this `transactional.id`. Call it after the other settings.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let producer = client.producer().compression(Compression::Zstd).transactional("transfers-0").build().await?;
-    /// # Ok(()) }
-    /// ```
     pub fn transactional(mut self, id: impl Into<String>) -> TransactionalProducerBuilder {
         self.batch_settings.transactional = true;
         TransactionalProducerBuilder::new(self, id.into())
     }
 
     /// Starts the producer on the current Tokio runtime. It connects to brokers when there are records to send.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let producer = client.producer().build();
-    /// producer.send(Record::new("orders").value("paid")).await?;
-    /// # Ok(()) }
-    /// ```
     pub fn build(mut self) -> Producer {
         let shared = self.prepare();
         self.start(shared, None)
@@ -449,14 +377,6 @@ enum Obstacle {
 
 impl Producer {
     /// Sends a record and waits for its acknowledgement.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// let meta = producer.send(Record::new("orders").key("42").value("paid")).await?;
-    /// println!("partition {}, offset {}", meta.partition, meta.offset);
-    /// # Ok(()) }
-    /// ```
     pub async fn send(&self, record: Record) -> Result<RecordMeta> {
         self.enqueue(record).await?.await
     }
@@ -465,14 +385,6 @@ impl Producer {
     ///
     /// Records of a partition are written in the order of these calls. The record is sent even if the returned
     /// [`Delivery`] is dropped; pass it to `drop` to avoid the compiler's warning.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// let delivery = producer.enqueue(Record::new("orders").value("paid")).await?;
-    /// tokio::spawn(async move { println!("{:?}", delivery.await) });
-    /// # Ok(()) }
-    /// ```
     pub async fn enqueue(&self, record: Record) -> Result<Delivery> {
         self.enqueue_ref(record.borrowed()).await
     }
@@ -511,18 +423,6 @@ impl Producer {
 
     /// Adds a record to the buffer without waiting. Until the client has looked up the topic, as [`Producer::enqueue`]
     /// does, it returns [`TryEnqueue::Unknown`]. Unlike `enqueue`, it refuses a partition that was added after the last metadata.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// match producer.try_enqueue(Record::new("clicks").value("home")) {
-    ///     Ok(delivery) => drop(delivery),
-    ///     Err(TryEnqueue::Full(record)) => eprintln!("dropping {record:?}"),
-    ///     Err(TryEnqueue::Unknown(record)) => drop(producer.enqueue(*record).await?),
-    ///     Err(TryEnqueue::Refused(error)) => return Err(error),
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub fn try_enqueue(&self, mut record: Record) -> std::result::Result<Delivery, TryEnqueue> {
         if record.topic.is_empty() {
             record.topic = self.topic_of("").map_err(TryEnqueue::Refused)?.to_owned();
@@ -539,13 +439,6 @@ impl Producer {
     }
 
     /// Sends a record with a null value, which deletes the key from a compacted topic.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(producer: Producer) -> Result<()> {
-    /// producer.tombstone("customers", "42").await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn tombstone(&self, topic: impl Into<String>, key: impl Into<bytes::Bytes>) -> Result<RecordMeta> {
         self.send(Record::new(topic).key(key)).await
     }

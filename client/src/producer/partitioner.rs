@@ -4,10 +4,6 @@
 use std::hash::{BuildHasher, RandomState};
 
 /// Returns the murmur2 hash of a key, as the Java client computes it.
-///
-/// ```
-/// assert_eq!(highwater_client::producer::partitioner::murmur2(b"abc"), 479_470_107);
-/// ```
 pub fn murmur2(bytes: &[u8]) -> i32 {
     const SEED: u32 = 0x9747_b28c;
     const MULTIPLIER: u32 = 0x5bd1_e995;

@@ -13,15 +13,6 @@ use crate::error::{Error, Kind, Result};
 use crate::record::{Record, RecordMeta, RecordRef};
 
 /// Configures a [`TransactionalProducer`].
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # use std::time::Duration;
-/// # async fn example(client: Client) -> Result<()> {
-/// let builder = client.producer().transactional("transfers-0");
-/// let producer = builder.transaction_timeout(Duration::from_secs(10)).build().await?;
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct TransactionalProducerBuilder {
@@ -42,14 +33,6 @@ impl TransactionalProducerBuilder {
     }
 
     /// Takes over the transactional id: fences the last producer that had it, and aborts its open transaction.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// // Use the same id after a restart.
-    /// let producer = client.producer().transactional("transfers-0").build().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn build(mut self) -> Result<TransactionalProducer> {
         if self.id.is_empty() {
             return Err(Error::new(Kind::Config, "the transactional id is empty: use a name that outlives a restart"));
@@ -89,15 +72,6 @@ pub struct TransactionalProducer {
 
 impl TransactionalProducer {
     /// Begins a transaction, once the last one has ended.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(mut producer: TransactionalProducer) -> Result<()> {
-    /// let transaction = producer.begin().await?;
-    /// transaction.enqueue(Record::new("debits").key("ann").value("10")).await?;
-    /// transaction.commit().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn begin(&mut self) -> Result<Transaction<'_>> {
         self.finish_last().await?;
         self.session.begin().await?;
@@ -105,15 +79,6 @@ impl TransactionalProducer {
     }
 
     /// Waits until the last transaction has ended, and stops the producer.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(mut producer: TransactionalProducer) -> Result<()> {
-    /// drop(producer.begin().await?);
-    /// // Wait until the dropped transaction is aborted.
-    /// producer.close().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn close(mut self) -> Result<()> {
         let finished = self.finish_last().await;
         self.producer.close().await;
@@ -133,17 +98,6 @@ impl TransactionalProducer {
 /// An open transaction. If it is dropped, a background task aborts it.
 ///
 /// If any of its records or offsets fails, so does the commit. So it is enough to check that result.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(mut producer: TransactionalProducer) -> Result<()> {
-/// // Consumers of committed records see both records or neither.
-/// let transaction = producer.begin().await?;
-/// transaction.enqueue(Record::new("debits").key("ann").value("10")).await?;
-/// transaction.enqueue(Record::new("credits").key("bob").value("10")).await?;
-/// transaction.commit().await?;
-/// # Ok(()) }
-/// ```
 #[derive(Debug)]
 #[must_use = "a transaction is aborted unless it is committed"]
 pub struct Transaction<'a> {
@@ -152,55 +106,21 @@ pub struct Transaction<'a> {
 
 impl Transaction<'_> {
     /// Adds a record, and waits only for buffer space.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(transaction: Transaction<'_>) -> Result<()> {
-    /// transaction.enqueue(Record::new("debits").key("ann").value("10")).await?;
-    /// transaction.commit().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn enqueue(&self, record: Record) -> Result<()> {
         self.enqueue_ref(record.borrowed()).await
     }
 
     /// Like [`Transaction::enqueue`], for a record that borrows its bytes.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(transaction: Transaction<'_>, text: String) -> Result<()> {
-    /// for line in text.lines() {
-    ///     transaction.enqueue_ref(RecordRef::new("lines").value(line)).await?;
-    /// }
-    /// transaction.commit().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn enqueue_ref(&self, record: RecordRef<'_>) -> Result<()> {
         self.delivery(record).await.map(drop)
     }
 
     /// Adds a record, and waits until its partition has it. Use [`Transaction::enqueue`] unless you need the offset.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(transaction: Transaction<'_>) -> Result<()> {
-    /// let offset = transaction.send(Record::new("debits").value("10")).await?.offset;
-    /// # Ok(()) }
-    /// ```
     pub async fn send(&self, record: Record) -> Result<RecordMeta> {
         self.delivery(record.borrowed()).await?.await
     }
 
     /// Waits until the partitions have all records that were added so far.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(transaction: Transaction<'_>) -> Result<()> {
-    /// transaction.enqueue(Record::new("debits").key("ann").value("10")).await?;
-    /// // Learn of a rejected record before doing more work.
-    /// transaction.flush().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn flush(&self) -> Result<()> {
         self.owner.producer.flush().await;
         self.failure().map_or(Ok(()), Err)
@@ -247,15 +167,6 @@ impl Transaction<'_> {
     }
 
     /// Aborts, and waits until the coordinator has confirmed it.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(transaction: Transaction<'_>) -> Result<()> {
-    /// if transaction.flush().await.is_err() {
-    ///     transaction.abort().await?;
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn abort(self) -> Result<()> {
         self.owner.session.finish().await.map(drop)
     }

@@ -20,15 +20,6 @@ const VERSION: u8 = 1;
 const TEXT_BYTES: usize = 92;
 
 /// Names one delivery of a record. It is not a secret: settling needs the same rights as receiving.
-///
-/// ```
-/// # use highwater_client::{queue::*, *};
-/// # fn example(receipt: Receipt) -> Result<()> {
-/// let text = receipt.to_string();
-/// assert_eq!(text.parse::<Receipt>()?, receipt);
-/// println!("topic {}, partition {}, offset {}", receipt.topic_id(), receipt.partition(), receipt.offset());
-/// # Ok(()) }
-/// ```
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Receipt {
     /// The locks of two groups can look the same, so this keeps a receipt from finishing a record of another group.

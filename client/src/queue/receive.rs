@@ -27,13 +27,6 @@ const MISS_PAUSE: Duration = Duration::from_millis(5);
 const FILL_TIME: Duration = Duration::from_millis(250);
 
 /// What to receive.
-///
-/// ```
-/// # use highwater_client::queue::Receive;
-/// # use std::time::Duration;
-/// let wanted = Receive::new(["orders", "refunds"]).max_records(100).max_bytes(4 << 20);
-/// let wanted = wanted.wait(Duration::from_secs(20)).lock(Duration::from_secs(300));
-/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Receive {
@@ -113,25 +106,11 @@ impl Queue {
     /// Records that were locked are always returned, even if another leader fails. If there are none, and a partition has had
     /// no leader for 5 s when the time is over, that is an error. Dropping the future may leave records locked until their
     /// time is over: use [`Queue::receive_until`] to stop early.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{queue::*, *};
-    /// # async fn example(queue: Queue) -> Result<()> {
-    /// let received = queue.receive(&Receive::new(["orders"]).max_records(10)).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn receive(&self, wanted: &Receive) -> Result<Received> {
         self.receive_until(wanted, std::future::pending()).await
     }
 
     /// Like [`Queue::receive`], but locks no more records once `stop` has completed.
-    ///
-    /// ```no_run
-    /// # use highwater_client::{queue::*, *};
-    /// # async fn example(queue: Queue, wanted: Receive, stopped: impl Future<Output = ()>) -> Result<()> {
-    /// let received = queue.receive_until(&wanted, stopped).await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn receive_until(&self, wanted: &Receive, stop: impl Future<Output = ()>) -> Result<Received> {
         if wanted.topics.is_empty() || wanted.max_records == 0 || wanted.max_bytes == 0 {
             return Err(Error::new(Kind::Config, "a receive needs a topic, and limits of records and bytes above 0"));

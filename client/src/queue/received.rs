@@ -18,15 +18,6 @@ const BATCH_BYTES: usize = 64 << 20;
 const BATCH_HEADERS: usize = 1_000_000;
 
 /// The records that [`Queue::receive`](super::Queue::receive) has locked.
-///
-/// ```no_run
-/// # use highwater_client::queue::*;
-/// # fn example(received: Received) {
-/// if !received.is_empty() {
-///     println!("{} records, locked for {:?}", received.len(), received.lock());
-/// }
-/// # }
-/// ```
 #[derive(Clone, Debug)]
 pub struct Received {
     group_tag: [u8; 4],
@@ -36,16 +27,6 @@ pub struct Received {
 }
 
 /// One delivery of a record.
-///
-/// ```no_run
-/// # use highwater_client::queue::*;
-/// fn settlement(delivery: ReceivedRecord) -> Settlement {
-///     match delivery.record {
-///         Ok(_) => Settlement::accept(delivery.receipt),
-///         Err(error) => Settlement::reject(delivery.receipt).reason(error.to_string()),
-///     }
-/// }
-/// ```
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ReceivedRecord {

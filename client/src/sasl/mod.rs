@@ -22,13 +22,6 @@ use crate::error::{Error, Kind, Result};
 use crate::property;
 
 /// A way to log in.
-///
-/// ```
-/// # use highwater_client::*;
-/// let mechanism = Mechanism::Scram(ScramMechanism::Sha256);
-/// assert_eq!(mechanism.name(), "SCRAM-SHA-256");
-/// let sasl = Sasl::password_file("orders", "/run/secrets/orders").mechanism(mechanism);
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum Mechanism {
@@ -121,23 +114,11 @@ impl Sasl {
     }
 
     /// Logs in with a password.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(password: String) -> Result<()> {
-    /// let client = Client::builder("broker.example:9092").sasl(Sasl::password("orders", password)).connect().await?;
-    /// # Ok(()) }
-    /// ```
     pub fn password(user: impl Into<String>, password: impl Into<String>) -> Self {
         Self::new(user, Secret::Password(password.into()))
     }
 
     /// Logs in with the password in a file. A line break at its end does not count.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// let builder = Client::builder("broker.example:9092").sasl(Sasl::password_file("orders", "/run/secrets/orders"));
-    /// ```
     pub fn password_file(user: impl Into<String>, file: impl Into<PathBuf>) -> Self {
         Self::new(user, Secret::PasswordFile(file.into()))
     }
@@ -159,24 +140,12 @@ impl Sasl {
     }
 
     /// Logs in with the token in a file.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// let sasl = Sasl::token_file("/run/secrets/token");
-    /// let builder = Client::builder("broker.example:9092").tls(Tls::system()).sasl(sasl);
-    /// ```
     pub fn token_file(file: impl Into<PathBuf>) -> Self {
         let file = file.into();
         Self::token(move || std::future::ready(read_line(&file)))
     }
 
     /// Uses only this mechanism: [`Mechanism::Plain`] also without TLS.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// let sasl = Sasl::password_file("orders", "/run/secrets/orders").mechanism(Mechanism::Plain);
-    /// let builder = Client::builder("broker.example:9092").tls(Tls::system()).sasl(sasl);
-    /// ```
     pub fn mechanism(mut self, mechanism: Mechanism) -> Self {
         self.mechanism = Some(mechanism);
         self

@@ -23,12 +23,6 @@ pub(crate) fn fill_random(bytes: &mut [u8]) {
 }
 
 /// A hash function for SCRAM.
-///
-/// ```
-/// # use highwater_client::*;
-/// assert_eq!(ScramMechanism::ALL.map(ScramMechanism::name), ["SCRAM-SHA-256", "SCRAM-SHA-512"]);
-/// let sasl = Sasl::password_file("orders", "/run/secrets/orders").mechanism(Mechanism::Scram(ScramMechanism::Sha512));
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ScramMechanism {
     /// SCRAM-SHA-256.

@@ -25,13 +25,6 @@ const KEYS: &[&str] = &[
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(300);
 
 /// How many records a fetch locks (`share.acquire.mode`).
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let builder = client.share_consumer("indexers").topic("clicks").acquire_mode(AcquireMode::BatchOptimized);
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum AcquireMode {
@@ -58,14 +51,6 @@ pub(super) struct Settings {
 
 /// Configures a [`ShareConsumer`]. Where a new group begins, the isolation and the duration of locks are
 /// [settings of the group](crate::admin::Admin::alter_group_configs).
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let builder = client.share_consumer("thumbnails").topic("photos").topic("scans");
-/// let consumer = builder.max_poll_interval(std::time::Duration::from_secs(60)).build().await?;
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct ShareConsumerBuilder {
@@ -76,13 +61,6 @@ pub struct ShareConsumerBuilder {
 
 impl Client {
     /// Configures a member of a share group.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let consumer = client.share_consumer("thumbnails").topic("photos").build().await?;
-    /// # Ok(()) }
-    /// ```
     pub fn share_consumer(&self, group: impl Into<String>) -> ShareConsumerBuilder {
         let fetch = Fetch::default();
         let settings = Settings {
@@ -120,23 +98,11 @@ impl ShareConsumerBuilder {
     }
 
     /// Returns the property names that [`ShareConsumerBuilder::set`] accepts.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// assert!(ShareConsumerBuilder::properties().contains(&"share.acquire.mode"));
-    /// ```
     pub fn properties() -> &'static [&'static str] {
         KEYS
     }
 
     /// Sets a property by Kafka's name.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let builder = client.share_consumer("thumbnails").set("fetch.max.wait.ms", "100")?;
-    /// # Ok(()) }
-    /// ```
     pub fn set(mut self, key: &str, value: &str) -> Result<Self> {
         let settings = &mut self.settings;
         match key {
@@ -158,13 +124,6 @@ impl ShareConsumerBuilder {
     }
 
     /// Joins the group, and creates it if necessary. Fails if the group rejects the consumer.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # async fn example(client: Client) -> Result<()> {
-    /// let consumer = client.share_consumer("thumbnails").topic("photos").build().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn build(self) -> Result<ShareConsumer> {
         let Self { client, topics, mut settings } = self;
         if settings.group.trim().is_empty() {

@@ -48,14 +48,6 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 type PartitionId = (Uuid, i32);
 
 /// A record that is locked for one consumer. It comes again unless that consumer accepts or rejects it in time.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # fn example(mut consumer: ShareConsumer, delivery: ShareRecord) {
-/// println!("offset {}, attempt {}", delivery.record.offset, delivery.delivery_count);
-/// consumer.accept(&delivery);
-/// # }
-/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ShareRecord {
     /// The record.
@@ -163,17 +155,6 @@ impl ShareConsumer {
     ///
     /// The consumer handles lost brokers and new leaders by itself. After an error it can be polled again, unless
     /// [`is_ended`](Self::is_ended). No record is lost if you drop the future.
-    ///
-    /// ```no_run
-    /// # use highwater_client::*;
-    /// # use std::time::Duration;
-    /// # async fn example(mut consumer: ShareConsumer) -> Result<()> {
-    /// for delivery in consumer.poll(100, Duration::from_secs(1)).await? {
-    ///     println!("{:?}", delivery.record.value);
-    ///     consumer.accept(&delivery);
-    /// }
-    /// # Ok(()) }
-    /// ```
     pub async fn poll(&mut self, limit: usize, wait: Duration) -> Result<Vec<ShareRecord>> {
         let deadline = Instant::now() + wait.min(MAX_DURATION);
         let mut has_waited = false;
@@ -203,47 +184,22 @@ impl ShareConsumer {
     }
 
     /// Says that a record is done.
-    ///
-    /// ```no_run
-    /// # fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
-    /// consumer.accept(&delivery);
-    /// # }
-    /// ```
     pub fn accept(&mut self, record: &ShareRecord) {
         self.acknowledge(record, AcknowledgeType::Accept);
     }
 
     /// Gives a record back for another attempt. After the group's last attempt, this is the same as [`reject`](Self::reject).
-    ///
-    /// ```no_run
-    /// # fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
-    /// consumer.release(&delivery);
-    /// # }
-    /// ```
     pub fn release(&mut self, record: &ShareRecord) {
         self.acknowledge(record, AcknowledgeType::Release);
     }
 
     /// Says that no attempt will succeed. The record becomes a dead letter, if the group has them.
-    ///
-    /// ```no_run
-    /// # fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
-    /// consumer.reject(&delivery);
-    /// # }
-    /// ```
     pub fn reject(&mut self, record: &ShareRecord) {
         self.acknowledge(record, AcknowledgeType::Reject);
     }
 
     /// Asks for a new lock of the full duration. The record still needs another acknowledgement. If the renewal fails, the
     /// lock counts as ended, unless the group only forbids renewals.
-    ///
-    /// ```no_run
-    /// # async fn example(mut consumer: highwater_client::ShareConsumer, delivery: highwater_client::ShareRecord) {
-    /// consumer.renew(&delivery);
-    /// let is_still_ours = consumer.commit_checked().await.is_ok();
-    /// # }
-    /// ```
     pub fn renew(&mut self, record: &ShareRecord) {
         self.acknowledge(record, AcknowledgeType::Renew);
     }
@@ -302,12 +258,6 @@ impl ShareConsumer {
     }
 
     /// Replaces the topics that this consumer reads. Records that it has can still be acknowledged.
-    ///
-    /// ```no_run
-    /// # fn example(mut consumer: highwater_client::ShareConsumer) -> highwater_client::Result<()> {
-    /// consumer.subscribe(["photos", "scans"])?;
-    /// # Ok(()) }
-    /// ```
     pub fn subscribe(&mut self, topics: impl IntoIterator<Item = impl Into<String>>) -> Result<()> {
         self.membership.subscribe(builder::checked_topics(topics.into_iter().map(Into::into).collect())?);
         self.route();
@@ -315,12 +265,6 @@ impl ShareConsumer {
     }
 
     /// Returns the partitions that this consumer fetches from. Other members may have them, too.
-    ///
-    /// ```no_run
-    /// # fn example(consumer: highwater_client::ShareConsumer) {
-    /// println!("reading {} partitions", consumer.assignment().len());
-    /// # }
-    /// ```
     pub fn assignment(&self) -> Vec<TopicPartition> {
         let named = |partition: &PartitionId| TopicPartition::new(&*self.name(*partition), partition.1);
         let mut assigned: Vec<TopicPartition> = self.routes.values().flatten().map(named).collect();
@@ -329,28 +273,11 @@ impl ShareConsumer {
     }
 
     /// Returns whether the group has rejected this consumer. Each poll then fails with the reason.
-    ///
-    /// ```no_run
-    /// # async fn example(mut consumer: highwater_client::ShareConsumer) {
-    /// while !consumer.is_ended() {
-    ///     match consumer.poll(100, std::time::Duration::from_secs(1)).await {
-    ///         Ok(records) => records.iter().for_each(|delivery| consumer.accept(delivery)),
-    ///         Err(error) => eprintln!("{error}"),
-    ///     }
-    /// }
-    /// # }
-    /// ```
     pub fn is_ended(&self) -> bool {
         self.membership.failure().is_some()
     }
 
     /// Commits, gives back all records without an acknowledgement, and leaves the group. Returns the first error of the commit.
-    ///
-    /// ```no_run
-    /// # async fn example(consumer: highwater_client::ShareConsumer) -> highwater_client::Result<()> {
-    /// consumer.close().await?;
-    /// # Ok(()) }
-    /// ```
     pub async fn close(mut self) -> Result<()> {
         let committed = self.commit_checked().await;
         // Without an answer, the end of the connection ends the session, and the session timeout the membership.

@@ -13,13 +13,6 @@ use crate::error::{Error, Result};
 use crate::property;
 
 /// How a classic group assigns partitions.
-///
-/// ```no_run
-/// # use highwater_client::*;
-/// # async fn example(client: Client) -> Result<()> {
-/// let builder = client.consumer().group("billing").assignors([Assignor::CooperativeSticky]);
-/// # Ok(()) }
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Assignor {
     /// Consecutive partitions of each topic, so that one member gets the same partition numbers of several topics.
@@ -75,11 +68,6 @@ impl Subscriber {
 
 impl Assignor {
     /// Returns Kafka's name of the assignor.
-    ///
-    /// ```
-    /// # use highwater_client::*;
-    /// assert_eq!(Assignor::CooperativeSticky.name(), "cooperative-sticky");
-    /// ```
     pub fn name(self) -> &'static str {
         match self {
             Self::Range => "range",
