@@ -2,7 +2,7 @@
 
 mod directory;
 mod login;
-pub(crate) mod rest;
+mod rest;
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 pub(crate) use self::directory::Directory;
 use self::rest::Rest;
-use crate::files::settings;
+use crate::files::{RenewConfig, settings};
 use crate::format::metadata::{DaySpec, Metadata, Properties};
 use crate::format::update::Update;
 use crate::{Files, Place, Result, Schema};
@@ -55,7 +55,7 @@ impl Catalog {
         match self {
             Self::Directory(directory) => Ok(directory.files.clone()),
             Self::Rest(rest) => {
-                Files::open(&version.metadata.location, &rest.options, Some(Arc::clone(rest)), &version.config)
+                Files::open(&version.metadata.location, &rest.options, Some(renewal(Arc::clone(rest))), &version.config)
             }
         }
     }
@@ -83,4 +83,11 @@ impl Catalog {
             Self::Rest(rest) => rest.commit(base, updates).await,
         }
     }
+}
+
+fn renewal(rest: Arc<Rest>) -> RenewConfig {
+    Box::new(move || {
+        let rest = Arc::clone(&rest);
+        Box::pin(async move { rest.storage_config().await })
+    })
 }

@@ -6,8 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 use highwater_outgoing::s3::{Credentials, Failure, FailureKind, Keys, S3, S3Settings, User};
 use tokio::sync::Mutex;
 
-use super::{Reply, Request, settings};
-use crate::catalog::rest::Rest;
+use super::{RenewConfig, Reply, Request, settings};
 use crate::format::metadata::Properties;
 use crate::limits::CREDENTIALS_TIME;
 use crate::{Error, Result, S3Options, epoch_ms, variable};
@@ -15,7 +14,7 @@ use crate::{Error, Result, S3Options, epoch_ms, variable};
 pub(super) struct Bucket {
     pub name: String,
     options: S3Options,
-    catalog: Option<Arc<Rest>>,
+    renew: Option<RenewConfig>,
     client: Mutex<Client>,
 }
 
@@ -30,20 +29,20 @@ impl Bucket {
     pub(super) fn open(
         name: &str,
         options: &S3Options,
-        catalog: Option<Arc<Rest>>,
+        renew: Option<RenewConfig>,
         config: &Properties,
     ) -> Result<Self> {
         let client = Mutex::new(Client::open(name, options, config)?);
-        Ok(Self { name: name.to_owned(), options: options.clone(), catalog, client })
+        Ok(Self { name: name.to_owned(), options: options.clone(), renew, client })
     }
 
     /// Returns a client whose keys have at least half of their time left.
     pub(super) async fn s3(&self) -> Result<Arc<S3>> {
         let mut client = self.client.lock().await;
-        if let Some(catalog) = &self.catalog
+        if let Some(renew) = &self.renew
             && client.renew_at.is_some_and(|time| time <= Instant::now())
         {
-            *client = Client::open(&self.name, &self.options, &catalog.storage_config().await?)?;
+            *client = Client::open(&self.name, &self.options, &renew().await?)?;
         }
         Ok(Arc::clone(&client.s3))
     }

@@ -9,6 +9,7 @@ pub(crate) mod stamp;
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::SystemTime;
 
@@ -18,7 +19,6 @@ use jiff::civil::{Date, date};
 
 use self::bucket::Bucket;
 use self::stamp::Stamp;
-use crate::catalog::rest::Rest;
 use crate::format::metadata::Properties;
 use crate::{Error, Result, S3Options};
 
@@ -26,6 +26,10 @@ use crate::{Error, Result, S3Options};
 const DATA_PREFIX: &str = "highwater-";
 /// The folder for rows without a timestamp.
 const UNDATED: &str = "undated";
+
+/// Asks a catalog again for the settings of a table's files, which have new keys if it hands out any.
+pub(crate) type RenewConfig = Box<dyn Fn() -> ConfigFuture + Send + Sync>;
+type ConfigFuture = Pin<Box<dyn Future<Output = Result<Properties>> + Send>>;
 
 #[derive(Clone)]
 pub struct Files {
@@ -83,11 +87,11 @@ impl Files {
         bucket.s3().await.map(Some)
     }
 
-    /// `catalog` renews the keys that `config` may have.
+    /// `renew` replaces the keys that `config` may have.
     pub(crate) fn open(
         location: &str,
         options: &S3Options,
-        catalog: Option<Arc<Rest>>,
+        renew: Option<RenewConfig>,
         config: &Properties,
     ) -> Result<Self> {
         let Some(address) = Address::parse(location) else {
@@ -95,7 +99,7 @@ impl Files {
                 "the table is at {location}, but an archive must be in S3 or a folder"
             )));
         };
-        let bucket = address.bucket.map(|name| Bucket::open(name, options, catalog, config)).transpose()?;
+        let bucket = address.bucket.map(|name| Bucket::open(name, options, renew, config)).transpose()?;
         Ok(Self {
             location: location.trim_end_matches('/').into(),
             bucket: bucket.map(Arc::new),
