@@ -3,7 +3,7 @@
 use highwater_client::registry::{RegistryError, RegistryErrorKind};
 use highwater_common::wording;
 
-use crate::reader::Gap;
+use crate::gap::Gap;
 
 pub type Result<T> = std::result::Result<T, Error>;
 

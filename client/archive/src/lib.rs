@@ -6,6 +6,7 @@
 pub mod archiver;
 mod error;
 pub mod files;
+mod gap;
 pub mod limits;
 mod patience;
 pub mod reader;

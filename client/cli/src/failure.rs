@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use highwater_client::registry::{RegistryError, RegistryErrorKind};
+use highwater_text::terminal::escaped;
 
 /// Why a command failed. The variants are exit statuses.
 #[derive(Debug, thiserror::Error)]
@@ -75,7 +76,7 @@ impl From<std::io::Error> for Failure {
 
 impl From<RegistryError> for Failure {
     fn from(error: RegistryError) -> Self {
-        let text = crate::output::escaped(&error.to_string());
+        let text = escaped(&error.to_string());
         match error.kind() {
             RegistryErrorKind::Config => Self::Usage(text),
             RegistryErrorKind::NotFound => Self::NotFound(text),

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_client::{Compression, ConsumerRecord, Header, Record};
-
-use crate::json::Choices;
+use serde_json::value::RawValue;
 
 /// A record. Fields that the input of `produce` does not have are `None`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -66,4 +65,19 @@ impl CliRecord {
         }
         record
     }
+}
+
+/// What it takes beside the schema and the JSON to encode a key or value as it was.
+#[derive(serde::Deserialize, Clone, PartialEq, Eq, Debug, Default)]
+pub struct Choices {
+    /// The full name of the Protobuf message.
+    pub message: Option<String>,
+    /// The branches of Avro's unions, as JSON.
+    #[serde(default, deserialize_with = "json_text")]
+    pub branches: Option<String>,
+}
+
+fn json_text<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
+    let json: Option<Box<RawValue>> = serde::Deserialize::deserialize(from)?;
+    Ok(json.map(|json| json.get().to_owned()))
 }

@@ -6,10 +6,11 @@ use highwater_client::admin::{Admin, CommittedOffset, DeliveryState, Subscriptio
 use highwater_client::{Error, ErrorCode, Isolation, Kind};
 use tokio::time::{Instant, sleep};
 
-use crate::dead_letters::SUBSCRIPTION_TOPIC_SETTING;
 use crate::position::{Position, instant, reset_offsets};
 use crate::{units, wording};
 
+/// The setting of a subscription that names the topic of its dead letters.
+pub const SUBSCRIPTION_TOPIC_SETTING: &str = "dead_letter";
 /// What the names of the settings for fixed headers begin with.
 pub const HEADERS: &str = "headers.";
 /// How long the coordinator may take to learn of a pause, and the controller to take the request to resume.

@@ -4,22 +4,11 @@ use pkcs8::EncryptedPrivateKeyInfoRef;
 use pkcs8::der::Decode;
 use rustls::pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 
+use crate::error::DecryptError;
 use crate::pkcs12::Pkcs12;
 
 /// Rounds of PBKDF2 that take some seconds. Tools write 2,048 to 600,000.
 const MOST_ROUNDS: u32 = 10_000_000;
-
-/// Why a key or a key store cannot be decrypted.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum DecryptError {
-    /// It ends too early, or is something else.
-    Damaged,
-    /// An algorithm such as RC4, or DES with MD5.
-    Algorithm,
-    /// Deriving the key from the password would take too long.
-    Rounds,
-    WrongPassword,
-}
 
 /// Decrypts an `EncryptedPrivateKeyInfo`.
 pub(crate) fn decrypt_key(encrypted: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, DecryptError> {

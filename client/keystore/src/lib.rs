@@ -6,6 +6,7 @@
 mod certificate;
 mod elliptic;
 mod encryption;
+mod error;
 mod pkcs12;
 mod server;
 mod signing;
@@ -21,7 +22,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::certificate::Certificate;
 pub use crate::certificate::{expiry, owner};
-use crate::encryption::{DecryptError, decrypt_key};
+use crate::encryption::decrypt_key;
+use crate::error::DecryptError;
 use crate::pkcs12::Pkcs12;
 pub use crate::server::ServerVerifier;
 pub use crate::signing::certified_key;

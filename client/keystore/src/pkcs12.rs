@@ -9,7 +9,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use x509_cert::der::asn1::ObjectIdentifier;
 use x509_cert::der::{self, Any, Decode, Encode, ErrorKind, Tag};
 
-use crate::encryption::DecryptError;
+use crate::error::DecryptError;
 
 /// The type of a part that is not encrypted as a whole. The keys are in such parts, each encrypted by itself.
 const DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.1");

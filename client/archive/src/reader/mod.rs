@@ -17,11 +17,12 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use gap::Log;
-pub use gap::{Decisions, Gap, IfReplaced};
+pub use gap::{Decisions, IfReplaced};
 pub use sample::{Preview, Sample};
 pub use source::{Ends, Source};
 
 use crate::error::{Error, Result};
+pub use crate::gap::Gap;
 use crate::limits::{FETCH_BUFFER_BYTES, FETCH_BYTES};
 use crate::patience::Outage;
 

@@ -24,11 +24,10 @@ pub use self::resend::{Outcome, Resender};
 pub use self::selection::{LetterId, LetterRange, Selection};
 pub use self::topic::{COPY_SETTING, prepare_group_topic, prepare_subscription_topic};
 use crate::position::{Position, resolve};
+pub use crate::subscription::SUBSCRIPTION_TOPIC_SETTING;
 
 /// The setting of a group that names the topic of its letters.
 pub const GROUP_TOPIC_SETTING: &str = "errors.deadletterqueue.topic.name";
-/// The same for a subscription.
-pub const SUBSCRIPTION_TOPIC_SETTING: &str = "dead_letter";
 /// The setting by which a topic takes the letters of share groups.
 pub const CONSENT_SETTING: &str = "errors.deadletterqueue.group.enable";
 

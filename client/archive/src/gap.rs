@@ -1,0 +1,42 @@
+//! The ways in which a topic can fail to continue a table.
+
+use std::fmt;
+
+use highwater_iceberg::LostRange;
+
+/// The ranges that a message lists.
+const SHOWN_RANGES: usize = 5;
+
+/// Why a topic does not continue a table. `Display` states the facts, and gives no advice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Gap {
+    /// The table lacks these offsets, and the topic no longer has them.
+    Deleted { topic: String, ranges: Vec<LostRange> },
+    /// The table has these offsets, and the topic has lost them.
+    Truncated { topic: String, ranges: Vec<LostRange> },
+    /// It is another topic, of the same name.
+    Replaced { topic: String, evidence: String },
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Deleted { topic, ranges } => {
+                write!(out, "records were deleted before they were archived: {}", listed(topic, ranges))
+            }
+            Self::Truncated { topic, ranges } => {
+                write!(out, "the log was truncated, and has lost archived records: {}", listed(topic, ranges))
+            }
+            Self::Replaced { topic, evidence } => write!(out, "{topic} is not the topic that was archived: {evidence}"),
+        }
+    }
+}
+
+fn listed(topic: &str, ranges: &[LostRange]) -> String {
+    let text = |range: &LostRange| format!("offsets {} to {} of {topic}-{}", range.from, range.to - 1, range.partition);
+    let shown = ranges.iter().take(SHOWN_RANGES).map(text).collect::<Vec<_>>().join(", ");
+    match ranges.len().saturating_sub(SHOWN_RANGES) {
+        0 => shown,
+        more => format!("{shown}, and offsets of {}", highwater_common::wording::count(more, "more partition")),
+    }
+}

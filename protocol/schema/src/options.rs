@@ -1,0 +1,34 @@
+//! What a caller passes to the parser and the printer of each format.
+
+/// A referenced schema. `name` is Avro's full name, the `$ref` of JSON Schema, or the path of a Protobuf import.
+#[derive(Clone, Copy, Debug)]
+pub struct Source<'a> {
+    pub name: &'a str,
+    pub text: &'a str,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Checks {
+    /// For a new schema.
+    All,
+    /// For an imported or stored schema: syntax and references, but not names or defaults, which old schemas may break.
+    Syntax,
+}
+
+/// How a schema is printed. A format that does not have a form prints `Stored`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Form {
+    /// Equal for schemas that differ only in spaces, comments and spelling. Its text decides a schema's id and GUID.
+    Stored,
+    /// Also equal for schemas that differ in an order that means nothing.
+    Normalized,
+    /// Protobuf: `Normalized`, and also equal wherever the entries of maps stand among nested messages, which clients change when
+    /// they print a schema. It loses the positions of messages, so it is only compared, never stored. Others print `Normalized`.
+    Unordered,
+    /// Protobuf: with a `message` block for the entry of a map that stands before a nested message. For clients that count blocks.
+    WithEntries,
+    /// Avro: with the referenced types in it.
+    Resolved,
+    /// Protobuf: the `FileDescriptorProto` in base64.
+    Serialized,
+}
