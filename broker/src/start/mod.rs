@@ -149,7 +149,7 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     let own_clients = own_clients(delegate.clone(), peers.clone());
     shell.own_clients.get_or_init(|| Arc::downgrade(&own_clients));
     accept_clients(&shell, kafka.sockets, &stopped, &mut tasks)?;
-    tasks.push(tokio::spawn(crate::letters::run(delegate.clone(), peers.clone())));
+    tasks.push(tokio::spawn(crate::dead_letters::run(delegate.clone(), peers.clone())));
     if let Some(port) = &peers {
         port.accept_tunnels(delegate);
     }

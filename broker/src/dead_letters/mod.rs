@@ -4,7 +4,7 @@
 //! it. So a new leader may write a letter again, but none is missing (queue rule 10).
 
 mod destination;
-mod letter;
+mod record;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -111,7 +111,7 @@ impl Writer {
     async fn write_some(&self, queue: &Queue, letters: &Letters, settings: &LetterSettings) -> Result<(), String> {
         let _write = self.writes.take(queue.party, 1).await;
         let destination = self.destinations.get(queue, settings).await?;
-        let copies = letter::read_copies(&self.shell, queue, &letters.records, settings.copies).await?;
+        let copies = record::read_copies(&self.shell, queue, &letters.records, settings.copies).await?;
 
         let mut deliveries = Vec::new();
         for (dead, copy) in letters.records.iter().zip(copies) {
@@ -119,7 +119,7 @@ impl Writer {
             deliveries.push((
                 dead,
                 has_copy,
-                destination.producer.enqueue(letter::build(queue, &destination, letters.term, dead, copy)).await,
+                destination.producer.enqueue(record::build(queue, &destination, letters.term, dead, copy)).await,
             ));
         }
         let (mut written, mut failure) = (Vec::new(), None);
@@ -127,7 +127,7 @@ impl Writer {
             let mut result = async { delivery?.await }.await;
             if has_copy && result.as_ref().is_err_and(is_too_large) {
                 let dead = DeadRecord { reason: format!("{} (too large to copy)", dead.reason).into(), ..dead.clone() };
-                result = destination.producer.send(letter::build(queue, &destination, letters.term, &dead, None)).await;
+                result = destination.producer.send(record::build(queue, &destination, letters.term, &dead, None)).await;
             }
             match result {
                 Ok(_) => written.push(dead.offset),
