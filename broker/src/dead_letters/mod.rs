@@ -56,7 +56,7 @@ pub(crate) async fn run(delegate: Delegate, peers: Option<PeerPort>) {
 impl Writer {
     async fn serve(self: Arc<Self>, id: Arc<QueueId>, origin: Origin) {
         while self.is_announced(&id) {
-            if let Ok(queue) = Queue::open(&self.shell, &id.group, id.topic_id, id.partition, origin) {
+            if let Ok(queue) = Queue::open(&self.shell.queues, &id.group, id.topic_id, id.partition, origin) {
                 self.write_all(&queue).await;
             }
             self.shell.queues.unwritten_letters.lock().remove(&id);

@@ -16,7 +16,7 @@ use highwater_core::queue::{
     Verdict,
 };
 use highwater_core::view::View;
-use highwater_node::{Partition, Rejection, Replica, Serving};
+use highwater_node::{Node, Partition, Rejection, Replica, Serving};
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::ids::Offset;
 use parking_lot::Mutex;
@@ -26,10 +26,14 @@ pub(crate) use self::sessions::{ShareSession, ShareSessions};
 pub(crate) use self::take::{Found, Taken};
 pub(crate) use self::watch::{News, Watch, Watches};
 use crate::base::actions::Actions;
+use crate::base::clocks::Clocks;
+use crate::base::counters::Metrics;
+use crate::base::heavy_tasks::HeavyTasks;
 use crate::base::limits::QUEUE_LOOKERS;
+use crate::base::notifiers::Notifiers;
 use crate::base::sharing::{Hold, Party, Pool, Pools};
+use crate::read::Reads;
 use crate::read::remote::Change;
-use crate::shell::Shell;
 
 /// Why a cluster has no queues, and what to do.
 pub(crate) const QUEUES_OFF: &str =
@@ -38,8 +42,19 @@ pub(crate) const QUEUES_OFF: &str =
 /// The client id with which nodes write dead letters, in quotas and in the audit log.
 pub(crate) const LETTER_CLIENT_ID: &str = "dead-letters";
 
+/// The parts of a node that its queues use.
+pub(crate) struct QueueServices {
+    pub(crate) node: Arc<Node>,
+    pub(crate) notifiers: Arc<Notifiers>,
+    pub(crate) clocks: Clocks,
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) reads: Arc<Reads>,
+    pub(crate) heavy: Arc<HeavyTasks>,
+}
+
 /// What all queues of a node share.
 pub(crate) struct Queues {
+    services: QueueServices,
     /// The last number of a holder or of a wait.
     last_number: AtomicU64,
     /// Counts the requests that take records, so that their partitions take turns.
@@ -55,8 +70,9 @@ pub(crate) struct Queues {
 }
 
 impl Queues {
-    pub(crate) fn new(pools: &Pools) -> Self {
+    pub(crate) fn new(services: QueueServices, pools: &Pools) -> Self {
         Self {
+            services,
             last_number: AtomicU64::default(),
             turns: AtomicUsize::default(),
             looks: pools.add("queue_looks", QUEUE_LOOKERS, Hold::Brief),
@@ -91,7 +107,7 @@ impl Queues {
 /// One group's queue of a partition that has a replica on this node.
 #[derive(Clone)]
 pub(crate) struct Queue {
-    shell: Arc<Shell>,
+    queues: Arc<Queues>,
     replica: Arc<Replica<DataMachine>>,
     pub(crate) id: Arc<QueueId>,
     origin: Origin,
@@ -114,16 +130,16 @@ impl Drop for WaitGuard<'_> {
 
 impl Queue {
     pub(crate) fn open(
-        shell: &Arc<Shell>,
+        queues: &Arc<Queues>,
         group: &str,
         topic_id: Uuid,
         partition: i32,
         origin: Origin,
     ) -> Result<Self, QueueError> {
-        let replica = shell.node.data(topic_id, partition).ok_or_else(not_leader)?;
+        let replica = queues.services.node.data(topic_id, partition).ok_or_else(not_leader)?;
         let id = Arc::new(QueueId { group: group.to_owned(), topic_id, partition });
         let party = Party::new("", group, topic_id);
-        Ok(Self { shell: Arc::clone(shell), replica, id, origin, party, download: Arc::default() })
+        Ok(Self { queues: Arc::clone(queues), replica, id, origin, party, download: Arc::default() })
     }
 
     /// Lets its work count against the share of a user.
@@ -147,7 +163,7 @@ impl Queue {
 
     /// Returns the settings in force, for a group of this queue's origin.
     pub(crate) fn settings(&self) -> QueueSettings {
-        QueueSettings::of(&self.shell.node.cluster(), &self.id, self.origin)
+        QueueSettings::of(&self.queues.services.node.cluster(), &self.id, self.origin)
     }
 
     /// Completes when a take may find something. Of those who wait at a queue, one is woken at a time.
@@ -165,7 +181,7 @@ impl Queue {
     }
 
     async fn wait_for(&self, for_records: bool) -> Result<(), QueueError> {
-        let waiter = self.shell.queues.new_number();
+        let waiter = self.queues.new_number();
         let mut guard = WaitGuard(self, Some(waiter));
         let reply = self.ask(Action::Wait { waiter, for_records }).await;
         guard.1 = None;
@@ -266,9 +282,11 @@ impl Queue {
 
     /// Submits a request at once. The future only waits for the reply.
     fn ask(&self, action: Action) -> impl Future<Output = Result<QueueReply, QueueError>> + Send + use<> {
-        let (shell, mut actions) = (&self.shell, Actions::default());
-        let reply = shell.node.ask_queue(&self.replica, (&self.id, self.origin), action, shell.clock(), &mut actions);
-        actions.run(&shell.notifiers);
+        let QueueServices { node, notifiers, clocks, .. } = &self.queues.services;
+        let mut actions = Actions::default();
+        let reply = node.ask_queue(&self.replica, (&self.id, self.origin), action, clocks.read(), &mut actions);
+        actions.run(notifiers);
+
         async move {
             match reply.await {
                 Ok(data::Reply::Queue(QueueReply::Failed(error))) => Err(error),

@@ -10,9 +10,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use super::Queue;
+use super::{Queue, Queues};
 use crate::base::limits::SESSION_UNKNOWN_PARTITIONS;
-use crate::shell::Shell;
 
 /// All share sessions of a node, by group and member.
 #[derive(Default)]
@@ -42,11 +41,11 @@ impl ShareSessions {
     /// Opens a session, and ends the member's earlier one. If that had the same connection, the member keeps its locks.
     pub(crate) fn open(
         &self,
-        shell: &Arc<Shell>,
+        queues: &Arc<Queues>,
         (group, member): (&str, &str),
         connection: u64,
     ) -> Result<Arc<ShareSession>, ErrorCode> {
-        let limit = shell.node.cluster().group_config.share.max_sessions;
+        let limit = queues.services.node.cluster().group_config.share.max_sessions;
         let key = (group.to_owned(), member.to_owned());
         let mut all = self.0.lock();
         if all.len() >= limit && !all.contains_key(&key) {
@@ -58,7 +57,7 @@ impl ShareSessions {
         let session = Arc::new(ShareSession {
             group: key.0.clone(),
             member: key.1.clone(),
-            holder: continued.map_or_else(|| shell.queues.new_holder(), |earlier| earlier.holder),
+            holder: continued.map_or_else(|| queues.new_holder(), |earlier| earlier.holder),
             connection,
             is_ended: watch::Sender::new(false),
             state: Mutex::new(SessionState { used, ..SessionState::default() }),
@@ -66,7 +65,7 @@ impl ShareSessions {
         let earlier = all.insert(key, Arc::clone(&session));
         drop(all);
         if let Some(earlier) = earlier {
-            earlier.end(shell);
+            earlier.end(queues);
         }
         Ok(session)
     }
@@ -86,20 +85,20 @@ impl ShareSessions {
     }
 
     /// Ends a session. The member may have a newer one, which stays.
-    pub(crate) fn close(&self, shell: &Arc<Shell>, session: &ShareSession) {
+    pub(crate) fn close(&self, queues: &Arc<Queues>, session: &ShareSession) {
         let key = (session.group.clone(), session.member.clone());
         let mut all = self.0.lock();
         if all.get(&key).is_some_and(|current| std::ptr::eq(&**current, session)) {
             all.remove(&key);
         }
         drop(all);
-        session.end(shell);
+        session.end(queues);
     }
 
     /// Ends the sessions of a connection that was closed.
-    pub(crate) fn close_connection(&self, shell: &Arc<Shell>, connection: u64) {
+    pub(crate) fn close_connection(&self, queues: &Arc<Queues>, connection: u64) {
         let ended: Vec<_> = self.0.lock().extract_if(.., |_, session| session.connection == connection).collect();
-        ended.iter().for_each(|(_, session)| session.end(shell));
+        ended.iter().for_each(|(_, session)| session.end(queues));
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -149,11 +148,11 @@ impl ShareSession {
         drop(self.is_ended.subscribe().wait_for(|is_ended| *is_ended).await);
     }
 
-    fn end(&self, shell: &Arc<Shell>) {
+    fn end(&self, queues: &Arc<Queues>) {
         self.is_ended.send_replace(true);
         let used = std::mem::take(&mut self.state.lock().used);
         for (topic_id, partition) in used {
-            if let Ok(queue) = Queue::open(shell, &self.group, topic_id, partition, Origin::Members) {
+            if let Ok(queue) = Queue::open(queues, &self.group, topic_id, partition, Origin::Members) {
                 queue.release(self.holder);
             }
         }

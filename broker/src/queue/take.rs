@@ -14,8 +14,8 @@ use highwater_storage::reader::{Isolation, Slice};
 use super::Queue;
 use crate::base::limits::{QUEUE_DECODE_BYTES, QUEUE_READS};
 use crate::base::traffic::{Direction, Volume};
-use crate::read::Records;
 use crate::read::remote::{Unread, patiently};
+use crate::read::{Reads, Records};
 
 /// Locked records.
 pub(crate) struct Taken {
@@ -77,17 +77,16 @@ impl Queue {
             }
             let end = if wanted.reads_committed { view.last_stable_offset } else { view.high_watermark };
             let end = end.max(wanted.offsets.end);
-            let slice =
-                match self.shell.reads.find_wanted(self.party, &self.partition(), &wanted, end, limits.max_bytes) {
-                    Ok(slice) => slice,
-                    Err(Unread::Failed(code)) => return Err(unreadable(code)),
-                    Err(Unread::BucketFailed) => return Err(unreadable(ErrorCode::KafkaStorageError)),
-                    // The caller may have other queues, which must not wait for the bucket.
-                    Err(Unread::Later(change)) => {
-                        *self.download.lock() = Some(change);
-                        return Ok(Found::Nothing);
-                    }
-                };
+            let slice = match self.reads().find_wanted(self.party, &self.partition(), &wanted, end, limits.max_bytes) {
+                Ok(slice) => slice,
+                Err(Unread::Failed(code)) => return Err(unreadable(code)),
+                Err(Unread::BucketFailed) => return Err(unreadable(ErrorCode::KafkaStorageError)),
+                // The caller may have other queues, which must not wait for the bucket.
+                Err(Unread::Later(change)) => {
+                    *self.download.lock() = Some(change);
+                    return Ok(Found::Nothing);
+                }
+            };
             if !at_least_one && slice.as_ref().is_some_and(|slice| slice.length() > limits.max_bytes) {
                 return Ok(Found::Nothing);
             }
@@ -108,7 +107,8 @@ impl Queue {
                     bytes: taken.records.len() as u64,
                     records: taken.count() as u64,
                 };
-                self.shell.metrics.traffic.count(&self.shell.node, Direction::Out, volume);
+                let services = &self.queues.services;
+                services.metrics.traffic.count(&services.node, Direction::Out, volume);
                 return Ok(Found::Records(taken));
             }
             tokio::task::yield_now().await;
@@ -124,7 +124,7 @@ impl Queue {
             QueueReply::Nothing => Ok(Found::Nothing),
             QueueReply::FindStart(time) => {
                 let offsets = view.log_start..view.high_watermark;
-                let found = self.shell.reads.find_timestamp(self.party, &self.partition(), offsets, time).await;
+                let found = self.reads().find_timestamp(self.party, &self.partition(), offsets, time).await;
                 let start = found.map_err(unreadable)?.map_or(view.last_stable_offset, |record| record.offset);
                 self.ask(Action::Begin(start)).await.map(|_| Found::Loading)
             }
@@ -136,7 +136,7 @@ impl Queue {
     pub(crate) async fn available_bytes(&self, max_bytes: usize) -> Result<usize, QueueError> {
         let Found::Records(wanted) = self.peek(usize::MAX).await? else { return Ok(0) };
         let end = wanted.offsets.end;
-        let slice = match self.shell.reads.find_wanted(self.party, &self.partition(), &wanted, end, max_bytes) {
+        let slice = match self.reads().find_wanted(self.party, &self.partition(), &wanted, end, max_bytes) {
             Ok(Some(Records::Local(slice))) => Some(slice),
             Ok(None) => None,
             Ok(Some(Records::Remote(_))) | Err(Unread::Later(_)) => return Ok(max_bytes),
@@ -154,7 +154,7 @@ impl Queue {
         let found = patiently(|| {
             let view = partition.serving().ok_or(ErrorCode::NotLeaderOrFollower)?.view;
             let offsets = Offset(*offsets.start()).max(view.log_start)..end.min(view.high_watermark);
-            self.shell.reads.find(self.party, &partition, offsets, max_bytes, true, Isolation::ReadUncommitted)
+            self.reads().find(self.party, &partition, offsets, max_bytes, true, Isolation::ReadUncommitted)
         });
         Ok(self.batches(found.await.map_err(unreadable)?, end).await?.bytes)
     }
@@ -167,13 +167,17 @@ impl Queue {
         Ok(read.runs.iter().any(|run| (run.first..=run.last).contains(&offset.0)))
     }
 
+    fn reads(&self) -> &Reads {
+        &self.queues.services.reads
+    }
+
     /// Reads and verifies a slice. Without one, there is nothing below `end`.
     async fn batches(&self, slice: Option<Records>, end: Offset) -> Result<Batches, QueueError> {
         let Some(slice) = slice else { return Ok(Batches { bytes: Bytes::new(), next: end, aborted: Vec::new() }) };
         let aborted =
             slice.aborted().iter().map(|aborted| (aborted.producer_id, aborted.first_offset..aborted.marker)).collect();
         let next = slice.offsets().end;
-        let bytes = self.shell.reads.bytes_later(self.party, &self.partition(), slice).await.map_err(unreadable)?;
+        let bytes = self.reads().bytes_later(self.party, &self.partition(), slice).await.map_err(unreadable)?;
         Ok(Batches { bytes, next, aborted })
     }
 
@@ -195,11 +199,8 @@ impl Queue {
         if !is_costly {
             return Ok(find());
         }
-        self.shell
-            .heavy
-            .run(self.party, QUEUE_DECODE_BYTES, find)
-            .await
-            .ok_or_else(|| unreadable(ErrorCode::UnknownServerError))
+        let decoded = self.queues.services.heavy.run(self.party, QUEUE_DECODE_BYTES, find).await;
+        decoded.ok_or_else(|| unreadable(ErrorCode::UnknownServerError))
     }
 }
 

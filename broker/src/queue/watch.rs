@@ -15,10 +15,9 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, broadcast};
 use uuid::Uuid;
 
-use super::Queue;
+use super::{Queue, Queues};
 use crate::base::limits::{QUEUE_LOOKS, QUEUE_WATCH_TIME};
 use crate::base::sharing::Party;
-use crate::shell::Shell;
 
 /// A topic id and a partition's number.
 type PartitionId = (Uuid, i32);
@@ -55,9 +54,9 @@ pub(crate) struct News(broadcast::Receiver<PartitionId>);
 
 impl Watches {
     /// Returns the current watch of a group.
-    pub(crate) fn of(&self, shell: &Arc<Shell>, group: &str) -> Arc<Watch> {
+    pub(crate) fn of(&self, queues: &Arc<Queues>, group: &str) -> Arc<Watch> {
         let mut watches = self.0.lock();
-        let image = shell.image().position;
+        let image = queues.services.node.image().position;
         match watches.get(group).and_then(Weak::upgrade) {
             Some(watch) if watch.image == image => return watch,
             Some(watch) => watch.is_outdated.notify_one(),
@@ -68,7 +67,7 @@ impl Watches {
         let watch =
             Arc::new(Watch { image, quiet, news: broadcast::Sender::new(QUEUE_LOOKS), is_outdated: Notify::new() });
         watches.insert(group.to_owned(), Arc::downgrade(&watch));
-        tokio::spawn(Arc::clone(&watch).end_later(Arc::clone(shell), group.to_owned()));
+        tokio::spawn(Arc::clone(&watch).end_later(Arc::clone(queues), group.to_owned()));
         watch
     }
 
@@ -113,7 +112,7 @@ impl Watch {
             return true;
         }
 
-        let waiter = queue.shell.queues.new_number();
+        let waiter = queue.queues.new_number();
         let alarm = Arc::new(Alarm { partition, has_rung: AtomicBool::new(false), news: self.news.clone() });
         let mut answer = queue.ask(Action::Wait { waiter, for_records: true }).map(drop).boxed();
         let is_quiet = answer.poll_unpin(&mut Context::from_waker(&Waker::from(Arc::clone(&alarm)))).is_pending();
@@ -124,18 +123,18 @@ impl Watch {
     }
 
     /// Ends the watch after some time. Unused queues can then leave the memory, and the others notice a reset whose message was lost.
-    async fn end_later(self: Arc<Self>, shell: Arc<Shell>, group: String) {
+    async fn end_later(self: Arc<Self>, queues: Arc<Queues>, group: String) {
         let _ = tokio::time::timeout(QUEUE_WATCH_TIME, self.is_outdated.notified()).await;
-        shell.queues.watches.remove(&group, &self);
+        queues.watches.remove(&group, &self);
 
         let quiet = self.quiet.lock().take().unwrap_or_default();
         for (((topic_id, partition), QuietQueue { waiter, alarm, .. }), looks) in quiet.into_iter().zip(1..) {
-            if let Ok(queue) = Queue::open(&shell, &group, topic_id, partition, Origin::Members) {
+            if let Ok(queue) = Queue::open(&queues, &group, topic_id, partition, Origin::Members) {
                 drop(queue.ask(Action::EndWait(waiter)));
             }
             alarm.wake();
             if looks % QUEUE_LOOKS == 0 {
-                shell.queues.wait_for_next_looks(Party::new("", &group, ())).await;
+                queues.wait_for_next_looks(Party::new("", &group, ())).await;
             }
         }
     }

@@ -161,7 +161,7 @@ pub(crate) async fn serve(
     let ended = guarded.await.unwrap_or(CloseReason::Handler);
     connection.stream.close();
     connection.actions.run(&connection.shell.notifiers);
-    connection.shell.queues.sessions.close_connection(&connection.shell, client.connection.number);
+    connection.shell.queues.sessions.close_connection(&connection.shell.queues, client.connection.number);
     let client = client.address;
     match ended {
         CloseReason::ByClient | CloseReason::Stopping => tracing::debug!(%client, reason = %ended, "connection closed"),

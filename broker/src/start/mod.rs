@@ -48,7 +48,7 @@ use crate::config::Config;
 use crate::mirror::{self, Mirrors};
 use crate::peer::tls::PeerTls;
 use crate::peer::{PeerPort, ServingNode, connect_alone};
-use crate::queue::Queues;
+use crate::queue::{QueueServices, Queues};
 use crate::read::Reads;
 use crate::read::remote::RemoteReads;
 use crate::read::sessions::Sessions;
@@ -106,22 +106,32 @@ async fn start_node(config: Config) -> Result<Running, StartError> {
     let bound = [&kafka_addresses[..], &[http_address, registry_address]].concat();
     let buckets = Buckets::new(Arc::clone(&node));
     let remote_reads = RemoteReads::new(&node, Arc::clone(&buckets), &budget.pools);
+    let reads = Arc::new(Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics), remote_reads, &budget.pools));
+    let heavy = Arc::new(HeavyTasks::new(&budget, "batch_threads"));
+    let queue_services = QueueServices {
+        node: Arc::clone(&node),
+        notifiers: Arc::clone(&notifiers),
+        clocks,
+        metrics: Arc::clone(&metrics),
+        reads: Arc::clone(&reads),
+        heavy: Arc::clone(&heavy),
+    };
     let shell = Arc::new(Shell {
         endpoints: endpoints::client(&config, authorities, &node, &bound),
         mirrors: Mirrors::new(endpoints::mirror_guard(&config, &node, &bound)),
         deliveries: Deliveries::default(),
         backups: Backups::default(),
         own_clients: OnceLock::new(),
-        reads: Reads::new(Arc::clone(&notifiers), Arc::clone(&metrics), remote_reads, &budget.pools),
+        reads,
         buckets,
         node,
         notifiers,
         clocks,
         metrics,
         http_port: http_address.port(),
-        heavy: HeavyTasks::new(&budget, "batch_threads"),
+        heavy,
         sessions: Mutex::new(Sessions::new(config.fetch_sessions, first_session)),
-        queues: Queues::new(&budget.pools),
+        queues: Arc::new(Queues::new(queue_services, &budget.pools)),
         schemas: Schemas::new(&budget),
         broad_requests: BroadRequests::new(&budget),
         certificates,

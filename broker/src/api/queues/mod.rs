@@ -55,7 +55,7 @@ fn open(
             format!("{} has no partition {partition}", topic.name),
         ));
     }
-    let queue = Queue::open(&rights.context.shell, group, topic_id, partition, origin)?;
+    let queue = Queue::open(&rights.context.shell.queues, group, topic_id, partition, origin)?;
     Ok(queue.for_user(rights.context.session.user()))
 }
 

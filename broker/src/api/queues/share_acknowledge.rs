@@ -49,7 +49,7 @@ fn submit(context: &RequestContext, request: ShareAcknowledgeRequest) -> Result<
     });
     let acknowledgements = Acknowledgements::submit(&rights, &session, named, request.is_renew_ack);
     if epoch == -1 {
-        shell.queues.sessions.close(shell, &session);
+        shell.queues.sessions.close(&shell.queues, &session);
     }
     Ok((acknowledgements, lock_ms(context, &session.group)))
 }

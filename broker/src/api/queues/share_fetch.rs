@@ -85,7 +85,7 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
         0 if !acknowledged.is_empty() => {
             return Err(invalid("a request that opens a share session cannot acknowledge records"));
         }
-        0 => shell.queues.sessions.open(shell, member, context.client.connection.number),
+        0 => shell.queues.sessions.open(&shell.queues, member, context.client.connection.number),
         _ => shell.queues.sessions.resume(member, epoch),
     };
     let session = session.map_err(session_error)?;
@@ -98,7 +98,7 @@ fn begin(context: &RequestContext, request: &mut ShareFetchRequest) -> Result<Fe
     let mut partitions = session.update(added.iter().copied(), forgotten, exists);
     added.retain(|partition| partitions.binary_search(partition).is_ok());
     if epoch == -1 {
-        shell.queues.sessions.close(shell, &session);
+        shell.queues.sessions.close(&shell.queues, &session);
     }
     if epoch == -1 || request.is_renew_ack {
         added.clear();

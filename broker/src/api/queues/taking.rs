@@ -56,7 +56,8 @@ impl Taking<'_> {
 
         loop {
             let shell = &self.context.shell;
-            let watch = (self.partitions.len() > QUEUE_LOOKS).then(|| shell.queues.watches.of(shell, self.group));
+            let watch =
+                (self.partitions.len() > QUEUE_LOOKS).then(|| shell.queues.watches.of(&shell.queues, self.group));
             let news = watch.as_deref().map(Watch::news);
             let takings = self.take_once(watch.as_deref()).await?;
             let is_loading = takings.empty.iter().any(|(_, is_loaded)| !is_loaded);
