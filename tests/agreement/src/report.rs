@@ -1,12 +1,12 @@
 //! What a comparison found, and the page that says it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use highwater_protocol::api::ApiKey;
 
-use crate::accepted;
+use crate::accepted::{self, Accepted, Reason};
 use crate::compare::{Difference, differences};
 use crate::side::{Answer, CaseName};
 use crate::transcript::Answers;
@@ -14,10 +14,9 @@ use crate::transcript::Answers;
 /// What a comparison found.
 #[derive(Default)]
 pub struct Report {
-    /// Cases of each key: all, and those that differ by design.
-    keys: BTreeMap<i16, Counts>,
-    /// Cases that each accepted difference covers.
-    covered: BTreeMap<usize, BTreeSet<CaseName>>,
+    counts: Counts,
+    /// The accepted differences that a case has shown, by their position in the list.
+    covered: BTreeSet<usize>,
     /// What is neither the same nor accepted.
     pub open: Vec<String>,
 }
@@ -27,7 +26,6 @@ struct Counts {
     cases: usize,
     by_design: usize,
     open: usize,
-    versions: BTreeSet<i16>,
 }
 
 impl Report {
@@ -45,7 +43,7 @@ impl Report {
             report.open.push(format!("{}: only Kafka was asked", shown(case)));
         }
         for (number, accepted) in accepted::all().enumerate() {
-            if !report.covered.contains_key(&number) {
+            if !report.covered.contains(&number) {
                 report.open.push(format!(
                     "stale: no case shows the accepted difference {:?} {} {}: {} -> {}",
                     accepted.key, accepted.cases, accepted.path, accepted.kafka, accepted.ours
@@ -60,7 +58,7 @@ impl Report {
         for difference in differences {
             match accepted::all().position(|accepted| accepted.covers(case, difference)) {
                 Some(number) => {
-                    self.covered.entry(number).or_default().insert(case.clone());
+                    self.covered.insert(number);
                 }
                 None => {
                     is_open = true;
@@ -69,70 +67,73 @@ impl Report {
                 }
             }
         }
-        let counts = self.keys.entry(case.key).or_default();
-        counts.cases += 1;
-        counts.open += usize::from(is_open);
-        counts.by_design += usize::from(!is_open && !differences.is_empty());
-        counts.versions.insert(case.version);
+        self.counts.cases += 1;
+        self.counts.open += usize::from(is_open);
+        self.counts.by_design += usize::from(!is_open && !differences.is_empty());
     }
 
     /// All cases.
     pub fn cases(&self) -> usize {
-        self.keys.values().map(|counts| counts.cases).sum()
+        self.counts.cases
     }
 
     /// The page.
     pub fn page(&self) -> String {
-        let sum = |of: fn(&Counts) -> usize| self.keys.values().map(of).sum::<usize>();
-        let (cases, by_design, open) = (self.cases(), sum(|counts| counts.by_design), sum(|counts| counts.open));
-        let same = cases - by_design - open;
         let mut page = INTRODUCTION.to_owned();
-        write!(page, "\n| cases | same | different by design | open |\n|---|---|---|---|\n").expect("writes");
+        for (reason, heading) in SECTIONS {
+            writeln!(page, "\n### {heading}\n\n| requests and fields | difference |\n|---|---|").expect("writes");
+            for row in rows(reason) {
+                writeln!(page, "| {} | {} |", row.places.join(", "), row.words).expect("writes");
+            }
+        }
+
+        let Counts { cases, by_design, open } = self.counts;
+        let same = cases - by_design - open;
+        writeln!(page, "\n{METHOD}\n| cases | same | different as listed | open |\n|---|---|---|---|").expect("writes");
         writeln!(page, "| {cases} | {same} | {by_design} | {open} |").expect("writes");
-        write!(
-            page,
-            "\n## Keys and versions\n\n| key | versions | cases | same | different by design |\n|---|---|---|---|---|\n"
-        )
-        .expect("writes");
-        for (key, counts) in &self.keys {
-            let name = ApiKey::from_number(*key).map_or("", ApiKey::name);
-            let (first, last) = (counts.versions.first().unwrap_or(&0), counts.versions.last().unwrap_or(&0));
-            let same = counts.cases - counts.by_design - counts.open;
-            writeln!(page, "| {key} {name} | {first} to {last} | {} | {same} | {} |", counts.cases, counts.by_design)
-                .expect("writes");
-        }
-        write!(page, "\n## Accepted differences\n\n{REASONS}\n| key | versions | where | Kafka | Highwater | cases | reason |\n|---|---|---|---|---|---|---|\n")
-            .expect("writes");
-        for (number, accepted) in accepted::all().enumerate() {
-            let key = accepted.key.map_or("all", ApiKey::name);
-            let versions = match (*accepted.versions.start(), *accepted.versions.end()) {
-                (i16::MIN, i16::MAX) => "all".to_owned(),
-                (first, i16::MAX) => format!("{first} and up"),
-                (first, last) if first == last => first.to_string(),
-                (first, last) => format!("{first} to {last}"),
-            };
-            let place = match (accepted.cases, accepted.path) {
-                ("*", "") => "the answer".to_owned(),
-                ("*", path) => format!("`{path}`"),
-                (cases, "") => format!("cases `{cases}`"),
-                (cases, path) => format!("`{path}` in cases `{cases}`"),
-            };
-            let count = self.covered.get(&number).map_or(0, BTreeSet::len);
-            let (kafka, ours) = (value(accepted.kafka), value(accepted.ours));
-            let (reason, words) = (accepted.reason.words(), accepted.words);
-            writeln!(page, "| {key} | {versions} | {place} | {kafka} | {ours} | {count} | {reason}: {words} |")
-                .expect("writes");
-        }
         page
     }
 }
 
-fn value(pattern: &str) -> String {
-    match pattern {
-        "*" => "any".to_owned(),
-        "{*" => "an answer".to_owned(),
-        pattern => format!("`{}`", pattern.replace('|', "\\|")),
+/// The accepted differences that have the same explanation.
+struct Row {
+    words: &'static str,
+    places: Vec<String>,
+}
+
+fn rows(reason: Reason) -> Vec<Row> {
+    let mut rows: Vec<Row> = Vec::new();
+    for accepted in accepted::all().filter(|accepted| accepted.reason == reason) {
+        let place = place(accepted);
+        match rows.iter_mut().find(|row| row.words == accepted.words) {
+            Some(row) if row.places.contains(&place) => {}
+            Some(row) => row.places.push(place),
+            None => rows.push(Row { words: accepted.words, places: vec![place] }),
+        }
     }
+    rows
+}
+
+/// Names the request of a difference, and its versions, field and error codes as far as it has particular ones.
+fn place(accepted: &Accepted) -> String {
+    let Accepted { path, kafka, ours, .. } = *accepted;
+    let mut place = accepted.key.map_or("any", ApiKey::name).to_owned();
+
+    match (*accepted.versions.start(), *accepted.versions.end()) {
+        (i16::MIN, i16::MAX) => {}
+        (first, i16::MAX) => write!(place, " v{first} and up").expect("writes"),
+        (first, last) if first == last => write!(place, " v{first}").expect("writes"),
+        (first, last) => write!(place, " v{first} to v{last}").expect("writes"),
+    }
+
+    let names_field = !path.is_empty() && !path.ends_with('*');
+    if names_field || path.contains("configs[") {
+        write!(place, " `{path}`").expect("writes");
+    }
+    if path.ends_with("error_code") && !kafka.contains('*') && !ours.contains('*') {
+        write!(place, " ({ours} instead of {kafka})").expect("writes");
+    }
+    place
 }
 
 fn shown(case: &CaseName) -> String {
@@ -165,16 +166,32 @@ Kafka's clients and tools work with Highwater unchanged. This page lists what di
 7. **There is no JMX.** Each node serves [metrics](metrics.md) for Prometheus, under the names of kafka_exporter where it has one.
 8. **Many of Kafka's settings are stored and have no effect.** [Configuration](configuration.md#kafkas-settings) lists the others.
    Listeners, and the settings of TLS and logins, change only with a restart.
-9. **Topics have two more settings**, `flush.mode` and `delete.protection`. Kafka rejects them, so
+9. **Topics have more settings**, such as `flush.mode` and `delete.protection`. Kafka rejects them, so
    [exclude them](../operate/cluster.md#racks-and-mirrors) when you mirror there.
 10. **During an election, a partition has no leader**, where Kafka names the old one. Give sarama
     [more retries](../build/transactions.md#differences-from-apache-kafka).
 
+## Differences of single answers
+
+Highwater serves every version of a request that Kafka 3.9 served, also those that Kafka 4.0 removed. In the names of fields, `*` stands
+for any text. `tests/agreement/src/accepted.rs` has the cases that show each difference, and both answers.
+";
+
+/// A reason that is missing here would be missing on the page.
+const SECTIONS: [(Reason, &str); 5] = [
+    (Reason::Design, "By design"),
+    (Reason::Absent, "Concepts that Highwater does not have"),
+    (Reason::NotYet, "Not built yet"),
+    (Reason::OldVersion, "Older versions"),
+    (Reason::Defect, "Defects of Kafka"),
+];
+
+const METHOD: &str = "\
 ## How the answers are compared
 
 `tests/agreement` generates this page; do not edit it. The test sends the same requests to Apache Kafka 4.4.0 (one node, default
 settings) and to Highwater. It compares the decoded responses field by field, and whether the connection stays open. A case is one
-request in one version. Any difference that is not listed below fails the test.
+request in one version. Any difference that is not listed above fails the test.
 
 Some things differ from run to run or from server to server, so the test does not compare them exactly:
 
@@ -189,12 +206,4 @@ Some things differ from run to run or from server to server, so the test does no
   topics unless a request names them.
 
 One node that is never restarted cannot show differences in ended epochs, moved leaders and replicas that fall behind.
-";
-
-const REASONS: &str = "\
-- **older version**: Kafka 4.0 removed it. Highwater serves every version that Kafka 3.9 served.
-- **absent on purpose**: Highwater does not have this concept, for example the in-sync replica set or KRaft.
-- **by design**: a promise of Highwater, a limit that protects it, or a decision about a more useful answer.
-- **Kafka's defect**: Kafka's handler fails (UNKNOWN_SERVER_ERROR), never answers, or breaks Kafka's own rules.
-- **not built yet**: Highwater does not advertise it.
 ";
