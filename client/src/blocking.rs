@@ -7,8 +7,8 @@ use rustls::{ClientConnection, StreamOwned};
 use tokio::net::lookup_host;
 
 use crate::cluster::Client;
+use crate::connection::opening::{self, Stream};
 use crate::error::{Error, Kind, Result};
-use crate::opening::{self, Stream};
 
 /// A blocking connection to a broker that has accepted this client.
 #[derive(Debug)]

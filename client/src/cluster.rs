@@ -1,8 +1,9 @@
 //! The client's view of a cluster: its brokers, the leader of each partition, and one connection per broker.
 
 mod builder;
+mod needs;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -20,14 +21,11 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 pub use self::builder::ClientBuilder;
-use crate::admin::Admin;
+pub(crate) use self::needs::Needs;
+use crate::connection::route::Connector;
 use crate::connection::{Connection, Settings};
-use crate::consumer::ConsumerBuilder;
-use crate::denial::Needs;
-use crate::embedded::Connector;
 use crate::error::{Error, Kind, Result, check_code, no_partition};
 use crate::hooks::HookList;
-use crate::producer::ProducerBuilder;
 
 /// How long a new client waits for further brokers once one has answered.
 const SILENT_BROKER: Duration = Duration::from_secs(1);
@@ -173,7 +171,7 @@ struct Shared {
     connecting: Mutex<HashMap<i32, Arc<tokio::sync::Mutex<()>>>>,
     /// Addresses that were unreachable at the last attempt, so that the loss of a broker is logged once.
     unreachable: Mutex<BTreeSet<String>>,
-    /// Default of [`ProducerBuilder::create_topics`].
+    /// Default of [`crate::ProducerBuilder::create_topics`].
     creates_topics: bool,
     /// Counts requests that any broker can handle. They go to the brokers in turn, because a broker that is cut off
     /// from the others may respond with old metadata.
@@ -225,21 +223,6 @@ impl Client {
     /// Returns the property names that [`ClientBuilder::set`] accepts.
     pub fn properties() -> &'static [&'static str] {
         builder::KEYS
-    }
-
-    /// Configures a producer.
-    pub fn producer(&self) -> ProducerBuilder {
-        ProducerBuilder::new(self.clone())
-    }
-
-    /// Configures a consumer.
-    pub fn consumer(&self) -> ConsumerBuilder {
-        ConsumerBuilder::new(self.clone())
-    }
-
-    /// Returns an admin client.
-    pub fn admin(&self) -> Admin {
-        Admin::new(self.clone())
     }
 
     /// Fetches the metadata of these topics, or of all topics with `None`.

@@ -1,5 +1,10 @@
 //! A connection to a broker, driven by one task. Requests are pipelined; responses arrive in the order of the requests.
 
+pub(crate) mod opening;
+mod renewal;
+pub(crate) mod route;
+mod throttle;
+
 use std::collections::VecDeque;
 use std::future::Future;
 use std::io::{ErrorKind, IoSlice};
@@ -23,14 +28,14 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use self::opening::{Opened, Stream, Versions};
+use self::renewal::Renewal;
+use self::route::{Connector, Gate};
+use self::throttle::Throttle;
 use crate::buffers::Buffers;
-use crate::embedded::{Connector, Gate};
 use crate::error::{Error, Kind, Result};
 use crate::hooks::{ConnectAttempt, FinishedRequest, HookList};
-use crate::opening::{self, Opened, Stream, Versions};
-use crate::renewal::{self, Renewal};
 use crate::sasl::Sasl;
-use crate::throttle::Throttle;
 use crate::tls::{self, Tls};
 
 /// Largest response that is accepted.
@@ -539,7 +544,7 @@ async fn read_response(read: &mut (impl AsyncRead + Unpin), buffers: &mut Buffer
     read_rest(read, buffers.take(length.min(BROKER_READ_BYTES)), length).await
 }
 
-pub(crate) async fn read_frame(read: &mut (impl AsyncRead + Unpin)) -> std::io::Result<BytesMut> {
+async fn read_frame(read: &mut (impl AsyncRead + Unpin)) -> std::io::Result<BytesMut> {
     let length = read_length(read).await?;
     read_rest(read, BytesMut::with_capacity(length.min(READ_BYTES)), length).await
 }
@@ -575,31 +580,8 @@ async fn read_rest(
 mod tests {
     use std::net::Ipv4Addr;
 
-    use highwater_protocol::message::{FetchRequest, FetchResponse};
-
     use super::*;
-    use crate::fake_broker::{start_and_connect, start_broker};
-
-    /// Requests behind a throttled one timed out, and were repeated on a new connection.
-    #[tokio::test]
-    async fn a_throttle_delays_requests_and_their_time_limits() {
-        const THROTTLE: Duration = Duration::from_millis(1500);
-        let (tell, mut arrivals) = mpsc::unbounded_channel();
-        let client = start_and_connect(&[1], move |asked| {
-            tell.send(Instant::now()).expect("the test waits");
-            let throttle_time_ms = THROTTLE.as_millis() as i32;
-            asked.respond(|_: FetchRequest| FetchResponse { throttle_time_ms, ..FetchResponse::default() })
-        });
-        let connection = client.await.connection(1).await.expect("connects");
-        // With and without tags in the header of the response.
-        connection.send(&FetchRequest::default(), 11).expect("sends").await.expect("answers");
-        for _ in 0..2 {
-            let answer = connection.send_with_timeout(&FetchRequest::default(), 12, Some(THROTTLE * 2 / 3));
-            answer.expect("sends").await.expect("the throttle does not count");
-        }
-        let times = [(); 3].map(|()| arrivals.try_recv().expect("three requests"));
-        assert!(times[1] - times[0] >= THROTTLE && times[2] - times[1] >= THROTTLE, "{times:?}");
-    }
+    use crate::fake_broker::start_broker;
 
     /// The first address of a host name used up the whole time limit.
     #[tokio::test]

@@ -9,9 +9,8 @@ use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::message::{FindCoordinatorRequest, Request};
 use parking_lot::Mutex;
 
-use crate::cluster::{Broker, Client};
+use crate::cluster::{Broker, Client, Needs};
 use crate::connection::Connection;
-use crate::denial::Needs;
 use crate::error::{Error, Result, check_code};
 
 /// Shortest and longest pause between retries.

@@ -5,15 +5,12 @@ use std::borrow::Cow;
 use highwater_protocol::acl::{Operation, ResourceType};
 use highwater_protocol::error_code::ErrorCode;
 
-use crate::cluster::Client;
-use crate::error::{Error, Kind, Result};
-
 /// A resource that a broker does not let this client use.
 #[derive(Clone, Debug)]
 pub(crate) struct Denial {
-    user: Option<String>,
-    resource_type: ResourceType,
-    name: String,
+    pub(crate) user: Option<String>,
+    pub(crate) resource_type: ResourceType,
+    pub(crate) name: String,
 }
 
 /// Returns what an error code denies.
@@ -30,28 +27,6 @@ pub(crate) fn denied_type(code: ErrorCode) -> Option<ResourceType> {
 /// Returns the name that an error code is about, of a request for a group and a topic.
 pub(crate) fn denied_name<'a>(code: i16, group: &'a str, topic: &'a str) -> &'a str {
     if denied_type(ErrorCode::from_number(code)) == Some(ResourceType::Group) { group } else { topic }
-}
-
-/// Adds to an error what the client needs for a request.
-pub(crate) trait Needs {
-    /// If the broker denied something, the error says that the client needs `operation` on the topic or group `name`.
-    fn needs(self, client: &Client, operation: Operation, name: &str) -> Self;
-}
-
-impl Needs for Error {
-    fn needs(self, client: &Client, operation: Operation, name: &str) -> Self {
-        let Some(resource_type) = self.code().and_then(denied_type).filter(|_| self.kind() == Kind::Denied) else {
-            return self;
-        };
-        let denial = Denial { user: client.user().map(str::to_owned), resource_type, name: name.to_owned() };
-        self.with_denial(denial).needing(operation)
-    }
-}
-
-impl<T> Needs for Result<T> {
-    fn needs(self, client: &Client, operation: Operation, name: &str) -> Self {
-        self.map_err(|error| error.needs(client, operation, name))
-    }
 }
 
 impl Denial {

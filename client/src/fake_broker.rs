@@ -3,6 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
+use bytes::BytesMut;
 use highwater_protocol::api::ApiKey;
 use highwater_protocol::error_code::ErrorCode;
 use highwater_protocol::frame::{self, RequestHeader};
@@ -18,12 +19,10 @@ use highwater_protocol::message::{
     MetadataResponse, Request,
 };
 use highwater_protocol::wire::{Chunk, Reader};
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::tcp::OwnedReadHalf;
 use tokio::net::{TcpListener, TcpStream};
 use uuid::Uuid;
-
-use crate::cluster::Client;
-use crate::connection::read_frame;
 
 /// The only topic that exists at the start.
 pub(crate) const TOPIC: &str = "t";
@@ -90,16 +89,8 @@ impl ReceivedRequest {
     }
 }
 
-/// Starts a broker with id 1 and connects a client. The topic has one partition for each of `leaders`.
-pub(crate) async fn start_and_connect(
-    leaders: &'static [i32],
-    respond_with: impl Fn(ReceivedRequest) -> ResponseFrame + Send + Sync + 'static,
-) -> Client {
-    Client::builder(start_broker(leaders, &[], respond_with).await.to_string()).connect().await.expect("connects")
-}
-
-/// Starts a broker as [`start_and_connect`] does, and returns its address. `highest` limits the versions of requests; a limit below
-/// 0 removes the request.
+/// Starts a broker with id 1, and returns its address. The topic has one partition for each of `leaders`. `highest`
+/// limits the versions of requests; a limit below 0 removes the request.
 pub(crate) async fn start_broker(
     leaders: &'static [i32],
     highest: &'static [(ApiKey, i16)],
@@ -143,6 +134,13 @@ pub(crate) async fn serve(stream: TcpStream, respond_with: impl Fn(ReceivedReque
             None => std::future::pending().await,
         }
     }
+}
+
+async fn read_frame(read: &mut OwnedReadHalf) -> std::io::Result<BytesMut> {
+    let length = read.read_u32().await?;
+    let mut frame = BytesMut::zeroed(length as usize);
+    read.read_exact(&mut frame).await?;
+    Ok(frame)
 }
 
 pub(crate) fn versions(highest: &[(ApiKey, i16)]) -> ApiVersionsResponse {

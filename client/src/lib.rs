@@ -23,26 +23,28 @@ pub mod embedded;
 mod error;
 #[cfg(test)]
 mod fake_broker;
+mod fetched;
 pub mod group;
 mod handler;
 pub mod hooks;
 mod lz4;
-mod opening;
 mod probe;
 pub mod producer;
 mod property;
 pub mod queue;
+mod read_options;
 mod record;
 #[cfg(feature = "registry")]
 pub mod registry;
-mod renewal;
 mod sasl;
 mod share;
 mod statistics;
 #[doc(hidden)]
 pub mod suggestion;
-mod throttle;
+#[cfg(test)]
+mod test_records;
 mod tls;
+mod topic_partition;
 #[cfg(feature = "opentelemetry")]
 mod trace;
 #[cfg(any(feature = "json", feature = "protobuf"))]

@@ -26,9 +26,9 @@ pub use self::receipt::Receipt;
 pub use self::receive::Receive;
 pub use self::received::{Received, ReceivedRecord};
 pub use self::settle::Settlement;
-use crate::cluster::{Client, Topic};
+use crate::cluster::{Client, Needs, Topic};
 use crate::connection::Connection;
-use crate::denial::{Needs, denied_name};
+use crate::denial::denied_name;
 use crate::error::{Error, Kind, Result, check_code};
 
 /// How long the leaders of a topic are used without asking again.

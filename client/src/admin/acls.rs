@@ -9,7 +9,7 @@ use highwater_protocol::message::describe_acls_request::DescribeAclsRequest;
 use super::Admin;
 use super::results::only;
 use super::topics::missing_result;
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 
 /// Stands for every value in a filter.

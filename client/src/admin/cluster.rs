@@ -12,8 +12,7 @@ use highwater_protocol::message::{
 
 use super::topics::missing_result;
 use super::{Admin, TIMEOUT_MS};
-use crate::cluster::Broker;
-use crate::denial::Needs;
+use crate::cluster::{Broker, Needs};
 use crate::error::{Kind, Result, check_code};
 
 /// Endpoint type of brokers, as opposed to controllers.

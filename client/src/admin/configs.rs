@@ -14,7 +14,7 @@ use highwater_protocol::message::incremental_alter_configs_response::AlterConfig
 use super::results::in_order;
 use super::topics::missing_result;
 use super::{Admin, TIMEOUT_MS};
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
 /// The resource type of the levels of a broker's log.

@@ -7,8 +7,7 @@ use highwater_protocol::message::OffsetForLeaderEpochRequest;
 use highwater_protocol::message::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 
 use super::Admin;
-use crate::cluster::Topic;
-use crate::denial::Needs;
+use crate::cluster::{Needs, Topic};
 use crate::error::{Result, check_code};
 
 impl Admin {

@@ -12,9 +12,8 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::{Admin, ClusterDescription};
-use crate::cluster::Broker;
+use crate::cluster::{Broker, Needs};
 use crate::connection::Connection;
-use crate::denial::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 
 /// How long a node may take to answer.

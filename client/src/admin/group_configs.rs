@@ -8,7 +8,7 @@ use highwater_protocol::message::incremental_alter_configs_request::{
 
 use super::topics::missing_result;
 use super::{Admin, ConfigChange, ConfigEntry, Operation};
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
 /// The resource type of a group's settings.

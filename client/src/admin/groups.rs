@@ -15,8 +15,9 @@ use highwater_protocol::message::{
 
 use super::live_groups::groups_of;
 use super::{Admin, TIMEOUT_MS};
+use crate::cluster::Needs;
 use crate::coordinator::KeyType;
-use crate::denial::{Needs, denied_name};
+use crate::denial::denied_name;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::group::offsets::{LAST_VERSION_WITH_NAMES, offset_fetch_code, offset_fetch_group, offset_fetch_request};
 use crate::group::subscription::decode_assignment;

@@ -4,7 +4,7 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::message::DescribeLogDirsRequest;
 
 use super::Admin;
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
 /// A broker's log directory.

@@ -11,7 +11,7 @@ use highwater_protocol::mirror::{MirrorOperation, Severity};
 
 use super::Admin;
 use super::mirrors::{MirrorFinding, known};
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
 /// The node asks the source before it answers, for up to two minutes.

@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::Admin;
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 
 /// How long a node may take to report its partitions.

@@ -18,6 +18,7 @@ mod partitions;
 mod quotas;
 mod remote_storage;
 mod restore;
+pub(crate) mod restore_operation;
 mod results;
 mod share_groups;
 mod subscriptions;
@@ -65,7 +66,7 @@ pub use user_import::{StoredPassword, StoredUser};
 pub use users::User;
 
 use crate::cluster::Client;
-use crate::consumer::Isolation;
+use crate::read_options::Isolation;
 
 /// Time limit for brokers to carry out a request.
 const TIMEOUT_MS: i32 = 30_000;
@@ -84,6 +85,13 @@ const TIMEOUT_MS: i32 = 30_000;
 pub struct Admin {
     client: Client,
     isolation: Isolation,
+}
+
+impl Client {
+    /// Returns an admin client.
+    pub fn admin(&self) -> Admin {
+        Admin::new(self.clone())
+    }
 }
 
 impl Admin {

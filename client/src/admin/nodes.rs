@@ -9,7 +9,7 @@ use highwater_protocol::node_operation::NodeOperation;
 use super::Admin;
 use super::unusable::{NodeRefusal, UnusableReplica};
 use crate::TopicPartition;
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
 /// The nodes of a cluster, and what is moving between them.

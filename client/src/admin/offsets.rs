@@ -10,10 +10,9 @@ use highwater_protocol::message::list_offsets_request::{ListOffsetsPartition, Li
 use tokio::time::Instant;
 
 use super::{Admin, TIMEOUT_MS};
-use crate::cluster::RETRY_BACKOFF;
-use crate::consumer::StartFrom;
-use crate::denial::Needs;
+use crate::cluster::{Needs, RETRY_BACKOFF};
 use crate::error::{Error, Result, check_code};
+use crate::read_options::StartFrom;
 
 /// How long to retry while a partition has no leader.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);

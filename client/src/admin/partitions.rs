@@ -13,7 +13,7 @@ use highwater_protocol::message::list_partition_reassignments_request::ListParti
 
 use super::topics::missing_result;
 use super::{Admin, TIMEOUT_MS};
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 use crate::group::TopicPartition;
 

@@ -8,7 +8,7 @@ use highwater_protocol::message::{AlterClientQuotasRequest, DescribeClientQuotas
 
 use super::Admin;
 use super::results::{in_order, only};
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
 /// New values of limits, by name. `None` removes a limit.

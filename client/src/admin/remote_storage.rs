@@ -9,7 +9,7 @@ use highwater_protocol::message::describe_remote_storage_response::{self as wire
 use uuid::Uuid;
 
 use super::Admin;
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
 /// The result of [`Admin::describe_remote_storage`]. Ages are by the clock of the node.

@@ -9,10 +9,11 @@ use highwater_protocol::message::{RestoreBackupRequest, RestoreBackupResponse};
 use uuid::Uuid;
 
 use super::Admin;
-use crate::denial::Needs;
-use crate::embedded::RestoreOperation;
+use super::restore_operation::RestoreOperation;
+use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
-use crate::{StartFrom, TopicPartition};
+use crate::read_options::StartFrom;
+use crate::topic_partition::TopicPartition;
 
 /// How long a node may take for one request. It reads the bucket a few times for each partition.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(3600);

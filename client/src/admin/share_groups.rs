@@ -21,7 +21,8 @@ use highwater_protocol::message::{
 
 use super::topics::missing_result;
 use super::{Admin, CommittedOffset, GroupDescription, GroupListing, MemberDescription};
-use crate::denial::{Needs, denied_name};
+use crate::cluster::Needs;
+use crate::denial::denied_name;
 use crate::error::{Result, check_code};
 
 /// The type and the protocol type of a share group.

@@ -16,8 +16,7 @@ use uuid::Uuid;
 
 use super::results::{in_order, only};
 use super::{Admin, TIMEOUT_MS};
-use crate::cluster::{RETRY_BACKOFF, Topic};
-use crate::denial::Needs;
+use crate::cluster::{Needs, RETRY_BACKOFF, Topic};
 use crate::error::{Error, Kind, Result, check_code, no_partition};
 
 /// A topic to create.

@@ -14,9 +14,8 @@ use tokio::time::Instant;
 
 use super::Admin;
 use super::topics::missing_result;
-use crate::cluster::RETRY_BACKOFF;
+use crate::cluster::{Needs, RETRY_BACKOFF};
 use crate::coordinator::KeyType;
-use crate::denial::Needs;
 use crate::error::{Error, Result, check_code};
 use crate::group::milliseconds;
 

@@ -10,7 +10,7 @@ use highwater_protocol::scram::ImportOutcome;
 
 use super::Admin;
 use super::results::in_order;
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::sasl::ScramMechanism;
 

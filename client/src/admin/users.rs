@@ -14,7 +14,7 @@ use highwater_protocol::scram;
 
 use super::Admin;
 use super::topics::missing_result;
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::sasl::ScramMechanism;
 

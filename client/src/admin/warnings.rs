@@ -6,7 +6,7 @@ use highwater_protocol::acl::Operation;
 use highwater_protocol::message::{DescribeNodesRequest, DescribeNodesResponse};
 
 use super::Admin;
-use crate::denial::Needs;
+use crate::cluster::Needs;
 use crate::error::{Result, check_code};
 
 impl Admin {

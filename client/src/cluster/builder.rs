@@ -8,8 +8,8 @@ use parking_lot::Mutex;
 
 use super::{Client, RETRY_BACKOFF, SILENT_BROKER, Shared};
 use crate::bootstrap::{Bootstrap, Protocol};
+use crate::connection::route::{Connector, Gate};
 use crate::connection::{Connection, Settings};
-use crate::embedded::{Connector, Gate};
 use crate::error::Result;
 use crate::hooks::{HookList, Hooks};
 use crate::probe::Prober;

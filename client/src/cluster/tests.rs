@@ -1,10 +1,18 @@
 //! Clients whose brokers are replaced, restarted or unreachable.
 
 use highwater_protocol::api::ApiKey;
-use highwater_protocol::message::ApiVersionsRequest;
+use highwater_protocol::message::{ApiVersionsRequest, FetchRequest, FetchResponse};
 
 use super::*;
-use crate::fake_broker::{self, TOPIC, start_and_connect, start_broker, start_broker_on};
+use crate::fake_broker::{self, ReceivedRequest, ResponseFrame, TOPIC, start_broker, start_broker_on};
+
+/// Starts a broker as [`start_broker`] does, and connects a client.
+pub(crate) async fn start_and_connect(
+    leaders: &'static [i32],
+    respond_with: impl Fn(ReceivedRequest) -> ResponseFrame + Send + Sync + 'static,
+) -> Client {
+    Client::builder(start_broker(leaders, &[], respond_with).await.to_string()).connect().await.expect("connects")
+}
 
 fn topic(id: u128, leader: i32, leader_epoch: i32) -> Topic {
     let partition =
@@ -132,4 +140,25 @@ async fn losing_a_broker_is_logged_once_and_so_is_its_return() {
     assert_eq!(lines.len(), 2, "{lines:?}");
     assert!(lines[0].starts_with(&format!("lost the broker at {address}")), "{lines:?}");
     assert_eq!(lines[1], format!("broker at {address} is back"));
+}
+
+/// Requests behind a throttled one timed out, and were repeated on a new connection.
+#[tokio::test]
+async fn a_throttle_delays_requests_and_their_time_limits() {
+    const THROTTLE: Duration = Duration::from_millis(1500);
+    let (tell, mut arrivals) = tokio::sync::mpsc::unbounded_channel();
+    let client = start_and_connect(&[1], move |asked| {
+        tell.send(Instant::now()).expect("the test waits");
+        let throttle_time_ms = THROTTLE.as_millis() as i32;
+        asked.respond(|_: FetchRequest| FetchResponse { throttle_time_ms, ..FetchResponse::default() })
+    });
+    let connection = client.await.connection(1).await.expect("connects");
+    // With and without tags in the header of the response.
+    connection.send(&FetchRequest::default(), 11).expect("sends").await.expect("answers");
+    for _ in 0..2 {
+        let answer = connection.send_with_timeout(&FetchRequest::default(), 12, Some(THROTTLE * 2 / 3));
+        answer.expect("sends").await.expect("the throttle does not count");
+    }
+    let times = [(); 3].map(|()| arrivals.try_recv().expect("three requests"));
+    assert!(times[1] - times[0] >= THROTTLE && times[2] - times[1] >= THROTTLE, "{times:?}");
 }

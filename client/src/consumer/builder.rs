@@ -8,10 +8,10 @@ use tokio::sync::mpsc;
 
 use super::fetcher::Fetcher;
 use super::membership::Membership;
-use super::partitions::{PartitionState, Shared};
 use super::{Consumer, Fetch, Isolation, StartFrom};
 use crate::cluster::Client;
 use crate::error::{Error, Kind, Result};
+use crate::fetched::partitions::{PartitionState, Shared};
 use crate::group::{Assignor, Commit, GroupProtocol, GroupSettings, RebalanceListener};
 use crate::property;
 
@@ -71,6 +71,13 @@ pub struct ConsumerBuilder {
     pub(super) group: Option<String>,
     pub(super) commit_interval: Duration,
     pub(super) settings: GroupSettings,
+}
+
+impl Client {
+    /// Configures a consumer.
+    pub fn consumer(&self) -> ConsumerBuilder {
+        ConsumerBuilder::new(self.clone())
+    }
 }
 
 impl ConsumerBuilder {

@@ -7,10 +7,10 @@ use tokio::sync::mpsc;
 use uuid::Uuid;
 
 use super::fetcher::Fetcher;
-use super::partitions::{PartitionState, Shared};
 use super::{Consumer, Fetch, Isolation};
 use crate::cluster::Client;
 use crate::error::Result;
+use crate::fetched::partitions::{PartitionState, Shared};
 use crate::group::{OffsetAndMetadata, TopicPartition};
 
 impl Consumer {

@@ -18,15 +18,14 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::aborted::AbortedTransactions;
-use super::batch::ConsumerBatch;
-use super::partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
 use super::{Fetch, Isolation, StartFrom};
 use crate::admin::Admin;
 use crate::buffers::Buffers;
-use crate::cluster::{Broker, Client, RETRY_BACKOFF};
+use crate::cluster::{Broker, Client, Needs, RETRY_BACKOFF};
 use crate::connection::Connection;
-use crate::denial::Needs;
 use crate::error::{Error, Kind, Result};
+use crate::fetched::batch::ConsumerBatch;
+use crate::fetched::partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
 
 /// First version of Fetch with `last_fetched_epoch`.
 const LAST_FETCHED_EPOCH_VERSION: i16 = 12;

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 
 use super::Consumer;
-use super::partitions::{ConsumerEvent, Shared};
 use crate::cluster::Client;
 use crate::error::{Error, Kind, Result};
+use crate::fetched::partitions::{ConsumerEvent, Shared};
 use crate::group::{Group, GroupSettings, Member, OffsetAndMetadata, TopicPartition, watch_member};
 use crate::record::ConsumerRecord;
 

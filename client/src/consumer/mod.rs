@@ -1,12 +1,10 @@
 //! The consumer: reads configured partitions, or those that its group assigns, as a stream of records.
 
 pub(crate) mod aborted;
-mod batch;
 mod builder;
 mod exact;
 mod fetcher;
 mod membership;
-pub(crate) mod partitions;
 #[cfg(test)]
 mod tests;
 mod worker;
@@ -21,53 +19,19 @@ use futures_core::Stream;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-pub use batch::{BatchRecords, ConsumerBatch, ConsumerRecordRef};
 pub use builder::ConsumerBuilder;
 use membership::Membership;
-use partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
 
 use crate::error::{Error, Kind, Result};
-use crate::property::{MAX_DURATION, invalid_value};
+pub use crate::fetched::batch::{BatchRecords, ConsumerBatch, ConsumerRecordRef};
+use crate::fetched::partitions::{ConsumerEvent, FetchedRecords, PartitionState, Shared};
+use crate::property::MAX_DURATION;
+pub use crate::read_options::{Isolation, StartFrom};
 use crate::record::ConsumerRecord;
 
 /// How long a group member returns buffered records before it lets other tasks run. Its heartbeats and commits may need
 /// the same thread. Tokio's budget does not help, because it counts calls, however long the work between them takes.
 const YIELD_INTERVAL: Duration = Duration::from_millis(10);
-
-/// The first record to read.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum StartFrom {
-    /// The first record that still exists.
-    Earliest,
-    /// The first record written from now on.
-    Latest,
-    /// The record at this offset.
-    Offset(i64),
-    /// The first record with this timestamp or a later one, in milliseconds since the Unix epoch.
-    Timestamp(i64),
-}
-
-/// Which records of transactions a consumer returns.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Isolation {
-    /// All of them, including those of open and aborted transactions.
-    #[default]
-    ReadUncommitted = 0,
-    /// Only those of committed transactions. A partition ends at the first record of its oldest open transaction.
-    ReadCommitted = 1,
-}
-
-impl std::str::FromStr for Isolation {
-    type Err = Error;
-
-    fn from_str(name: &str) -> Result<Self> {
-        match name.trim().to_ascii_lowercase().as_str() {
-            "read_uncommitted" => Ok(Self::ReadUncommitted),
-            "read_committed" => Ok(Self::ReadCommitted),
-            _ => Err(invalid_value("isolation.level", name, "read_committed or read_uncommitted")),
-        }
-    }
-}
 
 /// Limits of fetch requests and of the consumer's buffer.
 ///

@@ -14,7 +14,8 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::*;
-use crate::fake_broker::{TOPIC, start_and_connect};
+use crate::cluster::tests::start_and_connect;
+use crate::fake_broker::TOPIC;
 
 const DEADLINE: Duration = Duration::from_secs(20);
 

@@ -21,10 +21,10 @@ use super::assignor::{Assignor, Counts, Subscriber};
 use super::offsets::TIMEOUT;
 use super::subscription::{Subscription, decode_assignment, encode_assignment};
 use super::{Group, Identity, PartitionSet, milliseconds};
-use crate::consumer::partitions::ConsumerEvent;
+use crate::cluster::Needs;
 use crate::coordinator::Backoff;
-use crate::denial::Needs;
 use crate::error::{Error, Kind, Result, check_code};
+use crate::fetched::partitions::ConsumerEvent;
 
 /// The protocol type of consumers in JoinGroup.
 const PROTOCOL_TYPE: &str = "consumer";

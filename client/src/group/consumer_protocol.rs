@@ -15,10 +15,11 @@ use uuid::Uuid;
 
 use super::offsets::TIMEOUT;
 use super::{Group, Identity, PartitionSet, TopicPartition, milliseconds};
-use crate::consumer::partitions::ConsumerEvent;
+use crate::cluster::Needs;
 use crate::coordinator::Backoff;
-use crate::denial::{Needs, denied_name};
+use crate::denial::denied_name;
 use crate::error::{Error, Result, check_code};
+use crate::fetched::partitions::ConsumerEvent;
 
 /// First version in which members choose their own id and may subscribe to a pattern.
 const VERSION: i16 = 1;

@@ -5,8 +5,8 @@
 use tokio::time::Instant;
 
 use super::{Commit, Group, TopicPartition};
-use crate::consumer::partitions::PartitionState;
 use crate::error::{Error, Kind, Result};
+use crate::fetched::partitions::PartitionState;
 
 /// The uncommitted records of a partition that was revoked or lost.
 #[derive(Debug)]

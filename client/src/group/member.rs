@@ -10,9 +10,9 @@ use tokio::task::JoinHandle;
 use super::classic::ClassicMember;
 use super::consumer_protocol::ConsumerProtocolMember;
 use super::{Group, GroupProtocol};
-use crate::consumer::partitions::ConsumerEvent;
 use crate::coordinator::Backoff;
 use crate::error::{Error, Kind, Result};
+use crate::fetched::partitions::ConsumerEvent;
 
 /// Time limit for the last commit, because `close` waits for it.
 const LAST_COMMIT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -39,31 +39,10 @@ pub(crate) use settings::GroupSettings;
 pub use settings::{Commit, GroupProtocol};
 
 use crate::cluster::Client;
-use crate::consumer::partitions::{ConsumerEvent, PartitionState, Shared};
 use crate::coordinator::{Coordinator, KeyType};
 use crate::error::{Error, Kind, Result};
-
-/// A topic and a partition number.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct TopicPartition {
-    /// The topic's name.
-    pub topic: String,
-    /// The partition number.
-    pub partition: i32,
-}
-
-impl TopicPartition {
-    /// Names a partition.
-    pub fn new(topic: impl Into<String>, partition: i32) -> Self {
-        Self { topic: topic.into(), partition }
-    }
-}
-
-impl std::fmt::Display for TopicPartition {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(formatter, "{}-{}", self.topic, self.partition)
-    }
-}
+use crate::fetched::partitions::{ConsumerEvent, PartitionState, Shared};
+pub use crate::topic_partition::TopicPartition;
 
 /// A set of partitions, usually those that a member owns.
 pub(crate) type PartitionSet = BTreeSet<TopicPartition>;

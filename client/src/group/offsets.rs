@@ -21,8 +21,9 @@ use tokio::task::coop::unconstrained;
 use tokio::time::Instant;
 
 use super::{Commit, Group, GroupProtocol, Identity, PartitionSet, TopicPartition};
+use crate::cluster::Needs;
 use crate::coordinator::Backoff;
-use crate::denial::{Needs, denied_name};
+use crate::denial::denied_name;
 use crate::error::{Error, Kind, Result, check_code};
 use crate::record::ConsumerRecord;
 

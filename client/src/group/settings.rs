@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::assignor::Assignor;
 use super::listener::RebalanceListener;
-use crate::consumer::{Isolation, StartFrom};
 use crate::error::{Error, Kind, Result};
 use crate::property;
+use crate::read_options::{Isolation, StartFrom};
 
 /// The protocol between members and coordinator.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -30,8 +30,6 @@ use crate::property;
 use crate::record::{Record, RecordMeta, RecordRef};
 use accumulator::{Accumulator, BatchSettings};
 pub use delivery::Delivery;
-#[cfg(test)]
-pub(crate) use encoder::tests::any_records;
 use sender::{RequestSettings, Sender, Shared};
 use session::Session;
 pub use transaction::{Transaction, TransactionalProducer, TransactionalProducerBuilder};
@@ -96,6 +94,13 @@ pub struct ProducerBuilder {
     metadata_max_age: Duration,
     default_topic: Option<String>,
     creates_topics: bool,
+}
+
+impl Client {
+    /// Configures a producer.
+    pub fn producer(&self) -> ProducerBuilder {
+        ProducerBuilder::new(self.clone())
+    }
 }
 
 impl ProducerBuilder {

@@ -23,9 +23,8 @@ use super::accumulator::{Accumulator, BatchSettings, Outcome, OutgoingBatch, Par
 use super::request::{Request, TOPIC_ID_VERSION, TopicBatches};
 use super::session::Session;
 use crate::buffers::Buffers;
-use crate::cluster::{Broker, Client, RETRY_BACKOFF};
+use crate::cluster::{Broker, Client, Needs, RETRY_BACKOFF};
 use crate::connection::{Connection, decode};
-use crate::denial::Needs;
 use crate::error::{Error, Kind, Result, check_code};
 
 /// State shared by a producer and its sender.

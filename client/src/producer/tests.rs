@@ -9,7 +9,8 @@ use highwater_protocol::message::produce_response::{PartitionProduceResponse, Pr
 use highwater_protocol::message::{InitProducerIdRequest, InitProducerIdResponse, ProduceRequest};
 
 use super::*;
-use crate::fake_broker::{ReceivedRequest, ResponseFrame, TOPIC, start_and_connect, start_broker};
+use crate::cluster::tests::start_and_connect;
+use crate::fake_broker::{ReceivedRequest, ResponseFrame, TOPIC, start_broker};
 
 fn answered(asked: ReceivedRequest, error_code: ErrorCode, message: Option<&str>) -> ResponseFrame {
     match asked.key {

@@ -8,7 +8,7 @@ use super::pace::Pace;
 use super::requests::Registry;
 use super::transport::{Settings, Transport};
 use super::url::Url;
-use crate::embedded::Gate;
+use crate::connection::route::Gate;
 use crate::{Client, Sasl, Tls, property};
 
 /// Configures a [`Registry`].

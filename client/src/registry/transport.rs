@@ -20,7 +20,7 @@ use super::error::{RegistryError, RegistryErrorKind, Result};
 use super::pace::{Pace, Urgency};
 use super::url::Url;
 use crate::connection::resolve;
-use crate::embedded::Gate;
+use crate::connection::route::Gate;
 use crate::{Sasl, Tls};
 
 const MAX_ANSWER_BYTES: usize = 32 << 20;

@@ -9,8 +9,8 @@ use highwater_protocol::records::batch::{Batch, HEADER_BYTES, RecordsError, veri
 
 use super::{PartitionId, ShareRecord};
 use crate::buffers::Buffers;
-use crate::consumer::ConsumerBatch;
 use crate::error::{Error, Kind};
+use crate::fetched::batch::ConsumerBatch;
 
 /// What a fetch has locked in one partition.
 #[derive(Debug, Default)]

@@ -13,9 +13,9 @@ use tokio::time::{Instant, sleep};
 
 use super::PartitionId;
 use super::builder::Settings;
-use crate::cluster::{Client, RETRY_BACKOFF};
+use crate::cluster::{Client, Needs, RETRY_BACKOFF};
 use crate::coordinator::{Backoff, Coordinator, KeyType};
-use crate::denial::{Needs, denied_name};
+use crate::denial::denied_name;
 use crate::error::{Error, Result, check_code};
 
 /// The member epochs that mean joining and leaving.

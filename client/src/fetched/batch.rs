@@ -13,7 +13,7 @@ use crate::hooks::TransferredBatch;
 use crate::lz4;
 use crate::record::ConsumerRecord;
 
-/// Consecutive records of one partition, at least one. [`Consumer::next_batch`](super::Consumer::next_batch) returns
+/// Consecutive records of one partition, at least one. [`Consumer::next_batch`](crate::Consumer::next_batch) returns
 /// them.
 #[derive(Clone, Debug)]
 pub struct ConsumerBatch {
@@ -142,11 +142,11 @@ impl ConsumerBatch {
     }
 
     /// Returns the memory that the batch uses while it is buffered.
-    pub(super) fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         self.bytes.len() + size_of::<Self>()
     }
 
-    pub(super) fn transferred(&self) -> TransferredBatch<'_> {
+    pub(crate) fn transferred(&self) -> TransferredBatch<'_> {
         TransferredBatch {
             topic: &self.topic,
             partition: self.partition,
@@ -293,7 +293,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::producer::any_records;
+    use crate::test_records::any_records;
 
     proptest! {
         #[test]

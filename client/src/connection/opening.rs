@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 
-use crate::connection::{Settings, decode, disconnected, read_frame};
+use super::{Settings, decode, disconnected, read_frame};
 use crate::error::{Error, Kind, Result, check_code};
 use crate::sasl::{Attempts, Exchange, Mechanism, Refusal, log_in};
 use crate::tls;

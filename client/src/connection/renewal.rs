@@ -9,9 +9,9 @@ use tokio::io::AsyncWrite;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use crate::connection::{Completion, InFlight, Outgoing, PendingResponse, Settings, decode, disconnected, write_one};
+use super::opening::{Login, Versions};
+use super::{Completion, InFlight, Outgoing, PendingResponse, Settings, decode, disconnected, write_one};
 use crate::error::{Error, Kind, Result};
-use crate::opening::{Login, Versions};
 use crate::sasl::{Exchange, Mechanism, Refusal, Sasl, log_in};
 
 /// The part of a session after which it is renewed, in percent: different for each connection, as in Kafka's clients.

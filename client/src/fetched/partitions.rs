@@ -11,11 +11,11 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::StartFrom;
 use super::batch::ConsumerBatch;
 use crate::error::{Error, Kind, Result};
-use crate::group::TopicPartition;
+use crate::read_options::StartFrom;
 use crate::record::ConsumerRecord;
+use crate::topic_partition::TopicPartition;
 
 /// The state of a partition: `processed <= delivered <= position`, unless a seek moves them back.
 #[derive(Clone, Debug)]

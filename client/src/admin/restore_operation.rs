@@ -1,0 +1,52 @@
+//! The operations of the RestoreBackup request, which the client and the broker share.
+
+/// What a RestoreBackup request asks for.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RestoreOperation {
+    /// List the backups.
+    List = 0,
+    /// Restore a whole cluster.
+    Cluster = 1,
+    /// Restore one topic.
+    Topic = 2,
+    /// Take the bucket over.
+    TakeOver = 3,
+    /// Give up the restore of a cluster.
+    Cancel = 4,
+    /// Restore a cluster at a time, or from a history. An older release would ignore those fields.
+    EarlierCluster = 5,
+    /// The same for one topic.
+    EarlierTopic = 6,
+    /// Delete a left history.
+    DeleteHistory = 7,
+    /// End the pins of a restored cluster.
+    Unpin = 8,
+    /// Delete the backups of a topic from before a time.
+    DeleteBackups = 9,
+    /// Tell how far the bucket has the partitions of a topic.
+    Ends = 10,
+    /// Remove the findings of restores and promotions from health. It needs no bucket.
+    Dismiss = 11,
+}
+
+impl RestoreOperation {
+    /// Finds an operation by its number.
+    pub fn from_number(number: i8) -> Option<Self> {
+        let all = [
+            Self::List,
+            Self::Cluster,
+            Self::Topic,
+            Self::TakeOver,
+            Self::Cancel,
+            Self::EarlierCluster,
+            Self::EarlierTopic,
+            Self::DeleteHistory,
+            Self::Unpin,
+            Self::DeleteBackups,
+            Self::Ends,
+            Self::Dismiss,
+        ];
+        all.into_iter().find(|operation| *operation as i8 == number)
+    }
+}
