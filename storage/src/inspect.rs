@@ -12,6 +12,8 @@ use std::sync::atomic::AtomicU64;
 
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 
+use crate::cursor::Cursor;
+pub use crate::damage::Damage;
 pub use crate::disk::scratch::ScratchDisk;
 use crate::disk::{Disk, OpenMode};
 use crate::entry::{Frame, INTERNAL_HEADER, parse_header};
@@ -25,8 +27,7 @@ pub use crate::journal::{MissingRecords, Replay, ReplayedLog};
 use crate::log::Log;
 pub use crate::log_dir::META;
 use crate::open_files::OpenFiles;
-pub use crate::recovery::Damage;
-use crate::segment::{Cursor, Segment, base_offset_of, file_name, index_path, max_timestamp_of};
+use crate::segment::{Segment, base_offset_of, file_name, index_path, max_timestamp_of};
 pub use crate::snapshots::Snapshot;
 use crate::terms::TermStart;
 use crate::{atomic_file, log_dir, recovery, snapshots};
@@ -505,4 +506,37 @@ fn check_length(disk: &dyn Disk, path: &Path) -> Result<(), StorageError> {
 fn split(path: &Path) -> (&Path, &str) {
     let dir = path.parent().unwrap_or(Path::new(""));
     (dir, path.file_name().and_then(|name| name.to_str()).unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disk::sim::SimDisk;
+    use crate::entry::{internal_frame, parse_trusted};
+
+    /// An index was written only if a sync had reached the very end of the segment, which a busy one never lets happen.
+    #[test]
+    fn busy_segment_gets_an_index_of_its_synced_part() {
+        let (disk, path) = (SimDisk::new(), PathBuf::from("/00000000000000000000.log"));
+        let file = disk.open(&path, OpenMode::CreateNew).expect("creates");
+        let files = OpenFiles::new(Arc::new(disk.clone()), 1, 1);
+        let segment = Segment::new(files, path.clone(), Offset(0), Index(1), Some(file));
+        let count = crate::limits::RECENT_INDEX_ITEMS + 100;
+        for index in 1..=count as u64 {
+            let id = EntryId { index: Index(index), term: LeaderEpoch(1 + i32::from(index == count as u64)) };
+            let frame = internal_frame(FrameKind::Noop, id, Offset(0), b"");
+            let position = segment.write(&[&frame]).expect("writes");
+            segment.content.write().add_frame(position, frame.len(), id, &parse_trusted(&frame).expect("a frame"));
+        }
+        let frames = segment.internal_frames(usize::MAX).expect("are in memory");
+
+        segment.mark_synced(frames[count - 10].position);
+        segment.after_sync();
+
+        assert!(segment.content.read().recent_rows().internal.len() < 300);
+        assert_eq!(segment.internal_frames(usize::MAX).expect("reads"), frames);
+        let disk: Arc<dyn Disk> = Arc::new(disk);
+        let index = super::segment(&disk, &path, None, &mut |_| {}).expect("reads").index;
+        assert!(matches!(index, IndexState::Agrees { .. }), "{index:?}");
+    }
 }

@@ -12,13 +12,13 @@
 #[macro_use(planted)]
 extern crate highwater_protocol;
 
-mod ages;
 pub mod atomic_file;
 pub mod compaction;
+mod cursor;
+mod damage;
 pub mod disk;
 pub mod entry;
 pub mod error;
-mod fd_limit_disk;
 pub mod index;
 pub mod inspect;
 pub mod journal;
@@ -36,10 +36,9 @@ pub mod reader;
 mod recovery;
 pub mod scrub;
 mod segment;
+mod shared_log;
 mod snapshots;
 pub mod store;
 mod sync_threads;
 mod terms;
 pub mod transfer;
-mod truncation;
-mod trust;

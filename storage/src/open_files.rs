@@ -4,6 +4,8 @@
 //! A file with unsynced bytes is synced before it is closed, because closing its descriptor would lose a write-back
 //! error.
 
+mod fd_limit_disk;
+
 use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
@@ -12,9 +14,9 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 
+use self::fd_limit_disk::FdLimitDisk;
 use crate::disk::{Disk, DiskFile, OpenMode, WriteBack};
 use crate::error::{Context, StorageError};
-use crate::fd_limit_disk::FdLimitDisk;
 use crate::index::cache::IndexCache;
 use crate::parallel::map_in_parallel;
 
@@ -28,7 +30,7 @@ pub(crate) struct OpenFiles {
     disk: Arc<dyn Disk>,
     files: Arc<SegmentFiles>,
     pub(crate) indexes: IndexCache,
-    /// Advances when old trust expires; see [`crate::trust`].
+    /// Advances when old trust expires; see `segment/trust.rs`.
     trust_round: AtomicU64,
 }
 

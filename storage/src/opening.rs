@@ -7,17 +7,30 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use crate::compaction::TEMPORARY_SEGMENT;
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::damage::Damage;
+use crate::disk::{Disk, DiskFile, OpenMode, remove_if_there};
 use crate::error::{Context, StorageError};
-use crate::journal::record::{Change, HardState, LogId};
-use crate::journal::{LogState, Replay, ReplayedLog};
-use crate::log::{Log, State};
+use crate::journal::record::{Boot, HardState, LogId};
+use crate::journal::{InitialJournalState, LogState, Replay, ReplayedLog};
+use crate::log::Log;
 use crate::log_dir;
 use crate::open_files::OpenFiles;
 use crate::parallel::map_in_parallel;
-use crate::recovery::{self, Damage, RecoveredLog};
-use crate::segment::remove_if_there;
-use crate::store::OpenedLog;
+use crate::recovery::{self, RecoveredLog};
+use crate::shared_log::State;
+
+/// A log after recovery.
+pub struct OpenedLog {
+    /// The log.
+    pub log: Log,
+    /// Raft's hard state.
+    pub hard_state: HardState,
+    /// The boot since which entries may have been acknowledged before they were synced. After another boot they may be
+    /// gone.
+    pub unsynced_since: Option<Boot>,
+    /// Why the log is offline, if it is.
+    pub damage: Option<Damage>,
+}
 
 /// What startup has found so far.
 pub(crate) struct Opening<'a> {
@@ -66,16 +79,6 @@ fn sync_together(disk: &dyn Disk, logs: &[&RecoveredLog], witness: &dyn DiskFile
         return true;
     }
     witness.sync_file_system().is_ok()
-}
-
-/// What the new journal has to begin with.
-pub(crate) struct InitialJournalState {
-    /// The state of every log, including offline ones.
-    pub(crate) states: BTreeMap<LogId, LogState>,
-    /// Entries of logs that were not recovered, which only the journal has.
-    pub(crate) changes: BTreeMap<LogId, Vec<Change>>,
-    /// Logs without a readable directory.
-    pub(crate) missing: Vec<LogId>,
 }
 
 impl<'a> Opening<'a> {

@@ -12,14 +12,15 @@ use highwater_protocol::records::batch::{Batch, BatchHeader, RecordsError, verif
 use highwater_protocol::records::outline::outlines;
 
 pub use self::slice::Slice;
+use crate::cursor::Cursor;
 use crate::disk::DiskFile;
 use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::index::aborted::AbortedTransaction;
 use crate::index::row::{InternalFrame, Row};
 use crate::limits::INFLATED_BYTES;
-use crate::log::{SegmentInfo, SharedLog};
-use crate::segment::{Cursor, Segment};
+use crate::segment::Segment;
+use crate::shared_log::{SegmentInfo, SharedLog};
 
 /// How many record bytes one lookup may read to find timestamps that are not known yet. After that it uses the
 /// timestamps claimed by batch headers, so that the client gets an answer. Directories written by an older version may

@@ -15,46 +15,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use highwater_protocol::ids::{EntryId, Index, Offset};
 
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::cursor::Cursor;
+use crate::damage::Damage;
+use crate::disk::{Disk, DiskFile, OpenMode, remove_if_there};
 use crate::entry::{Frame, INTERNAL_HEADER, parse_header};
 use crate::error::{Context, StorageError};
 use crate::journal::record::{Change, LogId, Run, SegmentPosition};
 use crate::journal::{LogState, PendingChanges, ReplayedLog};
-use crate::log::{Log, State};
+use crate::log::Log;
 use crate::open_files::OpenFiles;
-use crate::segment::{Cursor, Segment, base_offset_of, file_name, index_path, remove_if_there};
+use crate::segment::{Segment, base_offset_of, file_name, index_path};
+use crate::shared_log::State;
 use crate::snapshots;
-
-/// A log that has lost durable entries, or cannot be read.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{} is damaged at byte {position}: {reason}; entries up to index {} were durable, {} is the last valid one", path.display(), last_durable.index.0, last_good.index.0)]
-pub struct Damage {
-    /// The damaged file.
-    pub path: PathBuf,
-    /// The position of the first invalid byte.
-    pub position: u64,
-    /// What is wrong.
-    pub reason: String,
-    /// The last entry that was durable.
-    pub last_durable: EntryId,
-    /// The last entry that is valid.
-    pub last_good: EntryId,
-}
-
-impl Damage {
-    /// Describes a log that cannot be read, whether it is complete or not.
-    pub(crate) fn unreadable(dir: &Path, error: StorageError, last_durable: EntryId) -> Self {
-        let good = EntryId::default();
-        match error {
-            StorageError::Corrupt { path, position, reason } => {
-                Self { path, position, reason, last_durable, last_good: good }
-            }
-            error => {
-                Self { path: dir.to_owned(), position: 0, reason: error.to_string(), last_durable, last_good: good }
-            }
-        }
-    }
-}
 
 /// A log that was opened.
 pub(crate) struct RecoveredLog {

@@ -7,10 +7,11 @@ use std::sync::{Arc, Weak};
 use highwater_protocol::ids::Offset;
 use parking_lot::Mutex;
 
+use crate::cursor::Cursor;
 use crate::error::StorageError;
 use crate::journal::record::LogId;
 use crate::log::LogHandle;
-use crate::segment::{Cursor, Segment};
+use crate::segment::Segment;
 
 /// The cost of looking at a log without sealed segments, in bytes. Without it, a pass over thousands of idle logs would
 /// be free and would start again at once.

@@ -6,6 +6,7 @@
 
 mod rows;
 mod timestamps;
+mod trust;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -15,7 +16,8 @@ use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 use highwater_protocol::records::batch;
 use parking_lot::{Mutex, RwLock};
 
-use crate::disk::{Disk, DiskFile, WriteBack};
+use crate::cursor::Cursor;
+use crate::disk::{DiskFile, WriteBack, remove_if_there};
 use crate::entry::{
     COMMON_HEADER, CommonHeader, Frame, FrameKind, INTERNAL_HEADER, INTERNAL_MAGIC, parse, parse_header,
 };
@@ -29,8 +31,8 @@ use crate::open_files::{OpenFiles, Slot};
 use crate::segment::rows::SegmentIndex;
 use crate::segment::timestamps::SegmentTimestamps;
 pub(crate) use crate::segment::timestamps::{cheap_max_timestamp, max_timestamp_of};
+use crate::segment::trust::Trust;
 use crate::terms::Terms;
-use crate::trust::Trust;
 
 /// Distance between two rows of an index, in bytes.
 pub(crate) const ROW_EVERY: u64 = 4096;
@@ -68,15 +70,6 @@ pub(crate) struct SegmentContent {
     /// Whether it has lost its name, or is about to.
     is_replaced: bool,
     index: SegmentIndex,
-}
-
-/// Where to start reading frames: a position, and what the frame there must be.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Cursor {
-    pub(crate) position: u64,
-    pub(crate) index: Index,
-    pub(crate) offset: Offset,
-    pub(crate) term: LeaderEpoch,
 }
 
 /// A frame that was read, and where the next one has to begin.
@@ -558,49 +551,14 @@ pub(crate) fn index_path(segment: &Path) -> PathBuf {
     segment.with_extension("index")
 }
 
-/// Deletes a file if it exists.
-pub(crate) fn remove_if_there(disk: &dyn Disk, path: &Path) -> Result<(), StorageError> {
-    match disk.remove_file(path) {
-        Ok(()) => Ok(()),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(error).context("remove", path),
-    }
-}
-
 const _: () = assert!(COMMON_HEADER <= INTERNAL_HEADER, "an internal header includes the common one");
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::OpenMode;
     use crate::disk::sim::SimDisk;
+    use crate::disk::{Disk, OpenMode};
     use crate::entry::{internal_frame, parse_trusted};
-
-    /// An index was written only if a sync had reached the very end of the segment, which a busy one never lets happen.
-    #[test]
-    fn busy_segment_gets_an_index_of_its_synced_part() {
-        let (disk, path) = (SimDisk::new(), PathBuf::from("/00000000000000000000.log"));
-        let file = disk.open(&path, OpenMode::CreateNew).expect("creates");
-        let files = OpenFiles::new(Arc::new(disk.clone()), 1, 1);
-        let segment = Segment::new(files, path.clone(), Offset(0), Index(1), Some(file));
-        let count = crate::limits::RECENT_INDEX_ITEMS + 100;
-        for index in 1..=count as u64 {
-            let id = EntryId { index: Index(index), term: LeaderEpoch(1 + i32::from(index == count as u64)) };
-            let frame = internal_frame(FrameKind::Noop, id, Offset(0), b"");
-            let position = segment.write(&[&frame]).expect("writes");
-            segment.content.write().add_frame(position, frame.len(), id, &parse_trusted(&frame).expect("a frame"));
-        }
-        let frames = segment.internal_frames(usize::MAX).expect("are in memory");
-
-        segment.mark_synced(frames[count - 10].position);
-        segment.after_sync();
-
-        assert!(segment.content.read().recent_rows().internal.len() < 300);
-        assert_eq!(segment.internal_frames(usize::MAX).expect("reads"), frames);
-        let disk: Arc<dyn Disk> = Arc::new(disk);
-        let index = crate::inspect::segment(&disk, &path, None, &mut |_| {}).expect("reads").index;
-        assert!(matches!(index, crate::inspect::IndexState::Agrees { .. }), "{index:?}");
-    }
 
     /// While a sync was running, compaction replaced one of its segments. The sync then wrote the old index beside the
     /// new file and closed the old one, so that readers continued in the new one.

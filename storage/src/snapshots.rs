@@ -7,9 +7,8 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use highwater_protocol::ids::{EntryId, Index, LeaderEpoch, Offset};
 
 use crate::atomic_file;
-use crate::disk::Disk;
+use crate::disk::{Disk, remove_if_there};
 use crate::error::{Context, StorageError};
-use crate::segment::remove_if_there;
 
 /// The state of a machine as of an entry, with the members of its Raft group.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -24,19 +24,22 @@ use highwater_protocol::ids::EntryId;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 
 pub use self::flush::{LogFlush, Route};
+use crate::damage::Damage;
 use crate::disk::{Disk, DiskFile, Space};
 use crate::error::{Context, StorageError};
 use crate::journal::place::Place;
-use crate::journal::record::{Boot, Change, HardState, LogChanges, LogId};
-use crate::journal::{self, Journal, LogState, Replay, ReplayedLog};
+use crate::journal::record::{Change, HardState, LogChanges, LogId};
+use crate::journal::{self, InitialJournalState, Journal, LogState, Replay, ReplayedLog};
 use crate::kept;
 use crate::limits::{BLOCK, FIRST_JOURNAL_BYTES, FULL_JOURNAL_FILES, JOURNAL_FILE_PART, LOGS_CREATED_TOGETHER};
-use crate::log::{Log, LogHandle, Snapshot, State};
+use crate::log::{Log, LogHandle, Snapshot};
 use crate::log_dir::{self, NewLogDir};
 use crate::open_files::OpenFiles;
-use crate::opening::{InitialJournalState, Opening};
-use crate::recovery::{self, Damage};
+pub use crate::opening::OpenedLog;
+use crate::opening::Opening;
+use crate::recovery::{self};
 use crate::scrub::Scrub;
+use crate::shared_log::State;
 use crate::sync_threads::SyncThreads;
 use crate::transfer::{IncomingTransfer, Manifest, OutgoingTransfer};
 
@@ -84,19 +87,6 @@ pub struct OpenedStore {
     pub missing: Vec<LogId>,
     /// Directories among the logs that belong to no log.
     pub unknown_dirs: Vec<String>,
-}
-
-/// A log after recovery.
-pub struct OpenedLog {
-    /// The log.
-    pub log: Log,
-    /// Raft's hard state.
-    pub hard_state: HardState,
-    /// The boot since which entries may have been acknowledged before they were synced. After another boot they may be
-    /// gone.
-    pub unsynced_since: Option<Boot>,
-    /// Why the log is offline, if it is.
-    pub damage: Option<Damage>,
 }
 
 /// Free space of the disk, compared with the required minimum.

@@ -17,11 +17,11 @@ use highwater_protocol::records::record::Record;
 
 use super::key_map::KeyMap;
 use super::{AbortedRecords, CompactionOptions, Throttle};
-use crate::disk::{DiskFile, OpenMode};
+use crate::disk::{DiskFile, OpenMode, remove_if_there};
 use crate::entry::{Frame, FrameKind, internal_frame, parse_trusted};
 use crate::error::{Context, StorageError};
-use crate::log::SharedLog;
-use crate::segment::{Segment, index_path, remove_if_there};
+use crate::segment::{Segment, index_path};
+use crate::shared_log::SharedLog;
 use crate::terms::Terms;
 
 /// Bytes written at a time.

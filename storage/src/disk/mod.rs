@@ -5,6 +5,7 @@
 //! created, renamed or removed name is durable only after `sync_dir` of its directory. After a failed write or
 //! `sync_data`, the file's content is unknown: callers never retry, but take the log offline.
 
+pub(crate) mod map;
 pub mod os;
 pub mod scratch;
 pub mod sim;
@@ -15,6 +16,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use highwater_protocol::ids::Timestamp;
+
+use crate::error::{Context, StorageError};
 
 /// How a file is opened.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -120,4 +123,13 @@ pub trait DiskFile: Send + Sync {
     fn drop_from_cache(&self, position: u64, length: u64);
     /// The file descriptor for `sendfile`, if there is one.
     fn descriptor(&self) -> Option<std::os::fd::BorrowedFd<'_>>;
+}
+
+/// Deletes a file if it exists.
+pub(crate) fn remove_if_there(disk: &dyn Disk, path: &Path) -> Result<(), StorageError> {
+    match disk.remove_file(path) {
+        Ok(()) => Ok(()),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+        Err(error) => Err(error).context("remove", path),
+    }
 }

@@ -15,8 +15,7 @@ use rustix::fs::{Advice, FlockOperation, fadvise, fdatasync, flock, fstatfs, sta
 use rustix::io::{Errno, ReadWriteFlags};
 
 use super::write_back::write_back;
-use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack};
-use crate::index::map;
+use super::{DirEntry, Disk, DiskFile, OpenMode, Space, WriteBack, map};
 
 /// Distance of the bytes that are probed to see whether a range is in memory. The kernel reads ahead by as much.
 const PROBE_STEP: u64 = 64 * 1024;

@@ -10,8 +10,8 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 use super::file::IndexFile;
-use super::map::max_maps;
 use super::pages::{PAGE, Pages};
+use crate::disk::map::max_maps;
 use crate::error::StorageError;
 use crate::limits::{INDEX_MAPS, OPEN_INDEXES};
 

@@ -25,12 +25,11 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use highwater_protocol::ids::{Index, LeaderEpoch, Offset};
 
 use super::aborted::{ABORTED_BYTES, AbortedTransaction};
-use super::map::Map;
 use super::pages::{PAGE, Pages, put_page};
 use super::row::{InternalFrame, ROW_BYTES, Row, SegmentRows};
-use crate::disk::{Disk, OpenMode};
+use crate::disk::map::Map;
+use crate::disk::{Disk, OpenMode, remove_if_there};
 use crate::error::{Context, StorageError};
-use crate::segment::remove_if_there;
 use crate::terms::TermStart;
 
 const MAGIC: &[u8; 4] = b"HWIX";

@@ -4,6 +4,5 @@
 pub mod aborted;
 pub(crate) mod cache;
 pub mod file;
-pub mod map;
 mod pages;
 pub mod row;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-use super::map::Map;
 use crate::disk::DiskFile;
+use crate::disk::map::Map;
 use crate::error::{Context, StorageError};
 
 /// The length of a page, whose last 4 bytes are the CRC-32 of the others.

@@ -3,7 +3,7 @@
 use highwater_protocol::ids::{Index, LeaderEpoch, Offset};
 
 use super::aborted::AbortedTransaction;
-use crate::segment::Cursor;
+use crate::cursor::Cursor;
 
 /// The position of a frame, and what came before it in the segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -32,12 +32,11 @@ use self::codec::{Header, encode};
 pub use self::pending::PendingChanges;
 use self::record::{Change, LogChanges, LogId};
 pub use self::replay::{MissingRecords, Replay, ReplayedLog, replay};
+pub(crate) use self::state::InitialJournalState;
 pub use self::state::LogState;
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{Disk, DiskFile, OpenMode, remove_if_there};
 use crate::error::{Context, StorageError};
 use crate::limits::{FIRST_JOURNAL_BYTES, FREE_JOURNAL_FILES, FULL_JOURNAL_FILES};
-use crate::opening::InitialJournalState;
-use crate::segment::remove_if_there;
 
 /// A free file is not reused if it is this many times as long as a new one.
 const MAX_LENGTH_FACTOR: u64 = 4;

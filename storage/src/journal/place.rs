@@ -18,9 +18,8 @@ use std::path::{Path, PathBuf};
 use super::codec::header_of_next_version;
 use super::number_of;
 use crate::atomic_file;
-use crate::disk::{Disk, OpenMode};
+use crate::disk::{Disk, OpenMode, remove_if_there};
 use crate::error::{Context, StorageError};
-use crate::segment::remove_if_there;
 
 const JOURNAL: &str = "journal";
 const LINK: &str = "link";

@@ -7,9 +7,11 @@
 //!
 //! Invariant: `checkpoint.truncations <= truncations`; bytes below `checkpoint.end` are durable in the segment files.
 
+use std::collections::BTreeMap;
+
 use highwater_protocol::ids::{EntryId, Index};
 
-use super::record::{Boot, Change, Checkpoint, HardState};
+use super::record::{Boot, Change, Checkpoint, HardState, LogId};
 
 /// What the journal knows of a log. The first record of each journal file repeats it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -26,6 +28,16 @@ pub struct LogState {
     pub is_damaged: bool,
     /// The boot since which entries may have been acknowledged before they were synced.
     pub unsynced_since: Option<Boot>,
+}
+
+/// What the new journal has to begin with.
+pub(crate) struct InitialJournalState {
+    /// The state of every log, including offline ones.
+    pub(crate) states: BTreeMap<LogId, LogState>,
+    /// Entries of logs that were not recovered, which only the journal has.
+    pub(crate) changes: BTreeMap<LogId, Vec<Change>>,
+    /// Logs without a readable directory.
+    pub(crate) missing: Vec<LogId>,
 }
 
 impl LogState {

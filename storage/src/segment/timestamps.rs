@@ -9,7 +9,8 @@ use highwater_protocol::records::batch::BatchHeader;
 use highwater_protocol::records::compression::Compression;
 use highwater_protocol::records::timestamps::timestamp_range;
 
-use super::{Cursor, Segment, SegmentContent};
+use super::{Segment, SegmentContent};
+use crate::cursor::Cursor;
 use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::index::file::{IndexFile, IndexTimestamps};

@@ -8,8 +8,7 @@ use std::sync::Arc;
 use highwater_protocol::ids::{EntryId, Offset};
 
 use super::{Manifest, TransferFile, head};
-use crate::compaction::Progress;
-use crate::disk::{DiskFile, OpenMode};
+use crate::disk::{DiskFile, OpenMode, remove_if_there};
 use crate::error::{Context, StorageError};
 use crate::journal::record::{Checkpoint, LogId, Position, SegmentPosition};
 use crate::journal::{LogState, ReplayedLog};
@@ -18,7 +17,8 @@ use crate::log::{LogHandle, Snapshot};
 use crate::log_dir;
 use crate::open_files::OpenFiles;
 use crate::recovery;
-use crate::segment::{Segment, file_name, remove_if_there};
+use crate::segment::{Segment, file_name};
+use crate::shared_log::Progress;
 use crate::snapshots;
 
 /// The incomplete file. It is renamed once all of it is durable.

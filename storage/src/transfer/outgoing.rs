@@ -8,11 +8,12 @@ use highwater_protocol::ids::Index;
 use parking_lot::Mutex;
 
 use super::{Manifest, TransferFile, head};
+use crate::cursor::Cursor;
 use crate::error::{Context, StorageError};
-use crate::log::SharedLog;
 use crate::log_dir;
 use crate::open_files::OpenFiles;
-use crate::segment::{Cursor, Segment, file_name};
+use crate::segment::{Segment, file_name};
+use crate::shared_log::SharedLog;
 use crate::snapshots;
 
 /// A log as of a roll, with its files pinned: they have second names in a separate directory that retention, compaction

@@ -5,9 +5,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::SegmentFiles;
 use crate::disk::{DirEntry, Disk, DiskFile, OpenMode, Space};
 use crate::error::lacks_descriptors;
-use crate::open_files::SegmentFiles;
 
 /// See the module's documentation.
 pub(crate) struct FdLimitDisk {

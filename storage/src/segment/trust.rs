@@ -5,9 +5,9 @@
 //! is found missing: for that page and for everything after it, because the kernel reads ahead. Another program may
 //! bring pages back unnoticed. Therefore all trust also expires, after two rounds at the latest.
 
+use super::Segment;
 use crate::disk::DiskFile;
 use crate::error::{Context, StorageError};
-use crate::segment::Segment;
 
 /// Ascending ranges of bytes that do not touch.
 #[derive(Default)]

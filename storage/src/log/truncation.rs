@@ -7,11 +7,12 @@ use std::sync::atomic::Ordering;
 
 use highwater_protocol::ids::{EntryId, Index, Offset};
 
+use super::{Log, LogHandle};
 use crate::entry::Frame;
 use crate::error::StorageError;
 use crate::journal::record::{Change, Checkpoint, Position, SegmentPosition};
-use crate::log::{Log, LogHandle, State};
 use crate::segment::Segment;
+use crate::shared_log::State;
 
 /// A planned truncation: the removal of a log's newest entries.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use highwater_protocol::ids::Timestamp;
 
+use super::LogHandle;
 use crate::error::StorageError;
-use crate::log::{LogHandle, SegmentInfo, info};
 use crate::segment::Segment;
+use crate::shared_log::{SegmentInfo, info};
 
 impl LogHandle {
     /// Returns the segments, oldest first, each with the highest timestamp of its records. Without any timestamp it is

@@ -1,0 +1,270 @@
+//! What the owner of a log, its readers and the flusher share: the segments, and how far they are durable.
+
+mod compaction_progress;
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use highwater_protocol::ids::{EntryId, Index, Offset, Timestamp};
+use parking_lot::{Mutex, RwLock};
+
+pub(crate) use self::compaction_progress::Progress;
+use crate::error::{Context, StorageError};
+use crate::journal::record::{Checkpoint, LogId};
+use crate::open_files::OpenFiles;
+use crate::segment::Segment;
+use crate::terms::Terms;
+
+/// A segment as retention and operators see it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct SegmentInfo {
+    /// The offset in the file name.
+    pub base_offset: Offset,
+    /// The offset after its last record.
+    pub next_offset: Offset,
+    /// The index of its first entry.
+    pub first_index: Index,
+    /// Its length in bytes.
+    pub bytes: u64,
+    /// The highest timestamp as far as it is known. [`LogHandle::ages`](crate::log::LogHandle::ages) returns it for
+    /// certain.
+    pub max_timestamp: Option<Timestamp>,
+    /// Whether a later segment exists.
+    pub sealed: bool,
+}
+
+/// What the owner, the readers and the flusher share.
+pub(crate) struct SharedLog {
+    pub(crate) id: LogId,
+    pub(crate) name: String,
+    pub(crate) dir: PathBuf,
+    pub(crate) files: Arc<OpenFiles>,
+    pub(crate) state: RwLock<State>,
+    /// Held during a sync: one at a time.
+    pub(crate) syncing: Mutex<()>,
+    /// Whether the directory has names that are not durable.
+    pub(crate) has_new_names: AtomicBool,
+    /// Unsynced bytes of all logs in the data directory.
+    unsynced: Arc<AtomicU64>,
+    /// This log's part of them. It lacks the bytes that a start found in a damaged log, which are never marked as synced.
+    counted: AtomicU64,
+    /// The last index covered by a durable checkpoint record; 0 after a truncation until the next checkpoint.
+    pub(crate) checkpointed_index: AtomicU64,
+    /// Identifies the last entry and truncation as of the previous idle check.
+    pub(crate) idle_marker: AtomicU64,
+    /// The first failed write or sync, or the damage found. The log stays offline from then on.
+    pub(crate) poison: OnceLock<String>,
+    /// Held while segments are trimmed or replaced by compacted ones.
+    pub(crate) rewriting: Mutex<()>,
+    /// Compaction progress, once its file was read.
+    pub(crate) compaction_progress: Mutex<Option<Progress>>,
+    /// Whether the last compaction failed or made no progress.
+    pub(crate) compaction_failed: AtomicBool,
+}
+
+#[derive(Default)]
+pub(crate) struct State {
+    pub(crate) segments: Vec<Arc<Segment>>,
+    pub(crate) last: EntryId,
+    pub(crate) next_offset: Offset,
+    pub(crate) terms: Terms,
+    /// How many truncations there were.
+    pub(crate) truncations: u64,
+}
+
+impl SharedLog {
+    pub(crate) fn new(
+        files: &Arc<OpenFiles>,
+        id: LogId,
+        dir: &Path,
+        name: &str,
+        unsynced: &Arc<AtomicU64>,
+        state: State,
+    ) -> Self {
+        Self {
+            id,
+            name: name.to_owned(),
+            dir: dir.to_owned(),
+            files: Arc::clone(files),
+            state: RwLock::new(state),
+            syncing: Mutex::new(()),
+            has_new_names: AtomicBool::new(false),
+            unsynced: Arc::clone(unsynced),
+            counted: AtomicU64::new(0),
+            checkpointed_index: AtomicU64::new(0),
+            idle_marker: AtomicU64::new(0),
+            poison: OnceLock::new(),
+            rewriting: Mutex::new(()),
+            compaction_progress: Mutex::new(None),
+            compaction_failed: AtomicBool::new(false),
+        }
+    }
+
+    pub(crate) fn segments(&self) -> Vec<SegmentInfo> {
+        self.state.read().segments.iter().map(|segment| info(segment)).collect()
+    }
+
+    /// An error for a request that does not fit the log.
+    pub(crate) fn misuse(&self, reason: String) -> StorageError {
+        StorageError::Misuse { log: self.name.clone(), reason }
+    }
+
+    /// Fails if the log is offline.
+    pub(crate) fn check_usable(&self) -> Result<(), StorageError> {
+        match self.poison.get() {
+            Some(reason) => Err(StorageError::Poisoned { what: format!("log {}", self.name), reason: reason.clone() }),
+            None => Ok(()),
+        }
+    }
+
+    /// Takes the log offline after a failed write or sync, which is never retried.
+    pub(crate) fn note_failure<T>(&self, done: Result<T, StorageError>) -> Result<T, StorageError> {
+        if planted!(FailedSyncForgotten) {
+            return done;
+        }
+        if let Err(error @ StorageError::Io { .. }) = &done {
+            drop(self.poison.set(error.to_string()));
+        }
+        done
+    }
+
+    pub(crate) fn count_unsynced(&self, bytes: u64) {
+        self.unsynced.fetch_add(bytes, Ordering::AcqRel);
+        self.counted.fetch_add(bytes, Ordering::AcqRel);
+    }
+
+    /// Stops counting bytes that were synced or truncated.
+    pub(crate) fn discount_unsynced(&self, bytes: u64) {
+        self.counted.fetch_sub(bytes, Ordering::AcqRel);
+        self.unsynced.fetch_sub(bytes, Ordering::AcqRel);
+    }
+
+    /// Stops counting the bytes of a deleted log.
+    pub(crate) fn discount_all(&self) {
+        self.unsynced.fetch_sub(self.counted.swap(0, Ordering::AcqRel), Ordering::AcqRel);
+    }
+
+    pub(crate) fn sync_names(&self) -> Result<(), StorageError> {
+        self.files.disk().sync_dir(&self.dir).context("sync the directory", &self.dir)
+    }
+
+    /// Syncs segments and names; starts again if a truncation came in between.
+    pub(crate) fn sync(&self) -> Result<Checkpoint, StorageError> {
+        loop {
+            // The checkpoint is taken before the syncs, so that it claims nothing that is appended during them. It
+            // covers the whole log, so older segments and their names are synced too (safety rule 4).
+            let (segments, checkpoint) = self.unsynced_segments();
+            for (segment, end) in &segments {
+                if planted!(SegmentNotSynced) {
+                    continue;
+                }
+                if planted!(OlderSegmentsNotSynced) && segment.content.read().is_sealed {
+                    continue;
+                }
+                if segment.content.read().synced < *end {
+                    segment.sync_file()?;
+                }
+            }
+
+            let mut has_new_names = self.has_new_names.swap(false, Ordering::AcqRel);
+            if planted!(NamesNotSynced) {
+                has_new_names = false;
+            }
+            if has_new_names {
+                self.sync_names()?;
+            }
+
+            // After a truncation, the same positions may hold other bytes, which are not synced. The lock keeps the
+            // next truncation out until the segments are marked.
+            let state = self.state.read();
+            if state.truncations != checkpoint.truncations {
+                continue;
+            }
+            for (segment, end) in &segments {
+                self.discount_unsynced(segment.mark_synced(*end));
+            }
+            drop(state);
+            segments.iter().for_each(|(segment, _)| segment.after_sync());
+            return Ok(checkpoint);
+        }
+    }
+
+    /// Segments with unsynced bytes or a missing index, with their current ends, and the checkpoint that holds once
+    /// they are synced.
+    fn unsynced_segments(&self) -> (Vec<(Arc<Segment>, u64)>, Checkpoint) {
+        let state = self.state.read();
+        let unsynced = state.segments.iter().filter_map(|segment| {
+            let content = segment.content.read();
+            (content.synced < content.end || content.needs_index()).then(|| (Arc::clone(segment), content.end))
+        });
+        (unsynced.collect(), state.checkpoint())
+    }
+
+    pub(crate) fn trim(&self, log_start: Offset, keep_from: Index) -> Result<Vec<SegmentInfo>, StorageError> {
+        // Compaction is replacing a segment: trim next time. The caller holds the replica's lock and must not wait for
+        // the disk.
+        let Some(_alone) = self.rewriting.try_lock() else { return Ok(Vec::new()) };
+        let journalled = self.checkpointed_index.load(Ordering::Acquire);
+        let goes = |segment: &Segment| {
+            let content = segment.content.read();
+            let mut is_checkpointed = content.next_index.0 <= journalled + 1;
+            if planted!(TrimmedTooEarly) {
+                is_checkpointed = true;
+            }
+            content.is_sealed
+                && content.synced == content.end
+                && content.next_offset <= log_start
+                && content.next_index <= keep_from
+                && is_checkpointed
+        };
+        let removed: Vec<Arc<Segment>> = {
+            let mut state = self.state.write();
+            let count = state.segments.iter().take_while(|segment| goes(segment)).count();
+            let removed: Vec<Arc<Segment>> = state.segments.drain(..count).collect();
+            if let Some(first) = state.segments.first().cloned() {
+                state.terms.trim(first.first_index, first.base_offset);
+            }
+            removed
+        };
+        let mut infos = Vec::new();
+        for segment in removed {
+            infos.push(info(&segment));
+            // Only current readers still need the file; without any, it need not be opened.
+            if Arc::strong_count(&segment) > 1 {
+                segment.detach_name()?;
+            }
+            segment.remove()?;
+            if planted!(TrimsNotSynced) {
+                continue;
+            }
+            // Sync after each one: if a power cut kept an older segment and lost a newer one, the log would have a gap.
+            self.sync_names()?;
+        }
+        Ok(infos)
+    }
+}
+
+impl State {
+    /// The checkpoint that holds once all current entries are synced.
+    pub(crate) fn checkpoint(&self) -> Checkpoint {
+        let end = self.segments.last().map(|active| active.position_at(active.content.read().end)).unwrap_or_default();
+        Checkpoint { end, last: self.last, next_offset: self.next_offset, truncations: self.truncations }
+    }
+
+    pub(crate) fn unsynced(&self) -> u64 {
+        self.segments.iter().map(|segment| segment.unsynced()).sum()
+    }
+}
+
+pub(crate) fn info(segment: &Segment) -> SegmentInfo {
+    let content = segment.content.read();
+    SegmentInfo {
+        base_offset: segment.base_offset,
+        next_offset: content.next_offset,
+        first_index: segment.first_index,
+        bytes: content.end,
+        max_timestamp: content.max_timestamp(),
+        sealed: content.is_sealed,
+    }
+}

@@ -1,0 +1,70 @@
+//! How far a log is compacted, and the file that says so.
+
+use std::path::Path;
+
+use highwater_protocol::ids::Offset;
+
+use super::SharedLog;
+use crate::atomic_file;
+use crate::disk::Disk;
+use crate::error::StorageError;
+
+/// The file that holds the progress.
+const CLEANED: &str = "cleaned";
+
+/// How far a log is compacted.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Progress {
+    /// Everything below this offset is compacted.
+    pub(crate) clean: Offset,
+    /// Segments that begin below this offset may have been rewritten. Saved before the first rewrite.
+    pub(crate) rewritten: Offset,
+}
+
+impl Progress {
+    /// Reads the progress. If the file is damaged, assumes that every segment except the active one was rewritten.
+    fn read(shared: &SharedLog) -> Self {
+        match atomic_file::read(shared.files.disk().as_ref(), &shared.dir, CLEANED) {
+            Ok(None) => Self::default(),
+            Ok(Some(content)) => Self::decode(&content),
+            Err(_) => {
+                let written = shared.state.read().segments.last().map(|segment| segment.base_offset);
+                Self { clean: Offset(0), rewritten: written.unwrap_or_default() }
+            }
+        }
+    }
+
+    /// The first builds wrote only one offset, for both fields.
+    fn decode(content: &[u8]) -> Self {
+        let offset = |from: usize| {
+            let number = content.get(from..from + 8).and_then(|bytes| bytes.try_into().ok());
+            number.map(|number| Offset(i64::from_be_bytes(number)))
+        };
+        let clean = offset(0).unwrap_or_default();
+        Self { clean, rewritten: offset(8).unwrap_or(clean) }
+    }
+
+    /// Saves the progress durably.
+    pub(crate) fn write(self, disk: &dyn Disk, dir: &Path) -> Result<(), StorageError> {
+        let content = [self.clean, self.rewritten].map(|offset| offset.0.to_be_bytes()).concat();
+        atomic_file::write(disk, dir, CLEANED, &content)
+    }
+}
+
+impl SharedLog {
+    /// Returns how far the log is compacted.
+    pub(crate) fn compaction_progress(&self) -> Progress {
+        *self.compaction_progress.lock().get_or_insert_with(|| Progress::read(self))
+    }
+
+    pub(crate) fn save_compaction_progress(&self, progress: Progress) -> Result<(), StorageError> {
+        let _alone = self.rewriting.lock();
+        // The log was deleted, and its directory may belong to another one by now.
+        if self.state.read().segments.is_empty() {
+            return Ok(());
+        }
+        progress.write(self.files.disk().as_ref(), &self.dir)?;
+        *self.compaction_progress.lock() = Some(progress);
+        Ok(())
+    }
+}
