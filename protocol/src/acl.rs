@@ -164,6 +164,17 @@ pub struct Acl {
     pub permission: Permission,
 }
 
+impl AclHost {
+    /// Returns what the host of a stored rule stands for, or `None` if no client can match it. Clients' addresses have no zone,
+    /// so a rule that denies an address in one zone denies it in all.
+    pub fn of_rule(host: &str, permission: Permission) -> Option<Self> {
+        match host.split_once('%') {
+            Some((address, _)) if permission == Permission::Deny && !host.contains('/') => address.parse().ok(),
+            _ => host.parse().ok(),
+        }
+    }
+}
+
 impl Acl {
     /// Checks that a Highwater broker can store and honour it. The error says why no request can ever match it.
     pub fn check(&self) -> Result<(), String> {

@@ -4,8 +4,8 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
-use crate::acl::{Permission, WILDCARD};
-
+/// The host that stands for all clients.
+const ANY_HOST: &str = "*";
 /// The bits of an IPv4-mapped IPv6 address that come before the IPv4 address.
 const MAPPED_BITS: u32 = Ipv6Addr::BITS - Ipv4Addr::BITS;
 
@@ -24,15 +24,6 @@ pub enum AclHost {
 }
 
 impl AclHost {
-    /// Returns what the host of a stored rule stands for, or `None` if no client can match it. Clients' addresses have no zone,
-    /// so a rule that denies an address in one zone denies it in all.
-    pub fn of_rule(host: &str, permission: Permission) -> Option<Self> {
-        match host.split_once('%') {
-            Some((address, _)) if permission == Permission::Deny && !host.contains('/') => address.parse().ok(),
-            _ => host.parse().ok(),
-        }
-    }
-
     /// Whether it stands for a client. Only `*` stands for one whose address is not known.
     pub fn contains(self, address: Option<IpAddr>) -> bool {
         let Self::Network { first, prefix } = self else { return true };
@@ -46,7 +37,7 @@ impl FromStr for AclHost {
 
     /// Parses `*`, an address, or a network such as `10.0.0.0/8`. As in Kafka, the bits after the prefix do not count.
     fn from_str(text: &str) -> Result<Self, String> {
-        if text == WILDCARD {
+        if text == ANY_HOST {
             return Ok(Self::All);
         }
         let wrong = || {
@@ -76,7 +67,7 @@ impl FromStr for AclHost {
 impl fmt::Display for AclHost {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
-            Self::All => to.write_str(WILDCARD),
+            Self::All => to.write_str(ANY_HOST),
             Self::Network { first, prefix } if prefix == bits(first) => write!(to, "{first}"),
             Self::Network { first, prefix } => write!(to, "{first}/{prefix}"),
         }

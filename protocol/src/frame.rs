@@ -5,10 +5,8 @@ use bytes::{BufMut, Bytes, BytesMut};
 use crate::api::ApiKey;
 use crate::error::{DecodeError, EncodeError};
 use crate::message::Message;
+pub use crate::wire::LENGTH_BYTES;
 use crate::wire::{Chunk, Reader, Writer};
-
-/// Size of the length field at the start of a frame.
-pub const LENGTH_BYTES: usize = 4;
 
 /// A request header.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -8,8 +8,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use uuid::Uuid;
 
 use crate::error::{DecodeError, EncodeError};
-use crate::frame::LENGTH_BYTES;
 
+/// Size of the length field at the start of a frame.
+pub const LENGTH_BYTES: usize = 4;
 /// Largest number of tagged fields in one section.
 const MAX_TAGS: u32 = 64;
 /// The memory that decoding a message may allocate: a multiple of its size, and a constant.
