@@ -70,7 +70,8 @@ pub fn topic_values(def: &ConfigDef, topic: &Settings, broker: &BrokerSettings<'
     // Kafka lists only the first synonym, and only if that has a default.
     let name = synonyms(def.name).first().map(|(name, _)| *name);
     let name = name.filter(|name| find(table::BROKER, name).is_some_and(|behind| behind.default.is_some()));
-    let (name, value) = (name.map(str::to_owned), def.default.map(str::to_owned));
+    let name = name.map(str::to_owned);
+    let value = def.default.map(str::to_owned);
     found.push(ConfigValue { name, value, source: Source::Default });
     found
 }

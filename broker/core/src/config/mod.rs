@@ -147,7 +147,8 @@ pub fn check_topic(settings: &Settings) -> Result<(), String> {
         let default = find(table::TOPIC, name).and_then(|def| def.default).unwrap_or_default();
         settings.get(name).map_or(default, String::as_str).trim().parse::<i64>().unwrap_or(0)
     };
-    let (least, most) = (value("min.compaction.lag.ms"), value("max.compaction.lag.ms"));
+    let least = value("min.compaction.lag.ms");
+    let most = value("max.compaction.lag.ms");
     if least > most {
         return Err(format!(
             "conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})"

@@ -439,7 +439,8 @@ fn check_group_value(name: &str, value: &str, broker: &BrokerSettings<'_>) -> Re
         let rest = rest.strip_prefix("num.").unwrap_or(rest);
         broker_value(&format!("group.{family}.{which}.{rest}"), broker).trim().parse().ok()
     };
-    let (low, high) = (bound("min").unwrap_or(i64::MIN), bound("max").unwrap_or(i64::MAX));
+    let low = bound("min").unwrap_or(i64::MIN);
+    let high = bound("max").unwrap_or(i64::MAX);
     match value.trim().parse::<i64>() {
         Ok(number) if number < low || number > high => {
             let bounds =

@@ -74,7 +74,8 @@ pub(super) fn with_new_partitions(
         let message = if usize::try_from(wanted.count) == Ok(now) {
             format!("Topic already has {now} partition(s).")
         } else {
-            let (name, count) = (&wanted.name, wanted.count);
+            let name = &wanted.name;
+            let count = wanted.count;
             format!("The topic {name} currently has {now} partition(s); {count} would not be an increase.")
         };
         return Err((ErrorCode::InvalidPartitions, message));

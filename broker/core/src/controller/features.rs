@@ -175,7 +175,8 @@ pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Cha
             verdict = Err(format!("It needs {FORMATS} {QUEUES_LEVEL}: run `highwater cluster upgrade finish`."));
         }
         if let Err(reason) = verdict {
-            let (name, level) = (&update.feature, update.max_version_level);
+            let name = &update.feature;
+            let level = update.max_version_level;
             let message = format!(
                 "The update failed for all features since the following feature had an error: Invalid update version {level} for feature {name}. {reason}"
             );
@@ -196,7 +197,8 @@ pub(super) fn update(image: &Image, request: &UpdateFeaturesRequest) -> (Vec<Cha
 }
 
 fn check_update(image: &Image, levels: &BTreeMap<String, i16>, update: &FeatureUpdateKey) -> Result<(), String> {
-    let (name, wanted) = (&update.feature, update.max_version_level);
+    let name = &update.feature;
+    let wanted = update.max_version_level;
     let now = levels.get(name).copied().unwrap_or(0);
     // Version 0 of the request has a flag instead.
     let way = if update.allow_downgrade { SAFE_DOWNGRADE } else { update.upgrade_type };
@@ -210,7 +212,8 @@ fn check_update(image: &Image, levels: &BTreeMap<String, i16>, update: &FeatureU
         match broker.supported.0.get(name) {
             Some(levels) if levels.contains(&wanted) => {}
             Some(levels) => {
-                let (lowest, highest) = (levels.start(), levels.end());
+                let lowest = levels.start();
+                let highest = levels.end();
                 return Err(format!("Broker {node_id} only supports versions {lowest}-{highest}"));
             }
             None if wanted == 0 => {}

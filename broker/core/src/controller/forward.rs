@@ -357,7 +357,8 @@ pub fn decode(bytes: &[u8], draw_id: &mut dyn FnMut() -> Uuid, fixed: &Arc<Setti
         RequestKind::RegisterBroker(registration) => {
             let Broker { node_id, directory_id, incarnation, rack, listeners, supported, .. } =
                 Broker::from_change(registration.broker);
-            let (cluster_id, founders) = (uuid_of(&registration.cluster_id), registration.founders);
+            let cluster_id = uuid_of(&registration.cluster_id);
+            let founders = registration.founders;
             Request::RegisterBroker(Registration {
                 node_id,
                 directory_id,

@@ -72,7 +72,8 @@ impl Partition {
     }
 
     fn has_usable_majority<'a>(&self, voters: impl Iterator<Item = &'a ReplicaId>) -> bool {
-        let (mut all, mut able) = (0, 0);
+        let mut all = 0;
+        let mut able = 0;
         for ReplicaId { raft_id, .. } in voters {
             all += 1;
             able += usize::from(!self.lost.contains(raft_id) && !self.is_withdrawn(*raft_id));

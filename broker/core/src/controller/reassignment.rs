@@ -137,7 +137,8 @@ fn reassign(
         return Ok(partition.reassigned(&partition.reassigned_from, next_replica));
     };
     check_nodes(image, nodes)?;
-    let (now, then) = (partition.replicas.len(), nodes.len());
+    let now = partition.replicas.len();
+    let then = nodes.len();
     if now != then && !may_resize {
         let message = format!("The replication factor is changed from {now} to {then}");
         return Err((ErrorCode::InvalidReplicationFactor, message));

@@ -97,8 +97,9 @@ pub(super) fn register(image: &Image, registration: &Registration) -> (Vec<Chang
 
 /// Returns why a broker cannot register, and what to do.
 fn check(image: &Image, registration: &Registration) -> Result<(), Rejection> {
-    let (node_id, directory_id, cluster_id) =
-        (registration.node_id, registration.directory_id, registration.cluster_id);
+    let node_id = registration.node_id;
+    let directory_id = registration.directory_id;
+    let cluster_id = registration.cluster_id;
     if !cluster_id.is_nil() && !image.cluster_id.is_nil() && cluster_id != image.cluster_id {
         let message = format!(
             "the data directory of broker {node_id} belongs to cluster {cluster_id}, but this is cluster {}: list the nodes of its own cluster in cluster.nodes, or give it another data directory to join this cluster",

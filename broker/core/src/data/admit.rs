@@ -38,7 +38,8 @@ impl DataMachine {
         else {
             return self.append_batch(at, produced, token, out);
         };
-        let (transactional_id, adds) = (transaction.transactional_id.clone(), transaction.adds);
+        let transactional_id = transaction.transactional_id.clone();
+        let adds = transaction.adds;
         let until = at.now.after_ms(transaction.timeout_ms);
         let waiting = Waiting { token, request: produced, transactional_id, adds, until };
         let verification = self.verifications.push(producer, at.epoch, waiting);
@@ -104,7 +105,8 @@ impl DataMachine {
             // This comes before the checks of size and timestamps: a batch that is already in the log must not be rejected
             // for newer settings. Kafka returns the original's timestamp even if the producer set it, so clients expect
             // that.
-            let (base_offset, log_append_time) = (original.base_offset, original.timestamp);
+            let base_offset = original.base_offset;
+            let log_append_time = original.timestamp;
             let reply = Reply::Appended { base_offset, log_append_time, log_start: self.log_start };
             out.replies.push((token, until(Wait::Entry(original.entry)), reply));
             return;
@@ -221,7 +223,8 @@ fn exceeded_limit(at: &LeaderContext<'_>, header: &BatchHeader) -> Option<Reject
 }
 
 fn earlier_batch_missing(header: &BatchHeader) -> Rejection {
-    let (id, sequence) = (header.producer_id, header.base_sequence);
+    let id = header.producer_id;
+    let sequence = header.base_sequence;
     let message = format!(
         "producer {id} sent sequence {sequence}, but an earlier batch was rejected and must be sent again first"
     );
@@ -229,7 +232,9 @@ fn earlier_batch_missing(header: &BatchHeader) -> Rejection {
 }
 
 fn sequence_error(header: &BatchHeader, verdict: SequenceCheck) -> Rejection {
-    let (id, epoch, sequence) = (header.producer_id, header.producer_epoch, header.base_sequence);
+    let id = header.producer_id;
+    let epoch = header.producer_epoch;
+    let sequence = header.base_sequence;
     match verdict {
         SequenceCheck::OldEpoch { current } => (
             ErrorCode::InvalidProducerEpoch,

@@ -65,10 +65,8 @@ impl ProducerState {
     fn is_before_window(&self, header: &BatchHeader) -> bool {
         let Some(first) = self.batches.front() else { return false };
         let is_older = header.max_timestamp < first.timestamp.0;
-        let (from_base, from_last) = (
-            sequence_distance(header.base_sequence, first.base_sequence),
-            sequence_distance(header.last_sequence(), first.base_sequence),
-        );
+        let from_base = sequence_distance(header.base_sequence, first.base_sequence);
+        let from_last = sequence_distance(header.last_sequence(), first.base_sequence);
         is_older && 0 < from_last && from_last <= from_base && from_base <= self.records_before_window
     }
 
@@ -224,7 +222,8 @@ impl Producers {
 
     pub(super) fn list(&self, transactions: &Transactions) -> Vec<Producer> {
         let described = |(id, state): (&i64, &ProducerState)| {
-            let (last, transaction) = (state.batches.back(), transactions.get(*id));
+            let last = state.batches.back();
+            let transaction = transactions.get(*id);
             // A marker may be all that a producer has here.
             let is_known = last.is_some() || transaction.is_some();
             is_known.then(|| Producer {

@@ -111,7 +111,9 @@ impl DataMachine {
 
     fn check_tier(&self, tier: &Tier) -> Result<(), String> {
         if !self.manifest.is_continued_by(tier) || tier.to > self.next_offset.0 {
-            let (from, to, tiered_to) = (tier.from, tier.to, self.manifest.tiered_to.0);
+            let from = tier.from;
+            let to = tier.to;
+            let tiered_to = self.manifest.tiered_to.0;
             return Err(format!("offsets {from} to {to} do not continue the bucket's, which end at {tiered_to}"));
         }
         // A restore brings the pieces of a backup, too.

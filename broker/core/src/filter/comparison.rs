@@ -44,7 +44,8 @@ impl FromStr for Comparison {
         let (path, rest) = text.split_at(text.find(OPERATOR_SIGNS).ok_or(FORM)?);
         let (operator, accepts) = OPERATORS.into_iter().find(|(operator, _)| rest.starts_with(operator)).ok_or(FORM)?;
         let path = path.trim().replace('[', ".").replace(']', "");
-        let (path, literal) = (path.trim_start_matches("$.").trim_start_matches('.'), rest[operator.len()..].trim());
+        let path = path.trim_start_matches("$.").trim_start_matches('.');
+        let literal = rest[operator.len()..].trim();
         if path.is_empty() || literal.is_empty() || literal.starts_with(OPERATOR_SIGNS) {
             return Err(FORM);
         }
@@ -120,7 +121,9 @@ impl<'de> Visitor<'de> for FirstStep<'_> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
         let name = self.0.split('.').next().unwrap_or_default();
-        let (wanted, mut index, mut steps) = (name.parse::<usize>().ok(), 0, BTreeMap::new());
+        let wanted = name.parse::<usize>().ok();
+        let mut index = 0;
+        let mut steps = BTreeMap::new();
         while let Some(item) = items.next_element()? {
             if Some(index) == wanted {
                 steps.insert(name.len(), item);
@@ -159,7 +162,8 @@ impl Decimal {
         if all.is_empty() || !all.bytes().all(|byte| byte.is_ascii_digit()) {
             return None;
         }
-        let (exponent, digits) = (i64::from(exponent.parse::<i32>().ok()?), all.trim_start_matches('0'));
+        let exponent = i64::from(exponent.parse::<i32>().ok()?);
+        let digits = all.trim_start_matches('0');
         if digits.is_empty() {
             return Some(Self { sign: 0, exponent: 0, digits: String::new() });
         }

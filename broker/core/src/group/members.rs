@@ -22,7 +22,8 @@ const GROUP_ID_NOT_FOUND_VERSION: i16 = 9;
 
 impl GroupMachine {
     pub(super) fn join(&mut self, join: Join, token: Token, at: &LeaderContext<'_>, out: &mut Decision) {
-        let (id, member) = (join.request.group_id.clone(), &join.request.member_id);
+        let id = join.request.group_id.clone();
+        let member = &join.request.member_id;
         if let Err(code) = classic::check_join(&join.request, &at.cluster.group_config) {
             return reject_join(member, code, token, out);
         }
@@ -98,7 +99,8 @@ impl GroupMachine {
         at: &LeaderContext<'_>,
         out: &mut Decision,
     ) -> LeaveGroupResponse {
-        let (mut members, mut leaving) = (Vec::new(), BTreeSet::new());
+        let mut members = Vec::new();
+        let mut leaving = BTreeSet::new();
         for member in &request.members {
             let code = match self.groups.get_mut(&request.group_id) {
                 None | Some(Group::Share(_)) => ErrorCode::UnknownMemberId,

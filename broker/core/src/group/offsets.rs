@@ -162,8 +162,11 @@ impl Offsets {
         at: &LeaderContext<'_>,
         most: usize,
     ) -> (Vec<Change>, bool) {
-        let (wall, image, kept_ms) = (at.wall, &at.cluster.image, at.cluster.group_config.offsets_retention_ms);
-        let (mut expired, mut remaining) = (Vec::new(), 0);
+        let wall = at.wall;
+        let image = &at.cluster.image;
+        let kept_ms = at.cluster.group_config.offsets_retention_ms;
+        let mut expired = Vec::new();
+        let mut remaining = 0;
         for (key, value) in self.of(id) {
             if value.commit_timestamp == COPIED {
                 let is_left = image.topic_by_id(value.topic_id).is_some() && image.mirrors.topic(&key.topic).is_none();

@@ -137,7 +137,8 @@ impl PendingOffsets {
                 let key = OffsetCommitKey { group: group.clone(), topic: topic.clone(), partition: *partition };
                 saved.extend(offsets.iter().map(|(producer, pending)| {
                     let Change { key, value } = Change::offset(&key, Some(&pending.value));
-                    let (producer, position) = (*producer, pending.position.0);
+                    let producer = *producer;
+                    let position = pending.position.0;
                     SavedPendingOffset { producer, position, key: key.into(), value: value.unwrap_or_default().into() }
                 }));
             }

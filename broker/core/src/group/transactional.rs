@@ -73,7 +73,8 @@ impl GroupMachine {
         }
         let (topics, changes) = offsets::commit(&commit.request, verdict, at);
         if !changes.is_empty() {
-            (decision.changes, decision.producer) = (changes, Some(commit.transaction.producer));
+            decision.changes = changes;
+            decision.producer = Some(commit.transaction.producer);
         }
         let response = OffsetCommitResponse { topics, ..OffsetCommitResponse::default() };
         decision.reply(token, Reply::CommitOffsets(response));

@@ -74,7 +74,8 @@ impl Batches {
     /// Returns the batches from the first to the last one that has locked records.
     pub fn of_ranges(&self, ranges: &[LockedRange]) -> Bytes {
         let (Some(lowest), Some(highest)) = (ranges.first(), ranges.last()) else { return Bytes::new() };
-        let (mut start, mut end) = (0, 0);
+        let mut start = 0;
+        let mut end = 0;
         for batch in self.all().take_while(|batch| batch.header.base_offset <= highest.last) {
             end += batch.bytes.len();
             if batch.header.next_offset().0 <= lowest.first {

@@ -190,7 +190,8 @@ impl Machine for TxnMachine {
             Snapshot::decode(bytes).map_err(|error| CorruptSnapshot { machine: "txn", reason: error.to_string() })?;
         let mut machine = Self { next_offset: Offset(snapshot.next_offset), ..Self::default() };
         for SavedTransaction { key, value, began, decided } in snapshot.transactions {
-            let (key, value) = (Bytes::from(key), Some(Bytes::from(value)));
+            let key = Bytes::from(key);
+            let value = Some(Bytes::from(value));
             let id = Change { key: key.clone(), value: None }.decoded_key::<TransactionLogKey>().transactional_id;
             machine.fold_record(EntryId::default(), &Change { key, value });
             if let Some(known) = machine.transactions.get_mut(&id) {

@@ -172,7 +172,8 @@ impl Transaction {
             let name: Arc<str> = topic.topic.as_str().into();
             let listed_at = u64::try_from(topic.listed_at).unwrap_or(0);
             for partition in topic.partition_ids {
-                let (topic_id, topic) = (topic.topic_id, Arc::clone(&name));
+                let topic_id = topic.topic_id;
+                let topic = Arc::clone(&name);
                 let listed = ListedPartition { topic, topic_id, partition, listed_at };
                 partitions.insert((topic_id, partition), listed);
             }
@@ -180,7 +181,8 @@ impl Transaction {
 
         // Later records of a transaction keep its two numbers. A marker that is sent again must have the same one as
         // before, or a partition would take it for new (transaction rule 3).
-        let (mut began, mut decided) = (at, at);
+        let mut began = at;
+        let mut decided = at;
         if let Some(before) = before {
             match before.phase {
                 Phase::Ongoing => began = before.began,

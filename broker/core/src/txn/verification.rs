@@ -65,7 +65,8 @@ impl<T> Verifications<T> {
         }
         self.verifications += 1;
         let verification = VerificationId { term, number: self.verifications };
-        let (transactional_id, adds) = (Arc::clone(&waiting.transactional_id), waiting.adds);
+        let transactional_id = Arc::clone(&waiting.transactional_id);
+        let adds = waiting.adds;
         self.queues.insert(producer, Queue { verification, is_confirmed: false, requests: [waiting].into() });
         Some(Effect::Verify(Verify { verification, transactional_id, producer, adds }))
     }

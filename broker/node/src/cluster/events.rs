@@ -62,7 +62,8 @@ impl GatheredReplicas {
     }
 
     pub(crate) fn log_leaderships(&self) {
-        let (count, partitions) = (self.replicas.count, self.replicas.listed());
+        let count = self.replicas.count;
+        let partitions = self.replicas.listed();
         tracing::info!(count, partitions, "this node now leads more partitions");
     }
 }
@@ -113,8 +114,10 @@ impl ReplicaProblems {
 
 impl Problem {
     fn log(&self, replicas: &EventGroup) {
-        let (message, reason) = (&self.message, self.reason.as_deref());
-        let (count, replicas) = (replicas.count, replicas.listed());
+        let message = &self.message;
+        let reason = self.reason.as_deref();
+        let count = replicas.count;
+        let replicas = replicas.listed();
         if self.level == Level::ERROR {
             tracing::error!(count, replicas, reason, "{message}");
         } else {
@@ -125,8 +128,10 @@ impl Problem {
 
 /// Logs which topics, partitions and topic settings a new image changes.
 pub(crate) fn log_topic_changes(before: &Image, image: &Image) {
-    let (mut created, mut deleted) = (EventGroup::default(), EventGroup::default());
-    let (mut grown, mut reconfigured) = (EventGroup::default(), EventGroup::default());
+    let mut created = EventGroup::default();
+    let mut deleted = EventGroup::default();
+    let mut grown = EventGroup::default();
+    let mut reconfigured = EventGroup::default();
     for (then, now) in image.topics_changed_since(before) {
         let kept = then.zip(now).filter(|(then, now)| then.id == now.id);
         let described = |topic: &Topic| match topic.partitions.len() {

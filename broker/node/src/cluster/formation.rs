@@ -53,7 +53,8 @@ impl Formation {
         options: &NodeOptions,
         random: &mut dyn FnMut() -> u64,
     ) -> Result<Option<Self>, NodeError> {
-        let (root, nodes) = (options.data_dir.clone(), options.nodes.clone());
+        let root = options.data_dir.clone();
+        let nodes = options.nodes.clone();
         if nodes.keys().all(|other| *other == options.node_id) {
             return Ok(None);
         }

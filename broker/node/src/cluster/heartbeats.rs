@@ -96,7 +96,8 @@ impl Heartbeats {
     pub(crate) fn set_peers(&self, own: i32, others: &[i32], now: Monotonic) {
         let peers = &mut self.state.lock().peers;
         peers.retain(|node_id, _| others.contains(node_id));
-        let (next, count) = (others.partition_point(|other| *other < own), others.len());
+        let next = others.partition_point(|other| *other < own);
+        let count = others.len();
         for (position, node_id) in others.iter().enumerate() {
             let new = || PeerState { last_heard: now, alive_since: now, ..PeerState::default() };
             // Near and far ids, so that some watchers are in other racks, whether racks have every third id or a block of them.

@@ -181,6 +181,7 @@ fn founder_raft_id(node_id: i32) -> u64 {
 
 /// Returns a random (version 4) UUID.
 pub(crate) fn random_uuid(random: &mut dyn FnMut() -> u64) -> Uuid {
-    let (high, low) = (random(), random());
+    let high = random();
+    let low = random();
     uuid::Builder::from_random_bytes((u128::from(high) << 64 | u128::from(low)).to_be_bytes()).into_uuid()
 }

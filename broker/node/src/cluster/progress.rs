@@ -191,8 +191,10 @@ impl Progress {
     fn refuse_locked(&self, state: &mut State, refusal: Refusal, evidence: String) {
         self.may_vote.store(false, Ordering::Release);
         if state.file.refusal.is_none() {
-            (state.file.refusal, state.file.evidence) = (Some(refusal.into()), evidence);
-            (state.is_changed, state.is_urgent) = (true, true);
+            state.file.refusal = Some(refusal.into());
+            state.file.evidence = evidence;
+            state.is_changed = true;
+            state.is_urgent = true;
         }
     }
 
@@ -229,7 +231,8 @@ impl Progress {
         if !(is_changed && (is_due || state.is_urgent)) {
             return None;
         }
-        (state.is_changed, state.is_urgent) = (false, false);
+        state.is_changed = false;
+        state.is_urgent = false;
         Some(state.file.clone())
     }
 

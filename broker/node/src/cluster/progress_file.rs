@@ -76,7 +76,8 @@ impl ProgressFile {
 
     /// Says why the directory is refused, and what to do.
     pub(crate) fn refusal_message(&self, root: &Path) -> Option<String> {
-        let (dir, evidence) = (root.display(), &self.evidence);
+        let dir = root.display();
+        let evidence = &self.evidence;
         let rejoin = format!("run `highwater recover-cluster --rejoin {dir}`, and start the node");
         Some(match self.refused()? {
             Refusal::OldCopy => format!(

@@ -144,7 +144,8 @@ impl Node {
         outbox: &mut dyn Outbox,
     ) -> impl Future<Output = Bytes> + Send + use<> {
         let mut request = RequestEnvelope::decode(request).ok().and_then(|request| request.request);
-        let (mut controlled, mut response) = (None, None);
+        let mut controlled = None;
+        let mut response = None;
         let mut pending: Option<PendingResponse> = None;
         match &mut request {
             Some(PeerRequest::Controller(request)) => {

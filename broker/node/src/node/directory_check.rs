@@ -60,7 +60,8 @@ impl Node {
     pub(crate) fn schedule_progress_save(&self, now: Monotonic, outbox: &mut dyn Outbox) {
         let mut saves = self.progress_saves.0.lock();
         if saves.next <= now {
-            (saves.next, saves.is_due) = (now.after_ms(SAVE_PROGRESS_MS), true);
+            saves.next = now.after_ms(SAVE_PROGRESS_MS);
+            saves.is_due = true;
             if !self.context.flush.is_empty() {
                 outbox.notify_flusher(Urgency::CanWait);
             }
@@ -79,7 +80,8 @@ impl Node {
 
     /// Saves what is urgent, and the rest if it `is_due`. A node works without the file, so that it starts on a full disk, too.
     pub(crate) fn save_progress(&self, is_due: bool) {
-        let (progress, has_marks) = (&self.context.progress, self.has_marks());
+        let progress = &self.context.progress;
+        let has_marks = self.has_marks();
         let Some(file) = progress.unsaved(is_due, has_marks) else { return };
         let saved = file.write(self.disk.as_ref(), self.data_dir());
         progress.saved(saved.is_ok(), has_marks);

@@ -116,7 +116,8 @@ impl Node {
             .topic(TRANSACTIONS_TOPIC)
             .and_then(|topic| self.leader(topic.id, coordinator_partition(topic, &verify.transactional_id)));
         let context = Arc::clone(&self.context);
-        let (producer, verification) = (verify.producer, verify.verification);
+        let producer = verify.producer;
+        let verification = verify.verification;
         let answered = move |answer, outbox: &mut dyn Outbox| {
             context.pending_effects.push(PendingEffect::Verified(from, producer, verification, answer), outbox);
         };
@@ -154,7 +155,8 @@ impl Node {
             self.context.pending_effects.push(effect, outbox);
         }
         for (node_id, partitions) in by_node {
-            let (context, id) = (Arc::clone(&self.context), Arc::clone(&transactional_id));
+            let context = Arc::clone(&self.context);
+            let id = Arc::clone(&transactional_id);
             let handler = move |response: Option<PeerResponse>, outbox: &mut dyn Outbox| {
                 if let Some(PeerResponse::MarkersWritten(response)) = response {
                     context
@@ -198,7 +200,8 @@ impl Node {
             .topic(TRANSACTIONS_TOPIC)
             .and_then(|topic| self.txn(topic.id, coordinator_partition(topic, &request.transactional_id)));
         let pending = coordinator.map(|replica: Arc<Replica<TxnMachine>>| {
-            let (id, producer) = (request.transactional_id.as_str().into(), request.producer());
+            let id = request.transactional_id.as_str().into();
+            let producer = request.producer();
             let partition = request.listed_partition();
             let request = if request.adds {
                 txn::Request::Add { id, producer, partitions: vec![partition], renews_epoch: true }

@@ -83,7 +83,8 @@ impl Node {
             replies.push(reply);
         }
         async move {
-            let (mut coordinators, mut known) = (BTreeSet::new(), BTreeSet::new());
+            let mut coordinators = BTreeSet::new();
+            let mut known = BTreeSet::new();
             for reply in replies {
                 let Ok(Some(PeerResponse::Known(response))) = reply.await else { return None };
                 coordinators.extend(response.coordinators);
@@ -115,7 +116,8 @@ impl Node {
         } else {
             return Reply::rejected(Rejection::Closing).boxed();
         };
-        let (producer_id, first_offset) = (hanging.producer.id, hanging.first_offset.0);
+        let producer_id = hanging.producer.id;
+        let first_offset = hanging.first_offset.0;
         let log = move |result: &Result<bool, Rejection>| {
             if matches!(result, Ok(true)) {
                 tracing::warn!(replica = %key, producer_id, first_offset, "aborted a transaction that no coordinator knows");

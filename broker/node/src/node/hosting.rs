@@ -339,7 +339,8 @@ impl Hosting {
             tracing::info!(count = orphans.len(), first, "deleting the logs of deleted topics");
         }
         for (name, orphan) in orphans {
-            let (id, is_kept) = (orphan.log.id(), found.has_rejoined && has_records(&orphan));
+            let id = orphan.log.id();
+            let is_kept = found.has_rejoined && has_records(&orphan);
             orphaned = orphaned.and(if is_kept { node.set_log_aside(id, &name) } else { node.store.delete_log(id) });
         }
         if !found.lost.is_empty() && self.partitions().into_iter().all(|partition| partition.state().offline.is_none())
@@ -372,7 +373,8 @@ impl Hosting {
             for partition in &topic.partitions {
                 let Some(raft_id) = partition.raft_id_on(node_id) else { continue };
                 let key = ReplicaKey { topic: topic.name.clone(), topic_id: topic.id, partition: partition.index };
-                let (beginning, environment) = (image.bucket.beginning(topic.id, partition.index), environment.clone());
+                let beginning = image.bucket.beginning(topic.id, partition.index);
+                let environment = environment.clone();
                 let assignment = Assignment { node, key, raft_id, partition, beginning, environment };
                 let left = match &*topic.name {
                     OFFSETS_TOPIC => self.update_replica::<GroupMachine>(assignment, clock, outbox),
@@ -551,7 +553,8 @@ impl Hosting {
         let (config, cluster) = before.environment();
         let start = catch_panic(|| StartState::<M>::read(&log, &node.context))
             .map_err(|reason| NodeError::Machine { log: log_name(partition_id), reason })?;
-        let (key, environment) = (before.key().clone(), Environment { config, cluster });
+        let key = before.key().clone();
+        let environment = Environment { config, cluster };
         let replica = build_replica(key, before.raft_id(), log.log, start, environment, &node.context)?;
         Replica::tick(&replica, clock, outbox);
         M::replicas(self).write().insert(partition_id, replica);
@@ -604,7 +607,8 @@ impl Hosting {
 
 /// Reports that a replica continues without most of the others, and what is lost with them.
 fn report_continuation(node: &Node, key: &ReplicaKey, next_offset: Offset, was_chosen: bool) {
-    let (problems, replica) = (&node.context.problems, at_offset(key, next_offset));
+    let problems = &node.context.problems;
+    let replica = at_offset(key, next_offset);
     if was_chosen {
         let message =
             "replica continues alone, as an operator chose; records that only the other replicas had are lost";
@@ -658,7 +662,9 @@ fn remove_superseded_log(assignment: &Assignment<'_>, found: &mut RecoveredLogs)
     let name = log_name(assignment.key.partition_id());
     match found.logs.get(&name) {
         Some(log) if page_cache_loss::is_superseded(log, assignment.partition, assignment.raft_id) => {
-            let (node, id, is_kept) = (assignment.node, log.log.id(), has_records(log));
+            let node = assignment.node;
+            let id = log.log.id();
+            let is_kept = has_records(log);
             found.logs.remove(&name);
             if is_kept { node.set_log_aside(id, &assignment.key.to_string()) } else { node.store.delete_log(id) }
         }

@@ -15,7 +15,8 @@ pub(super) fn check_journal_place(
     options: &NodeOptions,
     random: &mut dyn FnMut() -> u64,
 ) -> Result<(), NodeError> {
-    let (root, configured) = (&options.data_dir, options.storage.journal_dir.as_deref());
+    let root = &options.data_dir;
+    let configured = options.storage.journal_dir.as_deref();
     let place = Place::find(disk.as_ref(), root, configured)?;
     match (place.other_dir(), configured) {
         (Some(other), None) => Err(NodeError::Identity(format!(

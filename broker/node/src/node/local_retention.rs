@@ -65,7 +65,8 @@ impl Node {
 
     /// Whether another node with a replica of this partition has a full disk.
     pub(crate) fn has_full_replica(&self, replica: &Replica<DataMachine>) -> bool {
-        let (image, key) = (self.image(), replica.key());
+        let image = self.image();
+        let key = replica.key();
         image.partition(key.topic_id, key.partition).is_some_and(|one| one.nodes().any(|node_id| self.is_full(node_id)))
     }
 
@@ -112,7 +113,8 @@ impl Node {
 
 /// Returns the files of a replica that have rows, oldest first.
 fn tiered_segments(replica: &Arc<Replica<DataMachine>>, now: Timestamp) -> Vec<TieredSegment> {
-    let (manifest, config) = (replica.manifest().unwrap_or_default(), replica.config().tiering);
+    let manifest = replica.manifest().unwrap_or_default();
+    let config = replica.config().tiering;
     let segments = replica.reader().segments();
     let mut left: u64 = segments.iter().map(|segment| segment.bytes).sum();
     let mut tiered: Vec<TieredSegment> = Vec::new();

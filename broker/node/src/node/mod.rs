@@ -149,7 +149,8 @@ impl Node {
         }
         let identity = open_identity(disk.as_ref(), &options, &mut *random)?;
         finish_rejoin(disk.as_ref(), &options.data_dir, &identity, &mut progress, &mut opened)?;
-        let (election_seed, incarnation) = (random(), random());
+        let election_seed = random();
+        let incarnation = random();
         let progress =
             Progress::new(progress, identity.directory_id, incarnation, opened.store.durable_sequence(), clock.now);
         let context = NodeContext::new(&options, incarnation, progress, election_seed);
@@ -330,7 +331,8 @@ impl Node {
         self: &Arc<Self>,
         mut holds: impl FnMut(&Self) -> bool + Send + 'static,
     ) -> impl Future<Output = ()> + Send + 'static {
-        let (node, watcher) = (Arc::clone(self), self.context.leader_watchers.subscribe());
+        let node = Arc::clone(self);
+        let watcher = self.context.leader_watchers.subscribe();
         std::future::poll_fn(move |context| {
             if holds(&node) {
                 return std::task::Poll::Ready(());

@@ -83,7 +83,8 @@ impl Node {
             return;
         }
         for node_id in self.context.peers.nodes() {
-            let (list, cluster_id) = (Arc::clone(&self.peer_list), self.identity.cluster_id);
+            let list = Arc::clone(&self.peer_list);
+            let cluster_id = self.identity.cluster_id;
             let handler = move |response, _: &mut dyn Outbox| {
                 let mut list = list.lock();
                 if let Some(PeerResponse::Introduction(said)) = response

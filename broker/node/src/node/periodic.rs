@@ -86,7 +86,8 @@ impl Node {
         for broker in image.brokers.values().filter(|broker| broker.node_id != own && !broker.is_fenced) {
             if self.context.heartbeats.last_heard(broker.node_id).after_ms(FENCE_MS) <= clock.now {
                 tracing::warn!(node_id = broker.node_id, "fencing a silent node");
-                let (node_id, directory_id) = (broker.node_id, broker.directory_id);
+                let node_id = broker.node_id;
+                let directory_id = broker.directory_id;
                 drop(self.ask_controller(Request::Fence { node_id, directory_id }, clock, outbox));
             }
         }
@@ -110,7 +111,8 @@ impl Node {
     fn lead_controller(&self, work: &mut PendingWork, clock: Clock, outbox: &mut dyn Outbox) {
         let image = &work.image;
         let Some(group) = image.controllers.as_ref().filter(|_| self.controller().serving().is_some()) else { return };
-        let (chosen, all) = (image.controller_voters(), group.replicas.iter().map(|replica| replica.raft_id));
+        let chosen = image.controller_voters();
+        let all = group.replicas.iter().map(|replica| replica.raft_id);
         let (voters, learners) = all.clone().partition(|raft_id| chosen.contains(&node_of(*raft_id)));
         let is_done = Arc::clone(self.controller()).change_membership(&WantedMembers { voters, learners }, outbox);
         if is_done && !(group.joining.is_empty() && group.leaving.is_empty()) {

@@ -135,7 +135,9 @@ impl Node {
 
         for (coordinator, requests) in by_coordinator {
             let leader = coordinator.and_then(|(topic, partition)| self.leader(topic, partition));
-            let (mut asked, mut queues, mut bytes) = (Vec::new(), Vec::new(), 0);
+            let mut asked = Vec::new();
+            let mut queues = Vec::new();
+            let mut bytes = 0;
             let mut requests = requests.into_iter().peekable();
             while let Some(request) = requests.next() {
                 asked.push((request.id.clone(), request.fence));

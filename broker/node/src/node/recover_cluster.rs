@@ -77,7 +77,8 @@ impl StoppedNode {
             return Err(NodeError::Controller { reason });
         };
         // This undoes a rejoin that no cluster has answered.
-        (self.identity.cluster_id, self.identity.directory_id) = (image.cluster_id, broker.directory_id);
+        self.identity.cluster_id = image.cluster_id;
+        self.identity.directory_id = broker.directory_id;
         if self.progress.rejoins_from.take().is_some() {
             self.progress.write(self.disk.as_ref(), &self.root)?;
         }
@@ -123,7 +124,8 @@ impl StoppedNode {
             self.identity.directory_id = random_uuid(random);
             self.progress.conflicts.clear();
         }
-        let (founders, given_up) = (self.identity.founders.clone(), self.identity.raft_id);
+        let founders = self.identity.founders.clone();
+        let given_up = self.identity.raft_id;
         self.identity.join_cluster(self.disk.as_ref(), &self.root, Uuid::nil(), founders, given_up)?;
 
         // What this directory has seen of other nodes may belong to a history that the operator has given up.
@@ -136,7 +138,8 @@ impl StoppedNode {
         if self.progress == ProgressFile::default() {
             return Ok(());
         }
-        (self.progress.refusal, self.progress.evidence) = (None, String::new());
+        self.progress.refusal = None;
+        self.progress.evidence = String::new();
         Ok(self.progress.write(self.disk.as_ref(), &self.root)?)
     }
 

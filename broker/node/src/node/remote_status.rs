@@ -103,7 +103,8 @@ impl Node {
 
     /// Returns where the records of a replica are. Asks neither disk nor bucket.
     pub fn remote_status(&self, replica: &Arc<Replica<DataMachine>>) -> RemoteStatus {
-        let (manifest, segments) = (replica.manifest().unwrap_or_default(), replica.reader().segments());
+        let manifest = replica.manifest().unwrap_or_default();
+        let segments = replica.reader().segments();
         let is_tiered = replica.config().tiering.is_enabled;
         let waiting =
             segments.iter().filter(|one| is_tiered && one.sealed && one.next_offset > manifest.untiered_from());

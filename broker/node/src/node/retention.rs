@@ -103,8 +103,8 @@ fn with_rows(manifest: &Manifest, local: Vec<SegmentInfo>) -> Vec<SegmentInfo> {
         if planted!(BytesCountedTwice) {
             return Some(segment);
         }
-        let (tiered, all) =
-            (manifest.tiered_to.0 - segment.base_offset.0, segment.next_offset.0 - segment.base_offset.0);
+        let tiered = manifest.tiered_to.0 - segment.base_offset.0;
+        let all = segment.next_offset.0 - segment.base_offset.0;
         match tiered {
             ..=0 => Some(segment),
             _ if tiered >= all => None,

@@ -146,8 +146,9 @@ impl Node {
         let Some((file, position)) = delivery.next_missing() else {
             self.hosting.install_transfer(self, partition_id, delivery, clock, outbox)?;
             let topic = self.image().topic_by_id(partition_id.0).map(|topic| topic.name.clone());
-            let (from, bytes, took_ms) =
-                (receiving.from, receiving.received_bytes, clock.now.0.saturating_sub(receiving.started.0));
+            let from = receiving.from;
+            let bytes = receiving.received_bytes;
+            let took_ms = clock.now.0.saturating_sub(receiving.started.0);
             tracing::info!(topic, topic_id = %partition_id.0, partition = partition_id.1, from, bytes, took_ms, "segment transfer finished");
             return Ok(false);
         };

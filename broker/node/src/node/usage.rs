@@ -26,7 +26,8 @@ impl Node {
 
     /// Answers such a request.
     pub fn local_usage(&self, of_all_replicas: bool) -> NodeUsage {
-        let (image, space) = (self.image(), self.store.check_space());
+        let image = self.image();
+        let space = self.store.check_space();
         let mut usage = NodeUsage {
             release: env!("CARGO_PKG_VERSION").to_owned(),
             disk_bytes: space.total,

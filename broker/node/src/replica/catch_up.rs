@@ -21,7 +21,9 @@ impl<M: Machine> Replica<M> {
     /// Queues the reads that Raft has wanted during this step.
     pub(crate) fn queue_cold_reads(self: &Arc<Self>, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         for range in inner.raw.mut_store().take_cold_ranges() {
-            let (replica, reader, term) = (Arc::downgrade(self), self.reader().clone(), inner.raw.raft.term);
+            let replica = Arc::downgrade(self);
+            let reader = self.reader().clone();
+            let term = inner.raw.raft.term;
             let read = move || {
                 let result = catch_unwind(AssertUnwindSafe(|| reader.entries(range.low, range.high, range.max_bytes)));
                 ColdEntries(Box::new(move |outbox| {

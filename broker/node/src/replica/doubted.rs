@@ -44,7 +44,8 @@ impl Doubted {
     }
 
     fn is_expected(&mut self, header: &BatchHeader) -> bool {
-        let (epoch, is_transactional) = (header.producer_epoch, header.is_transactional());
+        let epoch = header.producer_epoch;
+        let is_transactional = header.is_transactional();
         if header.is_control() {
             return false;
         }

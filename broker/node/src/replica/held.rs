@@ -62,7 +62,8 @@ impl<M: Machine> Replica<M> {
 impl<M: Machine> Inner<M> {
     /// Whether a further batch may be held. One that fills the segment may not, because the next request has to see that.
     pub(crate) fn may_hold(&self, bytes: usize) -> bool {
-        let (log, held) = (&self.raw.store().log, self.held.bytes + bytes);
+        let log = &self.raw.store().log;
+        let held = self.held.bytes + bytes;
         held <= HELD_BYTES
             && log.active_segment_has_records()
             && log.active_segment_bytes() + (held as u64) < self.config.segment_bytes

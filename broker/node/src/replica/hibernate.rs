@@ -22,9 +22,12 @@ impl<M: Machine> Replica<M> {
         let raft = &mut inner.raw.raft;
         // After waking up, the followers have the full election timeout to respond.
         raft.election_elapsed = 0;
-        let (from, term, last) = (raft.id, raft.term, raft.raft_log.last_index());
+        let from = raft.id;
+        let term = raft.term;
+        let last = raft.raft_log.last_index();
         for (to, _) in raft.prs().iter().filter(|(id, _)| **id != from) {
-            let (topic_id, partition) = (self.key().topic_id.as_bytes().to_vec(), self.key().partition);
+            let topic_id = self.key().topic_id.as_bytes().to_vec();
+            let partition = self.key().partition;
             let rest = Hibernate { topic_id, partition, to: *to, from, term, last };
             self.context().peers.send(node_of(*to), &PeerMessage::Hibernate(rest), outbox);
         }

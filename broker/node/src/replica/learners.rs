@@ -42,7 +42,8 @@ impl ThrottledLearners {
 impl<M: Machine> Replica<M> {
     /// Lets Raft send each learner as much as the throttle allows now.
     pub(crate) fn throttle_learners(&self, inner: &mut Inner<M>) {
-        let (raft, throttled) = (&mut inner.raw.raft, &mut inner.throttled.0);
+        let raft = &mut inner.raw.raft;
+        let throttled = &mut inner.throttled.0;
         if self.is_controller || throttled.is_empty() && raft.prs().conf().learners().is_empty() {
             return;
         }

@@ -375,7 +375,8 @@ impl<M: Machine> Replica<M> {
             inner.add_fingerprint(&mut message);
             self.charge_throttle(inner, &message);
             let to = ReplicaId::from_raft_id(message.to).node_id;
-            let (topic_id, partition) = (self.key().topic_id, self.key().partition);
+            let topic_id = self.key().topic_id;
+            let partition = self.key().partition;
             let message = PeerMessage::Raft { topic_id, partition, held_by_all, message: Box::new(message) };
             self.context().peers.send(to, &message, outbox);
         }
@@ -474,8 +475,10 @@ impl<M: Machine> Replica<M> {
     /// Tells replicas that lack removed entries to request the segment files.
     fn announce_missing_entries(&self, inner: &mut Inner<M>, outbox: &mut dyn Outbox) {
         for raft_id in inner.raw.mut_store().take_lagging() {
-            let (topic_id, partition) = (self.key().topic_id.as_bytes().to_vec(), self.key().partition);
-            let (from, base) = (inner.raw.raft.id, inner.raw.store().base().index.0);
+            let topic_id = self.key().topic_id.as_bytes().to_vec();
+            let partition = self.key().partition;
+            let from = inner.raw.raft.id;
+            let base = inner.raw.store().base().index.0;
             let behind = PeerMessage::TransferNeeded(TransferNeeded { topic_id, partition, from, base });
             self.context().peers.send(node_of(raft_id), &behind, outbox);
         }
@@ -594,8 +597,10 @@ impl<M: Machine> Inner<M> {
 
     /// Asserts the invariant of this module. It holds once the entries of a Ready are appended.
     fn assert_indexes_in_order(&self) {
-        let (applied, committed) = (self.raw.raft.raft_log.applied, self.raw.raft.raft_log.committed);
-        let (folded, last) = (self.folded.index.0, self.raw.store().last().index.0);
+        let applied = self.raw.raft.raft_log.applied;
+        let committed = self.raw.raft.raft_log.committed;
+        let folded = self.folded.index.0;
+        let last = self.raw.store().last().index.0;
         assert!(
             applied <= committed && committed <= folded && folded == last,
             "indexes out of order: applied {applied}, committed {committed}, folded {folded}, last {last}"
@@ -648,7 +653,8 @@ impl<M: Machine> Inner<M> {
 
         // Other entries will commit at these indexes, and must not bring old snapshots and views into force
         // (safety rules 9 and 10).
-        let (mut last_roll, mut last_view) = (last.index, last.index);
+        let mut last_roll = last.index;
+        let mut last_view = last.index;
         if planted!(RollsOutliveCut) {
             last_roll = Index(u64::MAX);
         }

@@ -157,8 +157,11 @@ impl<M: Machine> RaftReplica for Replica<M> {
             if has >= behind.base {
                 let mut message = Message::default();
                 message.set_msg_type(MessageType::MsgAppendResponse);
-                (message.from, message.to, message.term) = (raft.id, behind.from, raft.term);
-                (message.index, message.commit) = (has, has);
+                message.from = raft.id;
+                message.to = behind.from;
+                message.term = raft.term;
+                message.index = has;
+                message.commit = has;
                 replica.send(inner, vec![message], outbox);
             }
             has < behind.base

@@ -177,7 +177,8 @@ impl Storage for RaftStorage {
             let most = usize::try_from(max_bytes).unwrap_or(usize::MAX) / size_of::<Entry>();
             return (low..high).take(most).map(|index| Ok(self.bare_entry(index, self.term(index)?))).collect();
         }
-        let (low, high) = (Index(low), Index(high));
+        let low = Index(low);
+        let high = Index(high);
         if self.cold_entries.first().is_some_and(|first| first.id.index == low) {
             return Ok(self.cold_entries.iter().take_while(|entry| entry.id.index < high).map(raft_entry).collect());
         }

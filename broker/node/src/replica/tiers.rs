@@ -58,7 +58,8 @@ impl dyn Partition {
         at_least_one: bool,
         isolation: Isolation,
     ) -> Result<Found, StorageError> {
-        let (reader, Range { start: mut from, end }) = (self.reader(), offsets);
+        let reader = self.reader();
+        let Range { start: mut from, end } = offsets;
         if planted!(FirstFileReadInstead) {
             from = from.max(reader.first_offset());
         }
@@ -74,13 +75,15 @@ impl dyn Partition {
             }
 
             // The manifest is read last, so it explains every file that this replica has trimmed.
-            let (leads, manifest) = (self.serving().is_some(), self.manifest().unwrap_or_default());
+            let leads = self.serving().is_some();
+            let manifest = self.manifest().unwrap_or_default();
             let mut rows = manifest.rows_from(from).peekable();
             if from < manifest.log_start {
                 return Ok(Found::NotYet);
             } else if rows.peek().is_some_and(|row| row.offsets().start < local_start) {
                 let rows = rows.take(1 + ROWS_AHEAD).cloned().collect();
-                let (offsets, readable_end) = (from..end, end);
+                let offsets = from..end;
+                let readable_end = end;
                 return Ok(Found::Remote(RemoteRange {
                     rows,
                     offsets,

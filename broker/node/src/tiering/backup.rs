@@ -137,7 +137,9 @@ impl Backups {
     pub(super) fn check_pieces(&mut self, leader: &Leadership, keys: &BTreeSet<&str>) {
         let is_gone = |piece: &Row| !keys.contains(leader.folder.key_of(piece).as_str());
         if self.pieces().any(is_gone) {
-            (self.is_broken, self.round, self.next_round) = (true, None, None);
+            self.is_broken = true;
+            self.round = None;
+            self.next_round = None;
         }
     }
 
@@ -189,7 +191,8 @@ impl Backups {
         if !self.is_round_due(job, leader) {
             return Ok(());
         }
-        let (view, manifest) = (leader.view()?, leader.manifest());
+        let view = leader.view()?;
+        let manifest = leader.manifest();
         if self.round.as_mut().is_none_or(|round| !round.backup.cut_below(&manifest)) {
             self.round = Some(self.begin_round(job, leader, &manifest, &view));
         }
@@ -207,7 +210,9 @@ impl Backups {
             let Round { mut backup, until, began_at } = self.round.take().expect("it has begun");
             self.finished_at = self.time_reached(until, began_at).or(self.finished_at);
             backup.complete_at = self.finished_at.map_or(self.backup.complete_at, |time| time.0);
-            (self.backup, self.is_broken, self.saved) = (backup, false, None);
+            self.backup = backup;
+            self.is_broken = false;
+            self.saved = None;
             self.has_finished_round = true;
         }
         Ok(())
@@ -305,7 +310,8 @@ impl Backups {
 
     /// Returns the offset from which new pieces can continue the backup. `None` if all has to be uploaded again.
     fn continuable(&self, leader: &Leadership, manifest: &Manifest) -> Option<Offset> {
-        let (from, reader) = (manifest.untiered_from(), leader.replica.reader());
+        let from = manifest.untiered_from();
+        let reader = leader.replica.reader();
         if !self.is_broken && self.backup.to <= from.0 {
             return Some(from);
         }
@@ -341,7 +347,8 @@ impl Circumstances {
 impl Backup {
     /// Whether the pieces continue the rows, without a hole or an overlap.
     fn follows(&self, manifest: &Manifest) -> bool {
-        let (from, rows_end) = (manifest.untiered_from().0, manifest.rows().back().map_or(0, |row| row.next_offset));
+        let from = manifest.untiered_from().0;
+        let rows_end = manifest.rows().back().map_or(0, |row| row.next_offset);
         let first = self.pieces.iter().find(|piece| piece.next_offset > from);
         (self.from..=self.to).contains(&from) && first.is_none_or(|first| first.base_offset >= rows_end)
     }
@@ -379,7 +386,8 @@ fn next_piece(leader: &Leadership, backup: &Backup, until: Offset) -> Option<(us
         if !is_small || piece.bytes() >= MERGED_PIECE_BYTES || piece.base_offset < lowest.0 {
             break;
         }
-        (offsets.start, kept) = (Offset(piece.base_offset), kept - 1);
+        offsets.start = Offset(piece.base_offset);
+        kept -= 1;
     }
     Some((kept, offsets))
 }

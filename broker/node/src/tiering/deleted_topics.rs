@@ -41,7 +41,9 @@ impl DeletedTopics {
     }
 
     async fn empty_due(&mut self, job: &Job) -> Result<(), JobError> {
-        let (image, now, before) = (job.node.image(), job.clock().now, std::mem::take(&mut self.seen));
+        let image = job.node.image();
+        let now = job.clock().now;
+        let before = std::mem::take(&mut self.seen);
         for (id, topic) in &image.bucket.deleted {
             let known = before.get(id).filter(|(revision, _)| *revision == topic.revision);
             self.seen.insert(*id, known.copied().unwrap_or((topic.revision, now)));

@@ -64,7 +64,8 @@ impl Leadership {
         job: &Job,
         requests: Vec<RemoteRequest>,
     ) -> Result<Option<data::Reply>, JobError> {
-        let (replica, term) = (Arc::clone(&self.replica), self.term);
+        let replica = Arc::clone(&self.replica);
+        let term = self.term;
         let submitted = job.call(move |_, clock, outbox| {
             let submit = |request| replica.submit(data::Request::Remote(term, request), clock, outbox);
             requests.into_iter().map(submit).collect::<Vec<_>>()
@@ -104,7 +105,8 @@ impl LedPartition {
 
     /// Publishes the status. Returns whether a job should run. Asks neither disk nor bucket.
     pub(super) fn look(&mut self, job: &Job) -> bool {
-        let (leader, clock) = (&self.leader, job.clock());
+        let leader = &self.leader;
+        let clock = job.clock();
         let Ok(view) = leader.view() else { return false };
         let has_segment = !view.is_restoring && upload::ready_offsets(job, leader, &view).is_some();
         let has_backup = !view.is_restoring && self.backups.look(job, leader, &view);
@@ -146,7 +148,8 @@ impl LedPartition {
 
     /// Uploads at most one object, so that partitions take turns.
     async fn work(&mut self, job: &Job) -> Result<(), JobError> {
-        let (leader, view) = (&self.leader, self.leader.view()?);
+        let leader = &self.leader;
+        let view = self.leader.view()?;
         if view.is_restoring {
             return restore::carry_out(job, leader).await;
         }
@@ -163,7 +166,8 @@ impl LedPartition {
         }
 
         // A manifest names all rows, so it is not written after each of many.
-        let (now, is_sweep_due) = (job.clock().now, self.sweeps.is_due(job, &self.backups));
+        let now = job.clock().now;
+        let is_sweep_due = self.sweeps.is_due(job, &self.backups);
         if is_sweep_due || self.next_manifest <= now || upload::ready_offsets(job, leader, &leader.view()?).is_none() {
             self.backups.save_manifest(job, leader).await?;
             self.next_manifest = now.after_ms(MANIFEST_PAUSE_MS);

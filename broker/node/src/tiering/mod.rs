@@ -168,7 +168,8 @@ impl Jobs {
 
     /// Returns whether a job has ended.
     fn poll(&mut self, waker: &Waker) -> bool {
-        let (mut context, mut finished) = (Context::from_waker(waker), Vec::new());
+        let mut context = Context::from_waker(waker);
+        let mut finished = Vec::new();
         self.running.retain_mut(|running| match running.as_mut().poll(&mut context) {
             Poll::Ready(state) => {
                 finished.push(state);

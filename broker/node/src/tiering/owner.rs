@@ -58,7 +58,8 @@ pub(super) struct OwnerChecks {
 
 impl OwnerChecks {
     pub(super) fn is_due(&self, job: &Job) -> bool {
-        let (bucket, now) = (&job.node.image().bucket, job.clock().now);
+        let bucket = &job.node.image().bucket;
+        let now = job.clock().now;
         let pause_ms = if job.shared.doubts_bucket.get() { self.pause_ms.min(back_off_ms(1)) } else { self.pause_ms };
         self.checked_at.after_ms(pause_ms) <= now || (&self.seen.0, &self.seen.1) != (&bucket.owner, &bucket.origins)
     }

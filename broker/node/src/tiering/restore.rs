@@ -23,14 +23,16 @@ pub(super) async fn carry_out(job: &Job, leader: &Leadership) -> Result<(), JobE
         add_rows(job, leader, &plan).await?;
     }
     leader.submit(job, vec![RemoteRequest::EndRestore { log_start: plan.log_start() }]).await?;
-    let (log_start, next_offset) = (plan.log_start().0, plan.next_offset().0);
+    let log_start = plan.log_start().0;
+    let next_offset = plan.next_offset().0;
     tracing::debug!(replica = %leader.replica.key(), log_start, next_offset, "partition is restored");
     Ok(())
 }
 
 /// Gives a tiered partition its rows. Two topics never share an object, or the retention of one would delete from the other.
 async fn add_rows(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<(), JobError> {
-    let (source, end) = (plan.source(leader.folder), plan.next_offset().0);
+    let source = plan.source(leader.folder);
+    let end = plan.next_offset().0;
     let copies = source.topic_id != leader.folder.topic_id;
     let mut from = leader.manifest().tiered_to.0;
     let mut left = &plan.objects()[plan.objects().partition_point(|row| row.next_offset <= from)..];
@@ -44,7 +46,8 @@ async fn add_rows(job: &Job, leader: &Leadership, plan: &RestorePlan) -> Result<
         };
         let to = rest.first().map_or(end, |next| next.base_offset);
         leader.submit(job, vec![RemoteRequest::Tier(Tier { from, to, rows })]).await?;
-        (from, left) = (to, rest);
+        from = to;
+        left = rest;
     }
     Ok(())
 }

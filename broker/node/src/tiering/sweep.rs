@@ -63,7 +63,8 @@ impl Sweeps {
             Err(JobError::Interrupted) => self.failures += 1,
             Err(error) => {
                 job.log_failure(leader.replica.key(), &error);
-                (self.failures, self.failure) = (self.failures + 1, Some(error.to_string()));
+                self.failures += 1;
+                self.failure = Some(error.to_string());
             }
         }
         self.swept_at = job.clock().now;
@@ -157,7 +158,9 @@ impl Sweeps {
 
     /// Deletes those of the objects that have been garbage for the whole delay, by this leader's monotonic clock.
     async fn delete_due(&mut self, job: &Job, garbage: BTreeSet<&str>) -> Result<(), JobError> {
-        let (now, before, mut due) = (job.clock().now, std::mem::take(&mut self.garbage), Vec::new());
+        let now = job.clock().now;
+        let before = std::mem::take(&mut self.garbage);
+        let mut due = Vec::new();
         for key in garbage {
             let mut hasher = DefaultHasher::new();
             key.hash(&mut hasher);

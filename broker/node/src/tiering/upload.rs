@@ -24,7 +24,8 @@ use crate::limits::{PART_BYTES, PARTS_IN_FLIGHT, SMALL_UPLOAD_BYTES};
 /// Returns the untiered offsets of the oldest segment, if it may be uploaded now.
 pub(super) fn ready_offsets(job: &Job, leader: &Leadership, view: &View) -> Option<Range<Offset>> {
     let config = Some(leader.replica.config().tiering).filter(TieringConfig::uploads)?;
-    let (mut from, segments) = (leader.manifest().untiered_from(), leader.replica.reader().segments());
+    let mut from = leader.manifest().untiered_from();
+    let segments = leader.replica.reader().segments();
     if planted!(UploadSkipsSegments) {
         from = from.max(segments.iter().rfind(|segment| segment.sealed)?.base_offset);
     }
@@ -44,7 +45,8 @@ pub(super) fn ready_offsets(job: &Job, leader: &Leadership, view: &View) -> Opti
 
 /// Whether `remote.copy.lag.ms` or `remote.copy.lag.bytes` allows the upload of a segment.
 fn has_lagged(config: &TieringConfig, segment: &SegmentInfo, later: &[SegmentInfo], now: Timestamp) -> bool {
-    let (lag_ms, lag_bytes) = (config.copy_lag_ms, u64::try_from(config.copy_lag_bytes).ok());
+    let lag_ms = config.copy_lag_ms;
+    let lag_bytes = u64::try_from(config.copy_lag_bytes).ok();
     let age_ms = segment.max_timestamp.map_or(i64::MAX, |newest| now.0.saturating_sub(newest.0));
     // A timestamp in the future does not hold a segment back.
     let is_old = lag_ms >= 0 && !(0..lag_ms).contains(&age_ms);
@@ -86,7 +88,8 @@ pub(super) async fn upload(job: &Job, leader: &Leadership, offsets: Range<Offset
     let reader = leader.replica.reader();
     let first = reader.read(offsets.start, offsets.end, SMALL_UPLOAD_BYTES, true, Isolation::ReadUncommitted);
     let Some(first) = unless_unreadable(job, leader, first).await? else { return Ok(None) };
-    let (base_offset, is_small) = (first.first, first.next >= offsets.end && first.length <= SMALL_UPLOAD_BYTES);
+    let base_offset = first.first;
+    let is_small = first.next >= offsets.end && first.length <= SMALL_UPLOAD_BYTES;
     drop(first);
     let _slot = if is_small { None } else { Some(job.upload_slot().await) };
 
@@ -144,7 +147,8 @@ pub(super) async fn unless_unreadable<T>(
         Ok(read) => Ok(read),
         Err(StorageError::Interrupted) => Err(JobError::Interrupted),
         Err(error) => {
-            let (replica, message) = (Arc::clone(&leader.replica), error.to_string());
+            let replica = Arc::clone(&leader.replica);
+            let message = error.to_string();
             job.call(move |_, _, outbox| replica.read_failed(error, outbox)).await;
             Err(JobError::Stuck(message))
         }

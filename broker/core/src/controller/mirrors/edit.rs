@@ -142,7 +142,8 @@ fn put(image: &Image, new: Mirror) -> Result<Vec<Change>, Rejection> {
             Err((CONFLICT, format!("mirror {name} was changed at the same time: try again")))
         }
         Some(old) if old.source_cluster_id != new.source_cluster_id => {
-            let (was, is) = (&old.source_cluster_id, &new.source_cluster_id);
+            let was = &old.source_cluster_id;
+            let is = &new.source_cluster_id;
             let message = format!("mirror {name} copies cluster {was}, not {is}: create another mirror for that one");
             Err((ErrorCode::InconsistentClusterId, message))
         }

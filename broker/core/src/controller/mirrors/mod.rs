@@ -120,7 +120,8 @@ impl Mirrors {
         if topic.is_copied() {
             return self.topics.remove(&name.to_owned());
         }
-        let (name, mirror) = (topic.name.clone(), topic.mirror.clone());
+        let name = topic.name.clone();
+        let mirror = topic.mirror.clone();
         self.put_topic(MirroredTopic { name, mirror, phase: Phase::Promoted.into(), ..MirroredTopic::default() });
     }
 

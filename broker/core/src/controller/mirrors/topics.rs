@@ -80,7 +80,8 @@ impl SourceTopic {
     }
 
     fn is_another(&self, known: &MirroredTopic) -> bool {
-        let (was, is) = (known.source_uuid(), uuid_of(&self.source_id));
+        let was = known.source_uuid();
+        let is = uuid_of(&self.source_id);
         !was.is_nil() && !is.is_nil() && was != is
     }
 
@@ -139,7 +140,8 @@ pub(super) fn copy(
 
 impl Draft<'_> {
     fn create(&mut self, topic: &SourceTopic) -> Result<(), Rejection> {
-        let (SourceTopic { name, source_id, settings, .. }, id) = (topic.clone(), uuid_of(&topic.new_id));
+        let SourceTopic { name, source_id, settings, .. } = topic.clone();
+        let id = uuid_of(&topic.new_id);
         check_name(self.image, &name)?;
         if id.is_nil() || self.image.topic_by_id(id).is_some() {
             return Err((ErrorCode::InvalidRequest, format!("topic {name} cannot get the id {id}")));
@@ -154,7 +156,8 @@ impl Draft<'_> {
             ..CreatableTopic::default()
         };
         self.changes.extend(creation::create_one(self.image, &wanted, id, self.fixed, &mut self.placement)?);
-        let (mirror, id) = (self.mirror.name.clone(), topic.new_id.clone());
+        let mirror = self.mirror.name.clone();
+        let id = topic.new_id.clone();
         self.changes.push(MirroredTopic { name, mirror, id, source_id, settings, ..MirroredTopic::default() }.into());
         Ok(())
     }
@@ -163,7 +166,8 @@ impl Draft<'_> {
     fn update(&mut self, topic: &SourceTopic, known: &MirroredTopic) -> Result<(), Rejection> {
         let name = &topic.name;
         if topic.is_another(known) {
-            let (was, is) = (known.source_uuid(), uuid_of(&topic.source_id));
+            let was = known.source_uuid();
+            let is = uuid_of(&topic.source_id);
             let message = format!("topic {name} was created again in the source: its id was {was}, and is now {is}");
             return Err((ErrorCode::InconsistentTopicId, message));
         }

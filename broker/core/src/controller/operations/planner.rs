@@ -201,7 +201,8 @@ impl<'a> Planner<'a> {
         let mut nodes: Vec<NodeLoad<'a>> = image.brokers.iter().map(load).collect();
         let position = |node_id: i32| image.brokers.keys().position(|other| *other == node_id);
         let topics = image.topics().count();
-        let (mut replicas, mut leaders) = (Counts::new(topics, nodes.len()), Counts::new(topics, nodes.len()));
+        let mut replicas = Counts::new(topics, nodes.len());
+        let mut leaders = Counts::new(topics, nodes.len());
         let mut slots = Vec::new();
         for (topic_number, topic) in image.topics().enumerate() {
             for partition in &topic.partitions {
@@ -293,7 +294,8 @@ impl<'a> Planner<'a> {
                 continue;
             }
             let gives = |from: &usize| {
-                let (node, counts) = (&self.nodes[*from], self.replicas.on(slot.topic_number, *from));
+                let node = &self.nodes[*from];
+                let counts = self.replicas.on(slot.topic_number, *from);
                 node.is_open
                     && match goal {
                         Goal::Racks => self.in_rack(slot, *from, *from) > 0,
@@ -326,7 +328,8 @@ impl<'a> Planner<'a> {
 
     /// Whether a move serves a goal, and harms none before it.
     fn serves(&self, goal: Goal, slot: &Slot<'_>, from: usize, to: usize) -> bool {
-        let (giver, receiver) = (&self.nodes[from], &self.nodes[to]);
+        let giver = &self.nodes[from];
+        let receiver = &self.nodes[to];
         let racks = || self.in_rack(slot, from, to).cmp(&self.in_rack(slot, from, from));
         let bytes = || {
             let after = giver.imbalance(-slot.bytes).saturating_add(receiver.imbalance(slot.bytes));

@@ -178,7 +178,8 @@ impl Step {
 }
 
 fn chunks<T>(items: impl IntoIterator<Item = T>, length: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
-    let (mut chunks, mut bytes) = (Vec::<Vec<T>>::new(), STEP_BYTES);
+    let mut chunks = Vec::<Vec<T>>::new();
+    let mut bytes = STEP_BYTES;
     for item in items {
         if bytes >= STEP_BYTES {
             chunks.push(Vec::new());

@@ -99,7 +99,8 @@ fn credentials(user: &ImportedUser) -> Result<BTreeMap<ScramMechanism, Credentia
         let Some(mechanism) = ScramMechanism::from_number(*mechanism) else {
             return Err((ErrorCode::UnsupportedSaslMechanism, format!("SCRAM mechanism {mechanism} is unknown")));
         };
-        let (name, key_bytes) = (mechanism.name(), mechanism.key_bytes());
+        let name = mechanism.name();
+        let key_bytes = mechanism.key_bytes();
         if let Some(key) = [stored_key, server_key].into_iter().find(|key| key.len() != key_bytes) {
             return unacceptable(format!("a key has {} bytes, and those of {name} have {key_bytes}", key.len()));
         }

@@ -151,7 +151,8 @@ impl Quotas {
 
     /// Returns the quota of a client, and whom it is shared by. The most specific one wins.
     pub fn of_client(&self, user: &str, client_id: &str, key: QuotaKey) -> Option<(Entity, f64)> {
-        let (user, client_id) = (Name::Only(user.to_owned()), Name::Only(client_id.to_owned()));
+        let user = Name::Only(user.to_owned());
+        let client_id = Name::Only(client_id.to_owned());
         let order = [
             (Some(&user), Some(&client_id)),
             (Some(&user), Some(&Name::Default)),
@@ -220,7 +221,9 @@ fn change(entity: &Entity, key: QuotaKey, value: Option<f64>) -> Change {
 
 pub(in super::super) fn stored(entity: &Entity, key: QuotaKey, value: Option<f64>) -> QuotaChange {
     let subject = |name: &Option<Name>| name.as_ref().map(Name::as_subject);
-    let (user, client_id, ip) = (subject(&entity.user), subject(&entity.client_id), subject(&entity.ip));
+    let user = subject(&entity.user);
+    let client_id = subject(&entity.client_id);
+    let ip = subject(&entity.ip);
     QuotaChange { user, client_id, ip, key: key.name().to_owned(), value }
 }
 
@@ -276,7 +279,8 @@ fn invalid<T>(message: String) -> Result<T, Rejection> {
 
 fn checked(image: &Image, entry: &EntryData, room: &mut Room) -> Result<Vec<Change>, Rejection> {
     let entity = entity_of(&entry.entity)?;
-    let (mut changes, mut names) = (Vec::new(), BTreeSet::new());
+    let mut changes = Vec::new();
+    let mut names = BTreeSet::new();
     for operation in &entry.ops {
         if !names.insert(&operation.key) {
             return invalid(format!("Duplicate configuration key {}", operation.key));

@@ -50,7 +50,8 @@ impl Subscription {
         if self.is_paused || self.missing.is_empty() {
             return Ok(());
         }
-        let (name, missing) = (&self.name, Vec::from_iter(self.missing.iter().map(String::as_str)).join(", "));
+        let name = &self.name;
+        let missing = Vec::from_iter(self.missing.iter().map(String::as_str)).join(", ");
         let message = format!(
             "subscription {name} comes from a backup, and lacks {missing}: set each with `highwater subscription alter {name}`, \
              or unset it there"

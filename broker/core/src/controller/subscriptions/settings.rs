@@ -256,7 +256,8 @@ impl DeliverySettings {
 impl Retry {
     fn parse(given: &Settings) -> Result<Self, String> {
         let max = u32::try_from(number(given, "retry.max", -1..=10_000)?).ok();
-        let (min_ms, max_ms) = (number(given, "retry.min_ms", 1..=DAY_MS)?, number(given, "retry.max_ms", 1..=DAY_MS)?);
+        let min_ms = number(given, "retry.min_ms", 1..=DAY_MS)?;
+        let max_ms = number(given, "retry.max_ms", 1..=DAY_MS)?;
         if min_ms > max_ms {
             return Err(format!("retry.min_ms={min_ms} is above retry.max_ms={max_ms}: set both"));
         }

@@ -76,7 +76,8 @@ impl Position {
         let converted = convert(&fetched, self.next_offset, self.last_batch)?;
         if self.complete_at == 0 || self.next_offset <= self.log_start.max(fetched.log_start) {
             // No record is left here that a tombstone would have to delete.
-            (self.complete_at, self.target) = (fetched.asked_at.0, None);
+            self.complete_at = fetched.asked_at.0;
+            self.target = None;
         }
         self.note_end(&fetched);
         self.check_tombstones(&converted, fetched.asked_at, config)?;
@@ -85,7 +86,8 @@ impl Position {
         let progress = self.progress(&fetched, &converted);
         if self.is_worth_a_command(&progress, &converted, config) {
             requests.push(RemoteRequest::Progress(self.next_offset, progress));
-            (self.noted, self.source_epoch) = (progress, progress.source_epoch);
+            self.noted = progress;
+            self.source_epoch = progress.source_epoch;
             self.missed_offsets = progress.missed_offsets;
         }
         for mut batch in converted.batches {
@@ -112,7 +114,8 @@ impl Position {
         if planted!(SourceEpochIgnored) {
             return Ok(());
         }
-        let (own, next) = (self.source_epoch, self.next_offset.0);
+        let own = self.source_epoch;
+        let next = self.next_offset.0;
         let difference = match end.0 {
             _ if own < 0 => return Ok(()),
             _ if epoch != own => format!("the source no longer has its leader epoch {own}"),
@@ -155,7 +158,8 @@ impl Position {
         let newest = (fetched.last_stable_offset, fetched.asked_at);
         for (end, at) in self.target.into_iter().chain([newest]) {
             if end <= self.next_offset {
-                (self.complete_at, self.target) = (self.complete_at.max(at.0), None);
+                self.complete_at = self.complete_at.max(at.0);
+                self.target = None;
             }
         }
         if self.target.is_none() && newest.0 > self.next_offset {
@@ -168,7 +172,8 @@ impl Position {
         if planted!(MissedTombstonesCopied) {
             return Ok(());
         }
-        let (lag_ms, kept_ms) = (now.0.saturating_sub(self.complete_at), config.delete_retention_ms);
+        let lag_ms = now.0.saturating_sub(self.complete_at);
+        let kept_ms = config.delete_retention_ms;
         if !is_compacted(config) || !converted.has_holes || lag_ms <= kept_ms {
             return Ok(());
         }

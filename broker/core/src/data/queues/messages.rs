@@ -59,7 +59,8 @@ impl Messages {
 
     /// Stops waiting for answers.
     pub(super) fn forget_sent(&mut self) {
-        (self.repeat_at, self.tries) = (None, 0);
+        self.repeat_at = None;
+        self.tries = 0;
         self.sent.clear();
     }
 

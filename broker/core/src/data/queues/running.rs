@@ -250,7 +250,8 @@ impl RunningQueue {
         cluster: &Cluster,
         step: &mut Step<'_, '_>,
     ) {
-        let (sequence, at) = (fence.sequence, step.at);
+        let sequence = fence.sequence;
+        let at = step.at;
         if fence.term != at.epoch.0 || !self.messages.expects(sequence) {
             return;
         }

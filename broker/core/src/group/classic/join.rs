@@ -158,12 +158,14 @@ impl ClassicGroup {
         if let Some(syncing) = member.pending_sync.take() {
             reject_sync(ErrorCode::FencedInstanceId, syncing, out);
         }
-        let (former_leader, former_protocol) = (self.leader.clone(), self.protocol.clone());
+        let former_leader = self.leader.clone();
+        let former_protocol = self.protocol.clone();
         if let Some(instance) = &member.group_instance_id {
             self.static_members.insert(instance.clone(), new.clone());
         }
         member.update_from_join(&join.request);
-        (member.client_id, member.client_host) = (join.client_id.clone(), join.client_host.clone());
+        member.client_id = join.client_id.clone();
+        member.client_host = join.client_host.clone();
         member.pending_join = Some(token);
         member.session_deadline = at.now.after_ms(member.session_ms());
         self.members.insert(new.clone(), member);

@@ -260,7 +260,8 @@ impl ClassicGroup {
 
     /// Answers all members that wait for their assignment.
     fn send_assignments(&mut self, at: Context<'_>, out: &mut Decision) {
-        let (protocol_type, protocol_name) = (&self.protocol_type, &self.protocol);
+        let protocol_type = &self.protocol_type;
+        let protocol_name = &self.protocol;
         for member in self.members.values_mut() {
             let Some(token) = member.pending_sync.take() else { continue };
             member.session_deadline = at.now.after_ms(member.session_ms());
@@ -425,7 +426,8 @@ impl ClassicGroup {
     }
 
     fn set_state(&mut self, state: ClassicState, wall: Timestamp) {
-        (self.state, self.state_since) = (state, wall);
+        self.state = state;
+        self.state_since = wall;
     }
 
     fn extend_session(&mut self, id: &str, now: Monotonic) {

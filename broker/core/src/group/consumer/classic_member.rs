@@ -72,7 +72,8 @@ pub(in crate::group) fn join(
         if request.rebalance_timeout_ms == -1 { request.session_timeout_ms } else { request.rebalance_timeout_ms };
     member.topics = subscription.topics.into_iter().collect();
     member.regex = String::new();
-    (member.client_id, member.client_host) = (join.client_id.clone(), join.client_host.clone());
+    member.client_id = join.client_id.clone();
+    member.client_host = join.client_host.clone();
     member.classic = Some(migrate::classic_metadata(request.session_timeout_ms, &request.protocols));
     let owned: Vec<OwnedPartitions> = migrate::by_id(&subscription.owned, at.image)
         .into_iter()

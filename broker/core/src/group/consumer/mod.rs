@@ -129,7 +129,8 @@ impl ConsumerGroup {
     /// Returns the replacement for a classic group of this generation. Its members already have their targets.
     pub(super) fn upgraded(id: &str, generation: i32, members: BTreeMap<String, (Member, Partitions)>) -> Self {
         let mut group = Self::new(id);
-        (group.epoch, group.assignment_epoch) = (generation, generation);
+        group.epoch = generation;
+        group.assignment_epoch = generation;
         for (id, (member, assigned)) in members {
             group.target.insert(id.clone(), assigned);
             group.put(id, member);
@@ -269,7 +270,8 @@ impl ConsumerGroup {
     }
 
     fn fold_metadata(&mut self, value: &ConsumerGroupMetadataValue) {
-        (self.epoch, self.metadata_hash) = (value.epoch, value.metadata_hash);
+        self.epoch = value.epoch;
+        self.metadata_hash = value.metadata_hash;
     }
 
     fn fold_target(&mut self, value: Option<&ConsumerGroupTargetAssignmentMetadataValue>) {

@@ -108,7 +108,8 @@ impl<'a> Translator<'a> {
             return Ok(None);
         }
         let count = |text: &str| text.parse().unwrap_or(u32::MAX);
-        let (least, most) = (count(least), if most.is_empty() { MAX_REPETITIONS } else { count(most) });
+        let least = count(least);
+        let most = if most.is_empty() { MAX_REPETITIONS } else { count(most) };
         if least > most || most > MAX_REPETITIONS {
             return Err(format!("the counts of `{{{counts}}}` must not decrease, or exceed {MAX_REPETITIONS}"));
         }
@@ -138,7 +139,9 @@ impl<'a> Translator<'a> {
     }
 
     fn flags(&mut self) -> Result<(), String> {
-        let (mut on, mut off, mut is_off) = (BTreeSet::new(), BTreeSet::new(), false);
+        let mut on = BTreeSet::new();
+        let mut off = BTreeSet::new();
+        let mut is_off = false;
         let end = loop {
             match self.next() {
                 Some(flag @ ('i' | 'm' | 's' | 'U')) => {

@@ -62,7 +62,8 @@ fn next(member: &Member, epoch: i32, goal: &Goal<'_>) -> Member {
         let target = goal.target.get(topic).filter(|_| goal.subscribed.contains(topic));
         target.unwrap_or(&none)
     };
-    let (mut kept, mut revoked) = (Owned::new(), Owned::new());
+    let mut kept = Owned::new();
+    let mut revoked = Owned::new();
     for (topic, partitions) in &member.assigned {
         let wanted = wanted(topic);
         let (keep, revoke): (BTreeMap<i32, i32>, BTreeMap<i32, i32>) =
@@ -74,7 +75,8 @@ fn next(member: &Member, epoch: i32, goal: &Goal<'_>) -> Member {
     if goal.awaits_revocation(&revoked) {
         next.state = MemberState::Unrevoked;
         next.advance_to(epoch);
-        (next.assigned, next.revoking) = (kept, revoked);
+        next.assigned = kept;
+        next.revoking = revoked;
         return next;
     }
     let is_own = |topic: Uuid, partition: i32| {
@@ -97,7 +99,8 @@ fn next(member: &Member, epoch: i32, goal: &Goal<'_>) -> Member {
     }
     next.state = if waits { MemberState::Unreleased } else { MemberState::Stable };
     next.advance_to(goal.epoch);
-    (next.assigned, next.revoking) = (kept, Owned::new());
+    next.assigned = kept;
+    next.revoking = Owned::new();
     next
 }
 

@@ -100,12 +100,14 @@ impl ConsumerSoftState {
     /// Removes the deadlines of the classic protocol, because the member uses the consumer protocol.
     pub(super) fn clear_classic_deadlines(&mut self, id: &str) {
         let deadlines = self.member(id);
-        (deadlines.join, deadlines.sync) = (None, None);
+        deadlines.join = None;
+        deadlines.sync = None;
     }
 
     pub(super) fn note_joined(&mut self, id: &str, sync_until: Monotonic) {
         let deadlines = self.member(id);
-        (deadlines.join, deadlines.sync) = (None, Some(sync_until));
+        deadlines.join = None;
+        deadlines.sync = Some(sync_until);
     }
 
     pub(super) fn note_synced(&mut self, id: &str) {

@@ -106,12 +106,14 @@ impl GroupMachine {
         out: &mut Decision,
     ) -> AlterShareGroupOffsetsResponse {
         let image = &at.cluster.image;
-        let (mut responses, mut starts) = (Vec::new(), BTreeMap::new());
+        let mut responses = Vec::new();
+        let mut starts = BTreeMap::new();
         for topic in &request.topics {
             let topic_id = image.topic(&topic.topic_name).map_or(Uuid::nil(), |topic| topic.id);
             let mut partitions = Vec::new();
             for partition in &topic.partitions {
-                let (partition_index, start) = (partition.partition_index, partition.start_offset);
+                let partition_index = partition.partition_index;
+                let start = partition.start_offset;
                 let verdict = check_reset(image, &topic.topic_name, partition_index, start);
                 if verdict.is_ok() {
                     let epoch = epochs.get(&(topic_id, partition_index)).copied().unwrap_or(-1);
@@ -139,7 +141,8 @@ impl GroupMachine {
         at: &LeaderContext<'_>,
         out: &mut Decision,
     ) -> Result<(), GroupError> {
-        let (image, generation) = (&at.cluster.image, self.next_generation(at));
+        let image = &at.cluster.image;
+        let generation = self.next_generation(at);
         let mut changes = Vec::new();
         if self.idle_share_group(id, image)?.is_none() && !starts.is_empty() {
             check_id(id)?;
@@ -184,7 +187,8 @@ impl GroupMachine {
         }
 
         let queues = self.queues_of(id);
-        let (mut responses, mut deleted) = (Vec::new(), BTreeSet::new());
+        let mut responses = Vec::new();
+        let mut deleted = BTreeSet::new();
         for topic_name in request.topics.iter().map(|topic| topic.topic_name.clone()) {
             let topic_id = image.topic(&topic_name).map_or(Uuid::nil(), |topic| topic.id);
             let verdict = if queues.topic(topic_id).is_some() {

@@ -42,7 +42,8 @@ fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&Subscriber, &mut 
     }
     let sharing = members.len().div_ceil(partitions.len());
     let mut free: BTreeMap<PartitionId, usize> = partitions.iter().map(|partition| (*partition, sharing)).collect();
-    let (places, count) = (sharing * partitions.len(), members.len());
+    let places = sharing * partitions.len();
+    let count = members.len();
     let mut room: Vec<usize> =
         (0..count).map(|index| (places * (index + 1)).div_ceil(count) - (places * index).div_ceil(count)).collect();
 
@@ -51,7 +52,8 @@ fn distribute(topics: &BTreeMap<Uuid, i32>, mut members: Vec<(&Subscriber, &mut 
             for index in member.assigned.get(topic_id).into_iter().flatten() {
                 if let Some(free) = free.get_mut(&(*topic_id, *index)).filter(|free| **free > 0 && *room > 0) {
                     target.entry(*topic_id).or_default().insert(*index);
-                    (*free, *room) = (*free - 1, *room - 1);
+                    *free -= 1;
+                    *room -= 1;
                 }
             }
         }

@@ -39,7 +39,9 @@ impl GroupMachine {
         at: &LeaderContext<'_>,
         out: &mut Decision,
     ) -> Restored {
-        let (id, image, generation) = (&saved.id, &at.cluster.image, self.next_generation(at));
+        let id = &saved.id;
+        let image = &at.cluster.image;
+        let generation = self.next_generation(at);
         let topic_ids: BTreeSet<_> = saved.offsets.iter().map(SavedOffset::topic_uuid).collect();
         let topics: Option<Vec<_>> = topic_ids.into_iter().map(|topic_id| image.topic_by_id(topic_id)).collect();
         let Some(topics) = topics else { return Restored::Later };
@@ -57,7 +59,8 @@ impl GroupMachine {
         let new_topics = topics.into_iter().filter(|topic| queues.topic(topic.id).is_none());
         out.changes.extend(new_topics.map(|topic| topic_record(id, topic, generation, image)));
         for offset in &saved.offsets {
-            let (topic_id, partition) = (offset.topic_uuid(), offset.partition);
+            let topic_id = offset.topic_uuid();
+            let partition = offset.partition;
             let queue = Queue { generation, fence, state: StoredQueue::at(offset.offset) };
             out.changes.push(Change::queue(id, (topic_id, partition), Some(&queue.value())));
             if queues.queue((topic_id, partition)).is_some_and(|old| old.fence != COPIED) {

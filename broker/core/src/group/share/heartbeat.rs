@@ -203,7 +203,8 @@ fn stay(
 
         let hash = metadata_hash(names.into_iter(), at.image);
         if has_resubscribed || hash != update.value.metadata_hash {
-            (update.value.epoch, update.value.metadata_hash) = (update.value.epoch.saturating_add(1), hash);
+            update.value.epoch = update.value.epoch.saturating_add(1);
+            update.value.metadata_hash = hash;
         }
         soft.is_hash_current = true;
     }
@@ -222,7 +223,8 @@ fn stay(
         .map(|(topic_id, own)| AssignedTopic { topic_id: *topic_id, partitions: own.iter().copied().collect() })
         .collect();
     if member.epoch != value.assignment_epoch {
-        (member.previous_epoch, member.epoch) = (member.epoch, value.assignment_epoch);
+        member.previous_epoch = member.epoch;
+        member.epoch = value.assignment_epoch;
     }
     (value, member)
 }
@@ -261,7 +263,8 @@ impl<'a> Update<'a> {
             self.value.epoch = self.value.epoch.saturating_add(1);
         }
         if self.value.assignment_epoch != self.value.epoch {
-            (self.value.assignment_epoch, self.value.assignment_timestamp) = (self.value.epoch, at.wall.0);
+            self.value.assignment_epoch = self.value.epoch;
+            self.value.assignment_timestamp = at.wall.0;
         }
         soft.target = Some(self.members.keys().map(|id| (*id).to_owned()).zip(target).collect());
     }

@@ -121,7 +121,8 @@ impl<'a> Draft<'a> {
     }
 
     fn load(&mut self, id: QueueId, fence: Fence, origin: i32) -> StoreResult {
-        let (stored, partition) = (self.stored(&id.group), (id.topic_id, id.partition));
+        let stored = self.stored(&id.group);
+        let partition = (id.topic_id, id.partition);
         let mut queue = match (self.queues.get(&id), stored.queue(partition)) {
             (Some(changed), _) => changed.queue.clone(),
             (None, Some(queue)) => Queue { state: stored.state(partition), ..*queue },
@@ -169,7 +170,8 @@ impl<'a> Draft<'a> {
     /// Checks that a save is allowed. Returns the stored fence.
     fn check(&self, id: &QueueId, generation: Generation, fence: Fence) -> Result<Fence, StoreResult> {
         let queue = self.queue(id).ok_or(StoreResult::Replaced(()))?;
-        let (mut is_replaced, mut is_late) = (queue.generation != generation, fence < queue.fence);
+        let mut is_replaced = queue.generation != generation;
+        let mut is_late = fence < queue.fence;
         if planted!(OldGenerationSaves) {
             is_replaced = false;
         }

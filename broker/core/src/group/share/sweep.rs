@@ -62,7 +62,8 @@ impl GroupMachine {
         if out.changes.is_empty() {
             // An id stays until nothing is found, because each tombstone may turn further records into leftovers.
             ids.retain(|id| {
-                let (queues, before) = (self.queues_of(id), out.changes.len());
+                let queues = self.queues_of(id);
+                let before = out.changes.len();
                 let room = MAX_CHANGES_PER_BATCH.saturating_sub(before);
                 let deleted = queues.deleted_topics(image).map(|topic_id| Change::share_topic(id, topic_id, None));
                 if room > 0 {

@@ -13,7 +13,8 @@ pub(super) fn assign(spec: &Spec) -> Target {
         free.extend((0..*partitions).map(|partition| (*topic, partition)));
     }
     let members = spec.members.len().max(1);
-    let (quota, mut extra) = (free.len() / members, free.len() % members);
+    let quota = free.len() / members;
+    let mut extra = free.len() % members;
 
     // Members that had more than the quota are the first to get an extra partition, so that as few as possible move.
     let mut target = Target::new();
@@ -40,7 +41,8 @@ pub(super) fn assign(spec: &Spec) -> Target {
     for (id, count) in unfilled {
         let mut room = quota - count;
         if extra > 0 {
-            (room, extra) = (room + 1, extra - 1);
+            room += 1;
+            extra -= 1;
         }
         let Some(given) = target.get_mut(&id) else { continue };
         for (topic, partition) in free.by_ref().take(room) {
