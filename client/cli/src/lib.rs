@@ -30,6 +30,7 @@ mod format;
 mod generate;
 mod group;
 mod input;
+mod kinds;
 mod mirror;
 mod misspelling;
 mod names;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use highwater_client::admin::{CopyState, Mirror, MirroredPartition, MirroredTopic, Severity};
+use highwater_client::admin::{CopyState, Mirror, MirrorFinding, MirroredPartition, MirroredTopic, Severity};
 
 use crate::{units, wording};
 
@@ -13,14 +13,76 @@ const CAUGHT_UP_MS: i64 = 1000;
 const SILENT_MS: i64 = 3000;
 /// More lag is worth a warning.
 const FAR_BEHIND_MS: i64 = 10 * 60 * 1000;
-const PROMOTING: &str = "promoting";
-const PROMOTED: &str = "promoted";
+
+/// How far the promotion of a topic has come.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum TopicState {
+    /// It has not begun. The mirror copies the topic, or is paused.
+    Mirrored,
+    Promoting,
+    Promoted,
+}
+
+impl TopicState {
+    /// Parses the text that the client reports.
+    pub fn of(topic: &MirroredTopic) -> Self {
+        match topic.state.as_str() {
+            "promoting" => Self::Promoting,
+            "promoted" => Self::Promoted,
+            _ => Self::Mirrored,
+        }
+    }
+}
+
+/// What a finding is about.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FindingKind {
+    Source,
+    Topic,
+    Other,
+}
+
+impl FindingKind {
+    /// Parses the text that the client reports.
+    pub fn of(finding: &MirrorFinding) -> Self {
+        match finding.kind.as_str() {
+            "source" => Self::Source,
+            "topic" => Self::Topic,
+            _ => Self::Other,
+        }
+    }
+}
+
+/// The state of some topics, taken together. In JSON it is its name.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum MirrorState {
+    /// The state of the partition that is worst off.
+    Mirrored(CopyState),
+    Promoting,
+    Promoted,
+}
+
+impl MirrorState {
+    /// Returns the word for it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Mirrored(state) => state.name(),
+            Self::Promoting => "promoting",
+            Self::Promoted => "promoted",
+        }
+    }
+}
+
+impl serde::Serialize for MirrorState {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
+}
 
 /// The partitions of some topics, taken together.
 #[derive(Clone, PartialEq, Eq, Debug, serde::Serialize)]
 pub struct Progress {
-    /// The state of the partition that is worst off, or `promoting` or `promoted`.
-    pub state: &'static str,
+    pub state: MirrorState,
     /// The offsets that are not copied yet, unless that is unknown for a partition.
     pub lag: Option<i64>,
     /// The largest lag in time.
@@ -33,8 +95,8 @@ impl Progress {
     /// Sums up a mirror.
     pub fn of_mirror(mirror: &Mirror) -> Self {
         let mut progress = Self::of(&mirror.topics);
-        if mirror.is_paused && progress.state == CopyState::Copying.name() {
-            progress.state = CopyState::Paused.name();
+        if mirror.is_paused && progress.state == MirrorState::Mirrored(CopyState::Copying) {
+            progress.state = MirrorState::Mirrored(CopyState::Paused);
         }
         progress
     }
@@ -48,16 +110,16 @@ impl Progress {
         let partitions = || copied_partitions(topics).map(|(_, partition)| partition);
         let worst = partitions().map(|partition| partition.state).max().unwrap_or_default();
         let state = if !topics.is_empty() && topics.iter().all(MirroredTopic::is_promoted) {
-            PROMOTED
-        } else if topics.iter().any(|topic| topic.state == PROMOTING) {
-            PROMOTING
+            MirrorState::Promoted
+        } else if topics.iter().any(|topic| TopicState::of(topic) == TopicState::Promoting) {
+            MirrorState::Promoting
         } else {
-            worst.name()
+            MirrorState::Mirrored(worst)
         };
         let lag = partitions().try_fold(0, |sum: i64, partition| Some(sum.saturating_add(partition.lag()?)));
         Self {
             state,
-            lag: lag.filter(|_| state != PROMOTED),
+            lag: if state == MirrorState::Promoted { None } else { lag },
             lag_ms: partitions().filter_map(|partition| partition.lag_ms).max(),
             missed_offsets: partitions().map(|partition| partition.missed_offsets).fold(0, i64::saturating_add),
         }
@@ -72,7 +134,7 @@ pub fn copied_partitions(topics: &[MirroredTopic]) -> impl Iterator<Item = (&Mir
 
 /// Returns the state of one partition.
 pub fn partition_state(topic: &MirroredTopic, partition: &MirroredPartition) -> &'static str {
-    if topic.is_promoted() { PROMOTED } else { partition.state.name() }
+    if topic.is_promoted() { MirrorState::Promoted.name() } else { partition.state.name() }
 }
 
 /// Whether a mirror has topics, and all that are not promoted follow their source closely.
@@ -130,8 +192,10 @@ pub fn warnings(mirror: &Mirror) -> Vec<String> {
 
 /// Says that a mirror cannot copy something that it needs, if that is so.
 pub fn blocked(mirror: &Mirror) -> Option<String> {
-    let finding =
-        mirror.findings.iter().find(|finding| finding.severity == Severity::Blocking || finding.kind == "source")?;
+    let finding = mirror
+        .findings
+        .iter()
+        .find(|finding| finding.severity == Severity::Blocking || FindingKind::of(finding) == FindingKind::Source)?;
     let name = &mirror.name;
     let message = finding.message.trim_end_matches('.');
     Some(format!("mirror {name} is blocked: {message}. See `highwater mirror status {name}`"))
@@ -193,12 +257,17 @@ mod tests {
     fn a_partition_without_a_report_makes_the_lag_unknown() {
         let copying = (CopyState::Copying, Some((5, 8)), 20);
         let known = mirror("copying", &[copying, copying]);
-        let progress = Progress { state: "copying", lag: Some(6), lag_ms: Some(20), missed_offsets: 0 };
+        let progress = Progress {
+            state: MirrorState::Mirrored(CopyState::Copying),
+            lag: Some(6),
+            lag_ms: Some(20),
+            missed_offsets: 0,
+        };
         assert_eq!((Progress::of_mirror(&known), has_caught_up(&known), warnings(&known)), (progress, true, vec![]));
 
         let silent = mirror("copying", &[copying, (CopyState::Unknown, None, 0)]);
         let Progress { state, lag, .. } = Progress::of_mirror(&silent);
-        assert_eq!((state, lag, has_caught_up(&silent)), ("unknown", None, false));
+        assert_eq!((state.name(), lag, has_caught_up(&silent)), ("unknown", None, false));
         assert!(!has_caught_up(&Mirror::default()), "its topics may not be created yet");
     }
 
@@ -213,6 +282,6 @@ mod tests {
         assert!(second.starts_with("mirror old is 60 min behind in t-0. It waits for a transaction"), "{second}");
 
         let promoted = mirror("promoted", &partitions);
-        assert_eq!((Progress::of_mirror(&promoted).state, warnings(&promoted)), ("promoted", vec![]));
+        assert_eq!((Progress::of_mirror(&promoted).state.name(), warnings(&promoted)), ("promoted", vec![]));
     }
 }

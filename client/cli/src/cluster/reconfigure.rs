@@ -7,6 +7,7 @@ use highwater_client::suggestion;
 use serde_json::json;
 
 use crate::failure::Failure;
+use crate::kinds::SettingSource;
 use crate::{output, topic};
 
 /// The key of the configuration that is the level of the log.
@@ -101,7 +102,7 @@ async fn check(
                     let what = "change it in the configuration of each node, and restart one after the other";
                     return Err(Failure::Usage(format!("{name} needs a restart: {what}")));
                 }
-                None if entry.source == "broker" && !brokers.are_named => {
+                None if SettingSource::of(entry) == SettingSource::Broker && !brokers.are_named => {
                     let undo = format!("highwater cluster config {broker} --unset {name}");
                     notes.insert(format!("node {broker} keeps its own value of {name}; to remove it, run `{undo}`"));
                 }

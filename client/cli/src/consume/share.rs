@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout};
 
 use super::{ConsumeArguments, Limits, Printer};
 use crate::failure::Failure;
+use crate::kinds::SettingSource;
 use crate::signals::StopSignals;
 use crate::{acl, output};
 
@@ -148,7 +149,7 @@ async fn new_topics(admin: &Admin, group: &str, topics: &[String]) -> Result<Vec
 /// It has not, as far as a worker knows that may not see the settings. Beginning at the first record then skips nothing.
 async fn has_own_start(admin: &Admin, group: &str) -> bool {
     let settings = admin.describe_group_configs(group).await.unwrap_or_default();
-    settings.iter().any(|entry| entry.name == START_SETTING && entry.source == "group")
+    settings.iter().any(|entry| entry.name == START_SETTING && SettingSource::of(entry) == SettingSource::Group)
 }
 
 /// With `--exit`, the records that the group has not finished.

@@ -14,6 +14,7 @@ use super::brokers::Brokers;
 use super::finding::Finding;
 use super::topic::{self, Logs};
 use crate::acl;
+use crate::kinds::GroupState;
 
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const FIRST_START: &str =
@@ -90,7 +91,9 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     let warning = |detail: String, advice: &str| Finding::warning("members", format!("{text}{detail}")).advice(advice);
     match topic {
         _ if members.is_empty() => warning(String::new(), "No consumer runs: start one, and look into its log"),
-        _ if state != "Stable" => warning(String::new(), "If that lasts, look for members that restart or time out"),
+        _ if GroupState::parse(state) != GroupState::Stable => {
+            warning(String::new(), "If that lasts, look for members that restart or time out")
+        }
         Some(topic) if assigned().all(|(name, _)| name != topic) => {
             warning(format!(", and none of them reads {topic}"), "Check the topics that the consumers subscribe to")
         }

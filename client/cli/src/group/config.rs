@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::kinds::SettingSource;
 use crate::names::GroupName;
 use crate::{output, settings};
 
@@ -26,7 +27,7 @@ pub struct ConfigArguments {
 pub(super) async fn run(arguments: ConfigArguments) -> Result<(), Failure> {
     let group = arguments.group.get();
     let mut configs = arguments.connect.client().await?.admin().describe_group_configs(group).await?;
-    configs.retain(|config| arguments.all || config.source == "group");
+    configs.retain(|config| arguments.all || SettingSource::of(config) == SettingSource::Group);
     configs.sort_by(|left, right| left.name.cmp(&right.name));
     if arguments.json {
         let configs: Vec<Value> = configs.iter().map(settings::json).collect();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use highwater_client::admin::{Admin, Mirror, MirroredTopic, PartitionEnd, Promotion, PromotionOutcome};
-use highwater_common::mirror::{Progress, lag_time};
+use highwater_common::mirror::{Progress, TopicState, lag_time};
 use highwater_common::{units, wording};
 use serde_json::json;
 
@@ -93,7 +93,7 @@ async fn report_interruption(arguments: &PromoteArguments) {
 async fn is_recorded(PromoteArguments { target, topics, .. }: &PromoteArguments) -> Result<bool, Failure> {
     let mut mirror = target.client().await?.admin().describe_mirror(&target.name).await?;
     mirror.topics.retain(|topic| topics.is_empty() || topics.contains(&topic.name));
-    let has_begun = |topic: &MirroredTopic| matches!(topic.state.as_str(), "promoting" | "promoted");
+    let has_begun = |topic: &MirroredTopic| TopicState::of(topic) != TopicState::Mirrored;
     Ok(!mirror.topics.is_empty() && mirror.topics.iter().all(has_begun))
 }
 
@@ -113,7 +113,7 @@ pub(super) async fn loss(admin: &Admin, target: &Target, topics: &[String]) -> R
 async fn attempt_until_timeout(admin: &Admin, arguments: &PromoteArguments) -> Result<Promotion, Failure> {
     let PromoteArguments { target, topics, timeout, force, dry_run, .. } = arguments;
     let started = Instant::now();
-    let mut said = None::<Instant>;
+    let mut last_report = None::<Instant>;
     loop {
         let attempt = admin.promote_mirror(&target.name, topics, *force, *dry_run).await;
         let has_time = !dry_run && started.elapsed() < *timeout;
@@ -125,8 +125,8 @@ async fn attempt_until_timeout(admin: &Admin, arguments: &PromoteArguments) -> R
             }
             attempt => return Ok(attempt?),
         };
-        if said.is_none_or(|at| at.elapsed() >= LINE_INTERVAL) {
-            said = Some(Instant::now());
+        if last_report.is_none_or(|at| at.elapsed() >= LINE_INTERVAL) {
+            last_report = Some(Instant::now());
             eprintln!("waiting: {reason}");
         }
         tokio::time::sleep(RETRY_INTERVAL).await;

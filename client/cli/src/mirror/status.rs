@@ -41,15 +41,19 @@ pub struct StatusArguments {
 /// Runs `mirror list`.
 pub(super) async fn list(arguments: ListArguments) -> Result<(), Failure> {
     let mirrors = arguments.connect.client().await?.admin().describe_mirrors().await?;
-    mirrors.iter().take(1).for_each(warn_of_silent_nodes);
+    if let Some(mirror) = mirrors.first() {
+        warn_of_silent_nodes(mirror);
+    }
     if arguments.json {
         return mirrors.iter().try_for_each(|mirror| output::object(&summary(mirror)));
     }
-    let row = |mirror: &Mirror| {
-        let source = mirror.setting(SOURCE).unwrap_or_default().to_owned();
-        [row(&mirror.name, mirror.topics.len(), &Progress::of_mirror(mirror)), vec![source]].concat()
-    };
-    let rows: Vec<_> = mirrors.iter().map(row).collect();
+
+    let mut rows = Vec::new();
+    for mirror in &mirrors {
+        let mut row = row(&mirror.name, mirror.topics.len(), &Progress::of_mirror(mirror));
+        row.push(mirror.setting(SOURCE).unwrap_or_default().to_owned());
+        rows.push(row);
+    }
     output::table(&["MIRROR", "TOPICS", "STATE", "LAG", "LAG-TIME", "SOURCE"], &rows)
 }
 
@@ -94,14 +98,17 @@ fn lag_time(ms: Option<i64>) -> String {
 
 fn row(name: &str, parts: usize, progress: &Progress) -> Vec<String> {
     let Progress { state, lag, lag_ms, .. } = *progress;
-    vec![name.to_owned(), parts.to_string(), state.to_owned(), output::or_dash(lag), lag_time(lag_ms)]
+    vec![name.to_owned(), parts.to_string(), state.name().to_owned(), output::or_dash(lag), lag_time(lag_ms)]
 }
 
 fn print(mirror: &Mirror, shows_partitions: bool) -> Result<(), Failure> {
     let progress = Progress::of_mirror(mirror);
     let lag = progress.lag.map(|lag| format!(", {} behind", wording::count(lag, "record"))).unwrap_or_default();
     let Mirror { name, source_cluster_id, .. } = mirror;
-    output::line(&output::escaped(&format!("{name}: {}{lag}, from cluster {source_cluster_id}", progress.state)))?;
+    output::line(&output::escaped(&format!(
+        "{name}: {}{lag}, from cluster {source_cluster_id}",
+        progress.state.name()
+    )))?;
 
     let shown = mirror.settings.iter().filter(|setting| !setting.is_default);
     let settings: Vec<_> = shown.map(|setting| vec![setting.name.clone(), value(setting)]).collect();
@@ -152,7 +159,13 @@ fn summary(mirror: &Mirror) -> Value {
 }
 
 fn object(mirror: &Mirror) -> Value {
-    let setting = |setting: &MirrorSetting| json!({ "name": setting.name, "value": setting.value, "is_default": setting.is_default, "is_sensitive": setting.is_secret });
+    let setting = |setting: &MirrorSetting| {
+        json!({
+            "name": setting.name, "value": setting.value, "is_default": setting.is_default,
+            "is_sensitive": setting.is_secret,
+        })
+    };
+
     let mut object = summary(mirror);
     object["topics"] = mirror.topics.iter().map(topic_object).collect();
     object["configs"] = mirror.settings.iter().map(setting).collect();

@@ -6,6 +6,8 @@ use highwater_client::admin::{Admin, LiveGroups};
 use highwater_client::{Result, TopicPartition};
 use highwater_common::silence::PATIENCE;
 
+use crate::kinds::GroupKind;
+
 /// The offsets at which recovered partitions continue.
 pub(super) type Ends = BTreeMap<TopicPartition, i64>;
 
@@ -21,7 +23,7 @@ pub(super) async fn rewind_groups(admin: &Admin, ends: &Ends) {
     if let Some(error) = listed.missing.first() {
         eprintln!("Some groups are not checked ({error}). {advice}");
     }
-    for group in listed.groups.iter().filter(|group| group.kind != "share") {
+    for group in listed.groups.iter().filter(|group| GroupKind::parse(&group.kind) != GroupKind::Share) {
         if let Err(error) = rewind(admin, &group.group, ends).await {
             eprintln!("Group {:?} is not moved back ({error}). {advice}", group.group);
         }

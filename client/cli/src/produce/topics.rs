@@ -11,6 +11,7 @@ use highwater_common::wording;
 use tokio::time::Instant;
 
 use crate::failure::Failure;
+use crate::kinds::SettingSource;
 
 /// How long to wait until a broker knows all partitions of a new topic.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -113,7 +114,7 @@ impl Topics {
     /// Adds the settings of the source. With a shorter retention, old records would expire as soon as they are copied.
     async fn with_source_settings(&self, source: &str, new: NewTopic) -> Result<NewTopic, Failure> {
         let settings = self.source.describe_configs(&ConfigResource::Topic(source.to_owned()), None, false).await?;
-        let own = settings.into_iter().filter(|setting| setting.source == "topic");
+        let own = settings.into_iter().filter(|setting| SettingSource::of(setting) == SettingSource::Topic);
         let own = own.filter(|setting| !self.is_delayed || setting.name != super::delay::SETTING);
         let own = own.filter_map(|setting| Some((setting.name, setting.value?)));
         Ok(own.fold(new, |new, (name, value)| new.config(name, value)))

@@ -5,6 +5,7 @@ use highwater_common::units::human_size;
 use serde_json::{Value, json};
 
 use crate::failure::Failure;
+use crate::kinds::{BackupState, RestoreWarningKind};
 use crate::output;
 
 /// Most subjects of a warning in text. JSON has all that the node names.
@@ -119,7 +120,7 @@ pub(super) fn further_warnings(plan: &BackupReport, report: &BackupReport) {
 
 /// Whether nothing is left to change.
 pub(super) fn is_done(plan: &BackupReport) -> bool {
-    plan.warnings.iter().any(|warning| warning.kind == "done")
+    plan.warnings.iter().any(|warning| RestoreWarningKind::of(warning) == RestoreWarningKind::Done)
 }
 
 pub(super) fn object(report: &BackupReport, result: &str) -> Result<(), Failure> {
@@ -148,11 +149,11 @@ fn sentence(RestoreWarning { message, subjects, .. }: &RestoreWarning) -> String
 }
 
 fn state(cluster: &ClusterBackup) -> String {
-    match (&cluster.taken_over_by, cluster.state.as_str()) {
+    match (&cluster.taken_over_by, BackupState::of(cluster)) {
         (Some(newer), _) => format!("taken over by {newer}"),
-        (None, "own") => "this cluster".to_owned(),
-        (None, "recent") => "may be running".to_owned(),
-        (None, other) => other.replace('_', " "),
+        (None, BackupState::Own) => "this cluster".to_owned(),
+        (None, BackupState::Recent) => "may be running".to_owned(),
+        (None, BackupState::Other) => cluster.state.replace('_', " "),
     }
 }
 

@@ -63,17 +63,23 @@ pub(super) async fn run(arguments: CreateArguments) -> Result<(), Failure> {
             topic = topic.replication(replicas);
         }
         topic = arguments.configs.iter().fold(topic, |topic, (key, value)| topic.config(key, value));
-        let (result, sentence) = match client.admin().create_topic(topic, arguments.dry_run).await {
-            Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) && arguments.if_not_exists => {
-                ("exists", format!("topic {name} exists"))
-            }
+
+        let is_new = match client.admin().create_topic(topic, arguments.dry_run).await {
+            Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) && arguments.if_not_exists => false,
             Err(error) => return Err(error.into()),
-            Ok(()) if arguments.dry_run => ("created", format!("topic {name} can be created")),
-            Ok(()) => ("created", format!("created topic {name}")),
+            Ok(()) => true,
+        };
+
+        let (result, sentence) = if !is_new {
+            ("exists", format!("topic {name} exists"))
+        } else if arguments.dry_run {
+            ("created", format!("topic {name} can be created"))
+        } else {
+            ("created", format!("created topic {name}"))
         };
         let object = json!({ "topic": name, "result": result, "dry_run": arguments.dry_run });
         output::changed(arguments.json, &object, &sentence)?;
-        if result == "created" && !arguments.dry_run {
+        if is_new && !arguments.dry_run {
             warn_about_two_replicas(&client.admin(), name).await;
         }
     }

@@ -12,6 +12,7 @@ use super::offsets::{PartitionOffsets, ends};
 use super::remote;
 use crate::connect::Connect;
 use crate::failure::Failure;
+use crate::kinds::SettingSource;
 use crate::names::TopicNames;
 use crate::{output, settings};
 
@@ -75,7 +76,7 @@ async fn describe(client: &Client, name: &str, arguments: &DescribeArguments) ->
     }
     let configs = if is_all || arguments.configs {
         let mut configs = admin.describe_configs(&ConfigResource::Topic(name.to_owned()), None, false).await?;
-        configs.retain(|config| arguments.configs || config.source == "topic");
+        configs.retain(|config| arguments.configs || SettingSource::of(config) == SettingSource::Topic);
         Some(configs)
     } else {
         None

@@ -7,6 +7,7 @@ mod list;
 use highwater_client::admin::TransactionDescription;
 
 use crate::failure::Failure;
+use crate::kinds::TransactionState;
 use crate::now_ms;
 
 /// Commands for transactions.
@@ -41,7 +42,7 @@ fn open_ms(transaction: &TransactionDescription) -> Option<i64> {
 
 /// Whether a transaction in this state holds up consumers: it is open, or some of its partitions lack their markers.
 fn is_unfinished(state: &str) -> bool {
-    state == "Ongoing" || state.starts_with("Prepare")
+    matches!(TransactionState::parse(state), TransactionState::Ongoing | TransactionState::Prepared)
 }
 
 fn seconds(milliseconds: i64) -> String {

@@ -12,6 +12,7 @@ use futures_util::{StreamExt, stream};
 use highwater_client::Client;
 use highwater_client::admin::{Mirror, MirroredTopic};
 use highwater_client::embedded::with_cached_leaders;
+use highwater_common::mirror::FindingKind;
 use highwater_common::units;
 
 use self::comparison::Side;
@@ -73,6 +74,7 @@ pub(super) async fn run(arguments: VerifyArguments) -> Result<(), Failure> {
     let mut mirror = here.admin().describe_mirror(&arguments.target.name).await?;
     choose_topics(&mut mirror, &arguments)?;
     let source = with_cached_leaders(arguments.source.connect(&mirror).await?);
+
     // With these two lists, the clients learn all leaders at once.
     here.admin().list_topics().await?;
     let topics = source.admin().list_topics().await.map_err(|error| Failure::from(error).about("the source"))?;
@@ -89,7 +91,7 @@ pub(super) async fn run(arguments: VerifyArguments) -> Result<(), Failure> {
 
     outcomes.sort_by_key(|outcome| (outcome.topic, outcome.partition));
     // These name the topics that the mirror lacks altogether.
-    mirror.findings.retain(|finding| finding.kind == "topic" && arguments.topics.is_empty());
+    mirror.findings.retain(|finding| FindingKind::of(finding) == FindingKind::Topic && arguments.topics.is_empty());
     findings::warn(&mirror.findings);
     report::print(&outcomes, arguments.target.json)
 }
@@ -157,6 +159,7 @@ impl Verifier {
                 theirs.push((topic.name.as_str(), partition));
             }
         }
+
         // In this order, our ends cannot be ahead of the source's.
         let mut here = Reader::new(&self.here, Side::Here, ours).await;
         let mut source = Reader::new(&self.source, Side::Source, theirs).await;
@@ -188,7 +191,7 @@ impl Verifier {
         let expected = Expectation {
             place,
             is_compacted: self.compacted.contains(&topic.name),
-            promoted_at: topic.is_promoted().then(|| mirrored.and_then(|it| it.copied_end).unwrap_or(0)),
+            promoted_at: topic.is_promoted().then(|| mirrored.and_then(|mirrored| mirrored.copied_end).unwrap_or(0)),
             may_start_later: self.begins_at_time || topic.is_promoted(),
             here: here.first_log(place)?,
             source: source.first_log(place)?,

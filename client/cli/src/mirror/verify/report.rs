@@ -59,22 +59,43 @@ fn problem(Outcome { topic, partition, verdict }: &Outcome<'_>) -> Option<String
 fn print_topics(outcomes: &[Outcome<'_>]) -> Result<(), Failure> {
     let mut rows = Vec::new();
     for of_topic in outcomes.chunk_by(|a, b| a.topic == b.topic) {
-        let result = of_topic.iter().map(result).find(|result| *result != EQUAL).unwrap_or(EQUAL);
-        let [partitions, equal, later] =
-            [of_topic.len().to_string(), equal(of_topic).to_string(), later(of_topic).to_string()];
-        rows.push(vec![of_topic[0].topic.to_owned(), partitions, equal, later, result.to_owned()]);
+        let result = of_topic.iter().map(Agreement::of).find(|result| *result != Agreement::Equal);
+        let result = result.unwrap_or(Agreement::Equal).name();
+        rows.push(vec![
+            of_topic[0].topic.to_owned(),
+            of_topic.len().to_string(),
+            equal(of_topic).to_string(),
+            later(of_topic).to_string(),
+            result.to_owned(),
+        ]);
     }
     output::table(&["TOPIC", "PARTITIONS", "EQUAL-RECORDS", "NOT-COPIED-YET", "RESULT"], &rows)?;
     outcomes.iter().filter_map(problem).try_for_each(|problem| output::line(&problem))
 }
 
-const EQUAL: &str = "equal";
+/// Whether both clusters have the same records in a partition.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Agreement {
+    Equal,
+    Different,
+    Failed,
+}
 
-fn result(outcome: &Outcome<'_>) -> &'static str {
-    match &outcome.verdict {
-        Ok(verdict) if verdict.comparison.differences == 0 => EQUAL,
-        Ok(_) => "different",
-        Err(_) => "failed",
+impl Agreement {
+    fn of(outcome: &Outcome<'_>) -> Self {
+        match &outcome.verdict {
+            Ok(verdict) if verdict.comparison.differences == 0 => Self::Equal,
+            Ok(_) => Self::Different,
+            Err(_) => Self::Failed,
+        }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Equal => "equal",
+            Self::Different => "different",
+            Self::Failed => "failed",
+        }
     }
 }
 
@@ -82,7 +103,7 @@ fn object(outcome: &Outcome<'_>) -> Value {
     let verdict = outcome.verdict.as_ref().ok();
     let first = verdict.and_then(|verdict| verdict.comparison.first_difference.as_ref());
     json!({
-        "topic": outcome.topic, "partition": outcome.partition, "result": result(outcome),
+        "topic": outcome.topic, "partition": outcome.partition, "result": Agreement::of(outcome).name(),
         "start": verdict.map(|verdict| verdict.offsets.start), "end": verdict.map(|verdict| verdict.offsets.end),
         "equal_records": verdict.map(|verdict| verdict.comparison.equal), "not_copied": verdict.map(|verdict| verdict.later),
         "differences": verdict.map(|verdict| verdict.comparison.differences),
