@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
-use super::finding::Finding;
+use super::finding::{Check, Finding};
 
 /// An address at which a broker accepts this client.
 pub(super) struct Reached {
@@ -40,13 +40,13 @@ async fn steps(
 ) -> Result<Reached, Finding> {
     let candidates = resolve(address, patience, findings).await?;
     let open = connect(&candidates, patience).await?;
-    findings.push(Finding::ok("port", format!("{open} accepts connections")));
+    findings.push(Finding::ok(Check::Port, format!("{open} accepts connections")));
     let probe = match prober.open(address).await {
         Ok(probe) => probe,
         Err(error) => return Err(explain(&error, open, patience).await),
     };
     let tls = if prober.has_tls() { "with" } else { "without" };
-    findings.push(Finding::ok("protocol", format!("{address} speaks Kafka's protocol, {tls} TLS")));
+    findings.push(Finding::ok(Check::Protocol, format!("{address} speaks Kafka's protocol, {tls} TLS")));
     findings.extend(probe.certificate_expiry().map(|expiry| certificate(address, expiry)));
     let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
     let metadata = match probe.call(&request, i16::MAX).await {
@@ -54,8 +54,8 @@ async fn steps(
         Err(error) => {
             let missing = prober.missing_login(address).await;
             return Err(missing.map_or_else(
-                || Finding::problem("protocol", error.to_string()).advice("See the node's log"),
-                |missing| Finding::problem("login", missing.to_string()),
+                || Finding::problem(Check::Protocol, error.to_string()).advice("See the node's log"),
+                |missing| Finding::problem(Check::Login, missing.to_string()),
             ));
         }
     };
@@ -64,7 +64,7 @@ async fn steps(
         Some(user) => format!("accepts the user {user}"),
         None => "accepts this client without a password".to_owned(),
     };
-    findings.push(Finding::ok("login", format!("{address} {login}")));
+    findings.push(Finding::ok(Check::Login, format!("{address} {login}")));
     Ok(Reached { address: address.to_owned(), is_local: open.ip().is_loopback(), probe, metadata })
 }
 
@@ -76,11 +76,11 @@ async fn resolve(address: &str, patience: Duration, findings: &mut Vec<Finding>)
     let found = timeout(patience, lookup_host(address)).await.unwrap_or_else(|late| Err(late.into()));
     let some = |found: Vec<SocketAddr>| if found.is_empty() { Err(ErrorKind::NotFound.into()) } else { Ok(found) };
     let found = found.map(Iterator::collect).and_then(some).map_err(|error| {
-        Finding::problem("name", format!("this host cannot resolve {host}: {error}"))
+        Finding::problem(Check::Name, format!("this host cannot resolve {host}: {error}"))
             .advice("Check the spelling. The name of a container or a pod resolves only inside its network")
     })?;
     let ips: Vec<String> = found.iter().map(|candidate| candidate.ip().to_string()).collect();
-    findings.push(Finding::ok("name", format!("{host} is {}", ips.join(", "))));
+    findings.push(Finding::ok(Check::Name, format!("{host} is {}", ips.join(", "))));
     Ok(found)
 }
 
@@ -91,7 +91,7 @@ async fn connect(candidates: &[SocketAddr], patience: Duration) -> Result<Socket
         let candidate = *candidate;
         Box::pin(async move { TcpStream::connect(candidate).await.map(|_| candidate) })
     };
-    let problem = |text: String, advice: &str| Err(Finding::problem("port", text).advice(advice));
+    let problem = |text: String, advice: &str| Err(Finding::problem(Check::Port, text).advice(advice));
     match timeout(patience, select_ok(candidates.iter().map(attempt))).await {
         Ok(Ok((open, _))) => Ok(open),
         Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => problem(
@@ -108,15 +108,15 @@ async fn connect(candidates: &[SocketAddr], patience: Duration) -> Result<Socket
 
 /// Explains why an open port does not accept this client. The client's errors about TLS say what to do.
 async fn explain(error: &Error, address: SocketAddr, patience: Duration) -> Finding {
-    let problem = Finding::problem("protocol", error.to_string());
+    let problem = Finding::problem(Check::Protocol, error.to_string());
     match error.kind() {
-        Kind::Login => Finding { step: "login", ..problem }
+        Kind::Login => Finding { step: Check::Login, ..problem }
             .advice("If a password or a token was rejected, the audit log of the node has the reason"),
         Kind::TimedOut => {
             problem.advice("The node is paused or overloaded, or this is a proxy without a node behind it")
         }
         _ => match timeout(patience, other_protocol(address)).await {
-            Ok(Some(other)) => Finding::problem("protocol", format!("{address} speaks {other}"))
+            Ok(Some(other)) => Finding::problem(Check::Protocol, format!("{address} speaks {other}"))
                 .advice("Use the port for Kafka's clients, usually 9092"),
             _ => problem,
         },
@@ -142,7 +142,7 @@ fn certificate(address: &str, expiry: SystemTime) -> Finding {
     let date = jiff::Timestamp::try_from(expiry).unwrap_or(jiff::Timestamp::MAX).strftime("%Y-%m-%d");
     let text = format!("the certificate of {address} is trusted, and valid until {date}");
     if expiry >= SystemTime::now() + EXPIRY_NOTICE {
-        return Finding::ok("certificate", text);
+        return Finding::ok(Check::Certificate, text);
     }
-    Finding::warning("certificate", text).advice("Renew it soon: see `highwater certificates --help`")
+    Finding::warning(Check::Certificate, text).advice("Renew it soon: see `highwater certificates --help`")
 }

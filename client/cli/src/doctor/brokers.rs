@@ -14,7 +14,7 @@ use highwater_protocol::message::metadata_response::MetadataResponseBroker;
 use highwater_protocol::message::{ApiVersionsRequest, DescribeQuorumRequest};
 
 use super::address::{self, Reached};
-use super::finding::{Finding, Outcome};
+use super::finding::{Check, Finding, Outcome};
 use crate::now_ms;
 
 /// The requests that a producer and a consumer in a group need.
@@ -43,7 +43,7 @@ pub(super) fn one_cluster(bootstrap: &[Reached]) -> Option<Finding> {
     let other = bootstrap.iter().find(|other| other.metadata.cluster_id != first.metadata.cluster_id)?;
     let text = format!("{} and {} belong to different clusters", first.address, other.address);
     let advice = "Remove one of them. If they should be one cluster, a node was first started without --nodes";
-    Some(Finding::problem("cluster", text).advice(advice))
+    Some(Finding::problem(Check::Cluster, text).advice(advice))
 }
 
 /// Connects to each broker at the address that it advertises.
@@ -64,9 +64,10 @@ pub(super) async fn advertised(
     let id = first.metadata.cluster_id.as_deref().unwrap_or("without an id");
     let text = format!("cluster {id} lists {} for clients", wording::count(all.len(), "node"));
     findings.push(if first.metadata.controller_id < 0 || all.is_empty() {
-        Finding::problem("cluster", format!("{text}, and has no controller")).advice("See `highwater cluster health`")
+        Finding::problem(Check::Cluster, format!("{text}, and has no controller"))
+            .advice("See `highwater cluster health`")
     } else {
-        Finding::ok("cluster", text)
+        Finding::ok(Check::Cluster, text)
     });
     let attempts = all.iter().map(|broker| async { address::reach(prober, &broker.address(), patience).await });
     let mut brokers = Brokers::new();
@@ -89,18 +90,19 @@ fn judge(broker: &Broker, all: &[Broker], first: &Reached, steps: Vec<Finding>, 
     let advertises = format!("node {id} advertises {address}");
     if let Some(twin) = all.iter().find(|other| other.id != id && other.address() == address) {
         let advice = "Give each node an address of its own with --advertise: a shared one, such as a load balancer's, cannot work";
-        return Finding::problem("broker", format!("{advertises}, and so does node {}", twin.id)).advice(advice);
+        return Finding::problem(Check::Broker, format!("{advertises}, and so does node {}", twin.id)).advice(advice);
     }
     if reached.is_some_and(|reached| reached.metadata.cluster_id != first.metadata.cluster_id) {
-        return Finding::problem("broker", format!("{advertises}, where another cluster answers")).advice(ADVERTISE);
+        return Finding::problem(Check::Broker, format!("{advertises}, where another cluster answers"))
+            .advice(ADVERTISE);
     }
     let Some(step) = steps.into_iter().rfind(|step| step.outcome != Outcome::Ok) else {
-        return Finding::ok("broker", format!("{advertises}, and accepts this client there"));
+        return Finding::ok(Check::Broker, format!("{advertises}, and accepts this client there"));
     };
     let is_loopback = broker.host == "localhost" || broker.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
     let aside = if is_loopback && !first.is_local { ", which is the client's own host" } else { "" };
-    let advice = if matches!(step.step, "name" | "port") { Some(ADVERTISE.to_owned()) } else { step.advice };
-    Finding { step: "broker", outcome: step.outcome, text: format!("{advertises}{aside}: {}", step.text), advice }
+    let advice = if matches!(step.step, Check::Name | Check::Port) { Some(ADVERTISE.to_owned()) } else { step.advice };
+    Finding { step: Check::Broker, outcome: step.outcome, text: format!("{advertises}{aside}: {}", step.text), advice }
 }
 
 /// Checks that the brokers have the requests that clients need, and run the same release.
@@ -110,7 +112,7 @@ pub(super) async fn versions(first: &Reached, brokers: &Brokers) -> Option<Findi
     {
         let advice =
             "Upgrade the older side. If this is the port of a controller of Apache Kafka, use that of a broker";
-        return Some(Finding::problem("versions", error.to_string()).advice(advice));
+        return Some(Finding::problem(Check::Versions, error.to_string()).advice(advice));
     }
     let request = ApiVersionsRequest {
         client_software_name: "highwater".to_owned(),
@@ -127,7 +129,7 @@ pub(super) async fn versions(first: &Reached, brokers: &Brokers) -> Option<Findi
     }
     if releases.len() > 1 {
         let advice = "That is expected during an upgrade: see `highwater cluster upgrade status`";
-        return Some(Finding::warning("versions", "the nodes run different releases".to_owned()).advice(advice));
+        return Some(Finding::warning(Check::Versions, "the nodes run different releases".to_owned()).advice(advice));
     }
     let (_, keys) = releases.first()?;
     let range = |key: &ApiKey| {
@@ -135,7 +137,7 @@ pub(super) async fn versions(first: &Reached, brokers: &Brokers) -> Option<Findi
         Some(format!("{} {low}-{high}", key.name()))
     };
     let ranges: Vec<String> = [ApiKey::Produce, ApiKey::Fetch, ApiKey::JoinGroup].iter().filter_map(range).collect();
-    Some(Finding::ok("versions", format!("the nodes support what this client needs ({})", ranges.join(", "))))
+    Some(Finding::ok(Check::Versions, format!("the nodes support what this client needs ({})", ranges.join(", "))))
 }
 
 /// Compares this host's clock with the controller's, the only one that Kafka's protocol shows: the leader of its Raft group reports
@@ -146,7 +148,7 @@ pub(super) async fn clock(first: &Reached) -> Finding {
     let before = now_ms();
     let answer = match first.probe.call(&DescribeQuorumRequest { topics }, i16::MAX).await {
         Ok(answer) => answer,
-        Err(error) => return Finding::skipped("clock", error.to_string()),
+        Err(error) => return Finding::skipped(Check::Clock, error.to_string()),
     };
     let after = now_ms();
     let quorum = answer.topics.iter().flat_map(|topic| &topic.partitions).next();
@@ -155,17 +157,20 @@ pub(super) async fn clock(first: &Reached) -> Finding {
     let Some(leader) = leader.filter(|leader| leader.last_fetch_timestamp >= 0) else {
         let is_denied = answer.error_code == ErrorCode::ClusterAuthorizationFailed.number();
         let why = if is_denied { "this client may not describe the cluster" } else { "no controller answers" };
-        return Finding::skipped("clock", format!("the clocks cannot be compared: {why}"));
+        return Finding::skipped(Check::Clock, format!("the clocks cannot be compared: {why}"));
     };
     let theirs = leader.last_fetch_timestamp;
     let ahead_s = theirs.clamp(before, after.max(before)).saturating_sub(theirs) / 1000;
     let direction = if ahead_s > 0 { "ahead of" } else { "behind" };
     let text = format!("this host's clock is {} s {direction} that of node {}", ahead_s.abs(), leader.replica_id);
     match ahead_s {
-        REJECTED_SKEW_S.. => Finding::problem("clock", text)
+        REJECTED_SKEW_S.. => Finding::problem(Check::Clock, text)
             .advice("Synchronize both clocks. Topics reject records that are more than an hour ahead"),
-        _ if ahead_s.abs() >= NOTABLE_SKEW_S => Finding::warning("clock", text)
+        _ if ahead_s.abs() >= NOTABLE_SKEW_S => Finding::warning(Check::Clock, text)
             .advice("Synchronize both clocks. Retention, offsets by time, tokens and certificates depend on them"),
-        _ => Finding::ok("clock", format!("this host and node {} agree within {NOTABLE_SKEW_S} s", leader.replica_id)),
+        _ => Finding::ok(
+            Check::Clock,
+            format!("this host and node {} agree within {NOTABLE_SKEW_S} s", leader.replica_id),
+        ),
     }
 }

@@ -5,7 +5,7 @@ use highwater_protocol::message::fetch_request::{FetchPartition, FetchTopic};
 use highwater_protocol::message::{DescribeRemoteStorageRequest, FetchRequest};
 
 use super::address::Reached;
-use super::finding::Finding;
+use super::finding::{Check, Finding};
 use super::topic::{FETCH_BY_NAME, Logs};
 
 /// How long a leader may wait for the bucket.
@@ -32,7 +32,7 @@ pub(super) async fn examine(node: i32, leader: &Reached, name: &str, logs: &Logs
             let fetched = response.responses.pop()?.partitions.pop()?;
             match ErrorCode::from_number(fetched.error_code) {
                 ErrorCode::None if fetched.records.is_some_and(|records| !records.is_empty()) => {
-                    return Some(Finding::ok("bucket", format!("node {node} reads {records} from the bucket")));
+                    return Some(Finding::ok(Check::Bucket, format!("node {node} reads {records} from the bucket")));
                 }
                 ErrorCode::None => format!("nothing came within {WAIT_MS} ms"),
                 // Retention has just deleted them.
@@ -42,5 +42,8 @@ pub(super) async fn examine(node: i32, leader: &Reached, name: &str, logs: &Logs
         }
         Err(error) => error.to_string(),
     };
-    Some(Finding::problem("bucket", format!("node {node} cannot read {records} from the bucket: {why}")).advice(ADVICE))
+    Some(
+        Finding::problem(Check::Bucket, format!("node {node} cannot read {records} from the bucket: {why}"))
+            .advice(ADVICE),
+    )
 }

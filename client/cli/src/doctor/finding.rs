@@ -5,12 +5,66 @@ use crate::output;
 /// The result of a step.
 #[derive(Clone, Debug, serde::Serialize)]
 pub(super) struct Finding {
-    /// What was checked, in one word.
-    pub(super) step: &'static str,
+    pub(super) step: Check,
     pub(super) outcome: Outcome,
     pub(super) text: String,
     /// What to change.
     pub(super) advice: Option<String>,
+}
+
+/// What a step checks.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Check {
+    Name,
+    Port,
+    Protocol,
+    Certificate,
+    Login,
+    Versions,
+    Cluster,
+    Broker,
+    Clock,
+    Topic,
+    Leaders,
+    Records,
+    Rights,
+    Bucket,
+    Group,
+    Members,
+    Offsets,
+    DeadLetters,
+}
+
+impl Check {
+    /// Returns the word for it, in text and in JSON.
+    fn name(self) -> &'static str {
+        match self {
+            Self::Name => "name",
+            Self::Port => "port",
+            Self::Protocol => "protocol",
+            Self::Certificate => "certificate",
+            Self::Login => "login",
+            Self::Versions => "versions",
+            Self::Cluster => "cluster",
+            Self::Broker => "broker",
+            Self::Clock => "clock",
+            Self::Topic => "topic",
+            Self::Leaders => "leaders",
+            Self::Records => "records",
+            Self::Rights => "rights",
+            Self::Bucket => "bucket",
+            Self::Group => "group",
+            Self::Members => "members",
+            Self::Offsets => "offsets",
+            Self::DeadLetters => "letters",
+        }
+    }
+}
+
+impl serde::Serialize for Check {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize)]
@@ -26,19 +80,19 @@ pub(super) enum Outcome {
 }
 
 impl Finding {
-    pub(super) fn ok(step: &'static str, text: String) -> Self {
+    pub(super) fn ok(step: Check, text: String) -> Self {
         Self { step, outcome: Outcome::Ok, text, advice: None }
     }
 
-    pub(super) fn skipped(step: &'static str, text: String) -> Self {
+    pub(super) fn skipped(step: Check, text: String) -> Self {
         Self { outcome: Outcome::Skipped, ..Self::ok(step, text) }
     }
 
-    pub(super) fn warning(step: &'static str, text: String) -> Self {
+    pub(super) fn warning(step: Check, text: String) -> Self {
         Self { outcome: Outcome::Warning, ..Self::ok(step, text) }
     }
 
-    pub(super) fn problem(step: &'static str, text: String) -> Self {
+    pub(super) fn problem(step: Check, text: String) -> Self {
         Self { outcome: Outcome::Problem, ..Self::ok(step, text) }
     }
 
@@ -56,7 +110,7 @@ impl std::fmt::Display for Finding {
             Outcome::Warning => "warning",
             Outcome::Problem => "PROBLEM",
         };
-        write!(to, "{outcome:<8} {:<12} {}", self.step, output::escaped(&self.text))?;
+        write!(to, "{outcome:<8} {:<12} {}", self.step.name(), output::escaped(&self.text))?;
         self.advice.iter().try_for_each(|advice| write!(to, "\n{:22}{}", "", output::escaped(advice)))
     }
 }

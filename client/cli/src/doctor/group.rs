@@ -11,7 +11,7 @@ use highwater_protocol::message::HeartbeatRequest;
 
 use super::address::Reached;
 use super::brokers::Brokers;
-use super::finding::Finding;
+use super::finding::{Check, Finding};
 use super::topic::{self, Logs};
 use crate::acl;
 use crate::kinds::GroupState;
@@ -39,7 +39,10 @@ pub(super) async fn coordinator(
             Ok(ErrorCode::NotCoordinator) => {}
             Ok(ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress) => is_unavailable = true,
             Ok(_) => {
-                return Ok(Finding::ok("group", format!("node {id} coordinates {group}, and this client may use it")));
+                return Ok(Finding::ok(
+                    Check::Group,
+                    format!("node {id} coordinates {group}, and this client may use it"),
+                ));
             }
             Err(_) => is_complete = false,
         }
@@ -47,13 +50,13 @@ pub(super) async fn coordinator(
     let offsets_topic = topic::metadata(first, Some(OFFSETS_TOPIC)).await.unwrap_or_default();
     let exists = offsets_topic.iter().any(|topic| topic.error_code == 0);
     Err(if !is_complete {
-        Finding::skipped("group", format!("no node that this client can use coordinates {group}"))
+        Finding::skipped(Check::Group, format!("no node that this client can use coordinates {group}"))
     } else if exists || is_unavailable {
-        Finding::problem("group", format!("no node coordinates {group}")).advice("See `highwater cluster health`")
+        Finding::problem(Check::Group, format!("no node coordinates {group}")).advice("See `highwater cluster health`")
     } else {
         let text =
             format!("this client may use {group}; the first consumer of the cluster will create its coordinator");
-        Finding::ok("group", text).advice(FIRST_START)
+        Finding::ok(Check::Group, text).advice(FIRST_START)
     })
 }
 
@@ -77,9 +80,12 @@ pub(super) async fn examine(builder: ClientBuilder, group: &str, topic: Option<&
     match asking.await {
         Ok(findings) => findings,
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {
-            vec![Finding::warning("members", format!("{group} has no members and no offsets yet")).advice(FIRST_START)]
+            vec![
+                Finding::warning(Check::Members, format!("{group} has no members and no offsets yet"))
+                    .advice(FIRST_START),
+            ]
         }
-        Err(error) => vec![Finding::problem("members", error.to_string())],
+        Err(error) => vec![Finding::problem(Check::Members, error.to_string())],
     }
 }
 
@@ -88,7 +94,8 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     let text = format!("{group} is {state}, with {}", wording::count(members.len(), "member"));
     let assigned = || members.iter().flat_map(|member| &member.partitions).filter(|(_, list)| !list.is_empty());
     let idle = members.iter().filter(|member| member.partitions.iter().all(|(_, list)| list.is_empty())).count();
-    let warning = |detail: String, advice: &str| Finding::warning("members", format!("{text}{detail}")).advice(advice);
+    let warning =
+        |detail: String, advice: &str| Finding::warning(Check::Members, format!("{text}{detail}")).advice(advice);
     match topic {
         _ if members.is_empty() => warning(String::new(), "No consumer runs: start one, and look into its log"),
         _ if GroupState::parse(state) != GroupState::Stable => {
@@ -101,7 +108,7 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
             format!(", {idle} of them without a partition"),
             "A partition has one member at a time: add partitions, or give consumers that need all records groups of their own",
         ),
-        _ => Finding::ok("members", text),
+        _ => Finding::ok(Check::Members, text),
     }
 }
 
@@ -126,7 +133,7 @@ fn offsets(
     let distances = known.iter().map(|(_, offset, log)| log.end.saturating_sub(*offset).max(0));
     let lag = measured.unwrap_or_else(|| distances.fold(0, i64::saturating_add));
     let reset = format!("`highwater group reset {} --topic {} --to start`", acl::quoted(group), acl::quoted(topic));
-    let warning = |text: String| Finding::warning("offsets", text);
+    let warning = |text: String| Finding::warning(Check::Offsets, text);
     if known.is_empty() {
         warning(format!("{group} has committed no offset in {topic}")).advice(FIRST_START)
     } else if !deleted.is_empty() && group.starts_with(GROUP_PREFIX) {
@@ -139,8 +146,8 @@ fn offsets(
         warning(format!("the offsets of {group} are beyond the end of partitions {}", wording::ranges(&beyond)))
             .advice(format!("Consumers jump to where auto.offset.reset says, or fail. To read what is there: {reset}"))
     } else if lag == 0 {
-        Finding::ok("offsets", format!("{group} has read all of {topic}; to read it again, run {reset}"))
+        Finding::ok(Check::Offsets, format!("{group} has read all of {topic}; to read it again, run {reset}"))
     } else {
-        Finding::ok("offsets", format!("{group} is {} behind in {topic}", wording::count(lag, "offset")))
+        Finding::ok(Check::Offsets, format!("{group} is {} behind in {topic}", wording::count(lag, "offset")))
     }
 }

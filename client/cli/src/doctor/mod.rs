@@ -17,7 +17,7 @@ use futures_util::future::join_all;
 use highwater_client::{ClientBuilder, Prober};
 use highwater_common::{units, wording};
 
-use self::finding::{Finding, Outcome};
+use self::finding::{Check, Finding, Outcome};
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::{acl, output};
@@ -96,6 +96,6 @@ async fn examine(prober: &Prober, builder: ClientBuilder, arguments: &DoctorArgu
 fn denied(prober: &Prober, resource: &str) -> Finding {
     let user = prober.user().filter(|user| !user.is_empty());
     let access = format!("{} consume {}", acl::quoted(user.unwrap_or("USER")), acl::quoted(resource));
-    Finding::problem("rights", format!("{} may not consume from {resource}", user.unwrap_or("this client")))
+    Finding::problem(Check::Rights, format!("{} may not consume from {resource}", user.unwrap_or("this client")))
         .advice(format!("Let an administrator run `highwater acl why {access}` and, if no ACL denies it, `highwater acl allow {access}`"))
 }

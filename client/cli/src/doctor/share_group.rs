@@ -5,7 +5,7 @@ use highwater_client::{ErrorCode, Result};
 use highwater_common::dead_letters::{CONSENT_SETTING, GROUP_TOPIC_SETTING};
 use highwater_common::{subscription, wording};
 
-use super::finding::Finding;
+use super::finding::{Check, Finding};
 use crate::acl;
 
 const FIRST_START: &str =
@@ -18,10 +18,9 @@ pub(super) async fn examine(admin: &Admin, described: &GroupDescription, topic: 
         Ok(found) => {
             let text = format!("{group} is a push subscription, which is {}", subscription::state(&found).name());
             vec![match subscription::advice(&found) {
-                Some(advice) => Finding::problem("members", text).advice(advice),
-                None => {
-                    Finding::ok("members", text).advice("No client can join it: see `highwater subscription describe`")
-                }
+                Some(advice) => Finding::problem(Check::Members, text).advice(advice),
+                None => Finding::ok(Check::Members, text)
+                    .advice("No client can join it: see `highwater subscription describe`"),
             }]
         }
         Err(error) if subscription::is_absent(&error) => {
@@ -40,13 +39,13 @@ fn members(described: &GroupDescription, topic: Option<&str>) -> Finding {
     let text = format!("{group} is a share group with {}", wording::count(members.len(), "member"));
     let mut assigned = members.iter().flat_map(|member| &member.partitions).filter(|(_, list)| !list.is_empty());
     match topic {
-        _ if members.is_empty() => Finding::warning("members", text)
+        _ if members.is_empty() => Finding::warning(Check::Members, text)
             .advice("Workers that use HTTP are no members. Otherwise no worker runs: start one, and look into its log"),
         Some(topic) if assigned.all(|(name, _)| name != topic) => {
-            Finding::warning("members", format!("{text}, and none of them reads {topic}"))
+            Finding::warning(Check::Members, format!("{text}, and none of them reads {topic}"))
                 .advice("Check the topics that the workers subscribe to")
         }
-        _ => Finding::ok("members", text),
+        _ => Finding::ok(Check::Members, text),
     }
 }
 
@@ -55,14 +54,15 @@ fn offsets(group: &str, topic: &str, offsets: &[ShareGroupOffset]) -> Finding {
     let reset = format!("`highwater group reset {} --topic {} --to start`", acl::quoted(group), acl::quoted(topic));
     match begun.iter().map(|offset| offset.lag).sum::<Option<i64>>() {
         _ if begun.is_empty() => {
-            Finding::warning("offsets", format!("{group} has not begun to read {topic}")).advice(FIRST_START)
+            Finding::warning(Check::Offsets, format!("{group} has not begun to read {topic}")).advice(FIRST_START)
         }
-        None => Finding::skipped("offsets", format!("the lag of {group} in {topic} is unknown")),
-        Some(0) => {
-            Finding::ok("offsets", format!("{group} has no due record left in {topic}; to get all again, run {reset}"))
-        }
+        None => Finding::skipped(Check::Offsets, format!("the lag of {group} in {topic} is unknown")),
+        Some(0) => Finding::ok(
+            Check::Offsets,
+            format!("{group} has no due record left in {topic}; to get all again, run {reset}"),
+        ),
         Some(lag) => {
-            Finding::ok("offsets", format!("{group} has {} to finish in {topic}", wording::count(lag, "record")))
+            Finding::ok(Check::Offsets, format!("{group} has {} to finish in {topic}", wording::count(lag, "record")))
         }
     }
 }
@@ -75,18 +75,20 @@ async fn letters(admin: &Admin, group: &str) -> Option<Finding> {
         |topic: &str| format!("`highwater group alter {} --dead-letter {}`", acl::quoted(group), acl::quoted(topic));
     if topic.is_empty() {
         let text = format!("{group} drops records that are rejected or have no attempts left");
-        return Some(Finding::ok("letters", text).advice(format!("To keep them, run {}", command("dlq.NAME"))));
+        return Some(
+            Finding::ok(Check::DeadLetters, text).advice(format!("To keep them, run {}", command("dlq.NAME"))),
+        );
     }
 
     let resource = ConfigResource::Topic(topic.clone());
     let wrong = match admin.describe_configs(&resource, Some(&[CONSENT_SETTING.to_owned()]), false).await {
         Ok(entries) if entries.iter().any(|entry| entry.value.as_deref() == Some("true")) => {
-            return Some(Finding::ok("letters", format!("{topic} takes the dead letters of {group}")));
+            return Some(Finding::ok(Check::DeadLetters, format!("{topic} takes the dead letters of {group}")));
         }
         Ok(_) => format!("lacks {CONSENT_SETTING}=true"),
         Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => "does not exist".to_owned(),
         Err(_) => return None,
     };
     let text = format!("{topic}, the topic for the dead letters of {group}, {wrong}");
-    Some(Finding::warning("letters", text).advice(format!("Run {}", command(&topic))))
+    Some(Finding::warning(Check::DeadLetters, text).advice(format!("Run {}", command(&topic))))
 }

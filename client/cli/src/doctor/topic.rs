@@ -19,7 +19,7 @@ use highwater_protocol::message::{FetchRequest, ListOffsetsRequest, MetadataRequ
 
 use super::address::Reached;
 use super::brokers::Brokers;
-use super::finding::Finding;
+use super::finding::{Check, Finding};
 use super::{bucket, denied};
 use crate::acl;
 
@@ -46,7 +46,8 @@ pub(super) async fn examine(
             return Logs::new();
         }
     };
-    findings.push(Finding::ok("topic", format!("{name} has {}", wording::count(topic.partitions.len(), "partition"))));
+    findings
+        .push(Finding::ok(Check::Topic, format!("{name} has {}", wording::count(topic.partitions.len(), "partition"))));
     let mut led: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
     topic
         .partitions
@@ -59,7 +60,7 @@ pub(super) async fn examine(
     for read in join_all(reads).await {
         match read {
             Ok(partitions) => fetched.extend(partitions),
-            Err(error) => findings.push(Finding::problem("records", error.to_string())),
+            Err(error) => findings.push(Finding::problem(Check::Records, error.to_string())),
         }
     }
     fetched.sort_by_key(|partition| partition.partition_index);
@@ -69,8 +70,10 @@ pub(super) async fn examine(
         let may_write = topic.topic_authorized_operations & (1 << Operation::Write.number()) != 0;
         let is_known = topic.topic_authorized_operations >= 0;
         let write = if may_write { ", and write to it" } else { ", but not write to it" };
-        findings
-            .push(Finding::ok("rights", format!("this client may read {name}{}", if is_known { write } else { "" })));
+        findings.push(Finding::ok(
+            Check::Rights,
+            format!("this client may read {name}{}", if is_known { write } else { "" }),
+        ));
         findings.push(records(name, &read));
     }
     let logs = read
@@ -97,7 +100,7 @@ pub(super) async fn metadata(broker: &Reached, name: Option<&str>) -> Result<Vec
 }
 
 async fn find(prober: &Prober, first: &Reached, name: &str) -> Result<MetadataResponseTopic, Finding> {
-    let problem = |text| Finding::problem("topic", text);
+    let problem = |text| Finding::problem(Check::Topic, text);
     let found = metadata(first, Some(name)).await.map_err(|error| problem(error.to_string()))?.pop();
     let topic = found.ok_or_else(|| problem(format!("{} says nothing about {name}", first.address)))?;
     match ErrorCode::from_number(topic.error_code) {
@@ -120,16 +123,16 @@ fn leaders(led: &BTreeMap<i32, Vec<i32>>, brokers: &Brokers) -> Vec<Finding> {
         let partitions = wording::ranges(partitions);
         if *leader < 0 {
             let text = format!("no node leads partitions {partitions}");
-            return Finding::problem("leaders", text).advice("See `highwater cluster health`");
+            return Finding::problem(Check::Leaders, text).advice("See `highwater cluster health`");
         }
         Finding::skipped(
-            "leaders",
+            Check::Leaders,
             format!("this client cannot use node {leader}, which leads partitions {partitions}"),
         )
     };
     let found: Vec<Finding> = led.iter().filter(|(leader, _)| !brokers.contains_key(leader)).map(problem).collect();
     if found.is_empty() {
-        return vec![Finding::ok("leaders", "each partition has a leader that this client reaches".to_owned())];
+        return vec![Finding::ok(Check::Leaders, "each partition has a leader that this client reaches".to_owned())];
     }
     found
 }
@@ -164,10 +167,12 @@ fn failures(prober: &Prober, name: &str, failed: &[PartitionData]) -> Vec<Findin
         ErrorCode::TopicAuthorizationFailed => denied(prober, &format!("topic:{name}")),
         code @ ErrorCode::KafkaStorageError => {
             let text = format!("cannot read the oldest records of partitions {}: {code}", wording::ranges(&partitions));
-            Finding::problem("records", text).advice("A disk or the bucket fails: see `highwater cluster health`")
+            Finding::problem(Check::Records, text).advice("A disk or the bucket fails: see `highwater cluster health`")
         }
-        code => Finding::problem("records", format!("cannot read partitions {}: {code}", wording::ranges(&partitions)))
-            .advice("Try again, in case a leader has just changed; then see `highwater cluster health`"),
+        code => {
+            Finding::problem(Check::Records, format!("cannot read partitions {}: {code}", wording::ranges(&partitions)))
+                .advice("Try again, in case a leader has just changed; then see `highwater cluster health`")
+        }
     };
     by_code.into_iter().map(problem).collect()
 }
@@ -181,12 +186,12 @@ fn records(name: &str, read: &[PartitionData]) -> Finding {
         let text =
             format!("consumers of committed records wait for a transaction in partitions {}", wording::ranges(&held));
         let advice = format!("If that lasts, see `highwater txn list --topic {}`", acl::quoted(name));
-        Finding::warning("records", text).advice(advice)
+        Finding::warning(Check::Records, text).advice(advice)
     } else if offsets > 0 {
-        Finding::ok("records", format!("{name} has {} to read", wording::count(offsets, "offset")))
+        Finding::ok(Check::Records, format!("{name} has {} to read", wording::count(offsets, "offset")))
     } else if read.iter().any(|partition| partition.high_watermark > 0) {
-        Finding::warning("records", format!("all records of {name} were deleted, by retention or a trim"))
+        Finding::warning(Check::Records, format!("all records of {name} were deleted, by retention or a trim"))
     } else {
-        Finding::warning("records", format!("no record was written to {name} yet"))
+        Finding::warning(Check::Records, format!("no record was written to {name} yet"))
     }
 }
