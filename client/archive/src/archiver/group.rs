@@ -94,7 +94,11 @@ impl Task {
         let Some(member) = &mut self.member else { return false };
         let polled = member.poll(1, Duration::ZERO).await;
         let is_passed_over = member.is_member() && member.assignment().iter().all(|assigned| assigned.partition != 0);
-        self.passed_over_since = is_passed_over.then(|| self.passed_over_since.unwrap_or_else(Instant::now));
+        if is_passed_over {
+            self.passed_over_since.get_or_insert_with(Instant::now);
+        } else {
+            self.passed_over_since = None;
+        }
 
         if let Err(error) = polled
             && member.is_ended()
@@ -107,22 +111,12 @@ impl Task {
 
     async fn commit_newest(&mut self, offsets: &mut watch::Receiver<Option<Offsets>>) {
         let newest = offsets.borrow_and_update().clone();
-        let Some(offsets) = newest.filter(|newest| Some(newest) != self.shown.as_ref()) else { return };
-        let topic = &self.source.topic;
-        let next = offsets.next.iter().map(|(partition, position)| (*partition, position.offset));
-        let result = match &self.member {
-            Some(member) => {
-                let entry =
-                    |(partition, offset)| (TopicPartition::new(topic, partition), OffsetAndMetadata::new(offset));
-                member.commit_for_all(&next.map(entry).collect()).await
-            }
-            None => {
-                let entry = |(partition, offset)| CommittedOffset { topic: topic.clone(), partition, offset };
-                self.source.client.admin().alter_group_offsets(&self.name, &next.map(entry).collect::<Vec<_>>()).await
-            }
-        };
+        let Some(offsets) = newest else { return };
+        if Some(&offsets) == self.shown.as_ref() {
+            return;
+        }
 
-        match result {
+        match self.commit(&offsets).await {
             // A member is rejected until it has joined, so it tries again.
             Err(_) if self.member.is_some() => return,
             Err(error) if error.kind() == Kind::Denied => self.warn(&error),
@@ -137,8 +131,25 @@ impl Task {
         self.shown = Some(offsets);
     }
 
+    /// Commits as a member, or else as an administrator.
+    async fn commit(&mut self, offsets: &Offsets) -> highwater_client::Result<()> {
+        let topic = &self.source.topic;
+        let next = offsets.next.iter().map(|(partition, position)| (*partition, position.offset));
+
+        if let Some(member) = &self.member {
+            let commits =
+                next.map(|(partition, offset)| (TopicPartition::new(topic, partition), OffsetAndMetadata::new(offset)));
+            return member.commit_for_all(&commits.collect()).await;
+        }
+
+        let commits: Vec<_> =
+            next.map(|(partition, offset)| CommittedOffset { topic: topic.clone(), partition, offset }).collect();
+        self.source.client.admin().alter_group_offsets(&self.name, &commits).await
+    }
+
     fn warn(&mut self, error: &highwater_client::Error) {
-        if !std::mem::replace(&mut self.has_warned, true) {
+        if !self.has_warned {
+            self.has_warned = true;
             self.source.patience.say(&format!(
                 "archiving without the group {}, so its lag is not shown, and a second archiver would repeat the work: {error}",
                 self.name

@@ -95,13 +95,14 @@ pub async fn run(
     let name = group_of(&options.group_prefix, &source.topic, table.uuid());
     let group = Group::start(source, name, !options.exits).await?;
 
-    let nothing = backlog.0.keys().map(|partition| (*partition, (0, -1).into())).collect();
+    let no_progress = backlog.0.keys().map(|partition| (*partition, (0, -1).into())).collect();
     let mut archiver =
         Archiver { source, table, options, stop, report, group, backlog: Some(backlog), is_substitute: false };
     let result = archiver.run().await;
+
     // The group's offsets were deleted with the old topic, and without any there is no lag and no alert.
     if matches!(result, Err(Error::Gap(Gap::Replaced { .. }))) {
-        archiver.group.show(Some(Offsets { next: nothing, ..Offsets::default() }));
+        archiver.group.show(Some(Offsets { next: no_progress, ..Offsets::default() }));
     }
     archiver.group.leave().await;
     result
@@ -146,6 +147,7 @@ impl Archiver<'_> {
                 Pause::Standby => self.stand_by().await,
                 _ => return Ok(()),
             }
+
             if *self.stop.borrow() {
                 return Ok(());
             }
@@ -161,7 +163,8 @@ impl Archiver<'_> {
             reader = Reader::open(self.source, committed.clone(), ends, self.options.decisions) => reader?,
             _ = self.stop.wait_for(|stop| *stop) => return Ok(Pause::Finished),
         };
-        self.group.show(Some(committed.clone().unwrap_or_else(|| reader.offsets().clone())));
+        let shown = committed.clone().unwrap_or_else(|| reader.offsets().clone());
+        self.group.show(Some(shown));
 
         let mut caught_up = tombstones::snapshot_time(&self.table).unwrap_or_else(SystemTime::now);
         loop {
@@ -181,9 +184,11 @@ impl Archiver<'_> {
                 {
                     return Ok(Pause::Overtaken);
                 }
+
                 let commit =
-                    pending.commit((committed.as_ref(), offsets), &mut self.table, &self.source.patience).await?;
+                    pending.commit(committed.as_ref(), offsets, &mut self.table, &self.source.patience).await?;
                 let Some(commit) = commit else { return Ok(Pause::Overtaken) };
+
                 committed = Some(offsets.clone());
                 self.group.show(committed.clone());
                 (self.report)(Event::Committed(commit));
@@ -196,6 +201,7 @@ impl Archiver<'_> {
             if let Pause::Failed(error) = pause {
                 return Err(error);
             }
+
             self.maintain().await;
             if matches!(pause, Pause::Finished) {
                 return Ok(pause);
@@ -284,7 +290,11 @@ async fn stuck(source: &Source, table: &mut Table, time: Duration) -> Ends {
     let mut behind_at = None;
     loop {
         // A standby that reaches no more than the other archiver could not do better.
-        if let (Ok(ends), Ok(())) = (source.ends().await, table.refresh().await) {
+        let ends = source.ends().await;
+        let refreshed = table.refresh().await;
+        if let Ok(ends) = ends
+            && refreshed.is_ok()
+        {
             let offsets = table.offsets().cloned().unwrap_or_default();
             if behind_at.as_ref() == Some(&offsets) {
                 return ends;

@@ -87,6 +87,7 @@ impl Pending {
             if outcome == Outcome::Overtaken || table.schema().fields != wider.fields {
                 return Ok(Outcome::Overtaken);
             }
+
             let is_new = |name: &&str| self.schema.fields.iter().all(|old| old.name != *name);
             let added = Vec::from_iter(wider.fields.iter().map(|field| field.name.as_str()).filter(is_new));
             if !added.is_empty() {
@@ -142,7 +143,8 @@ impl Pending {
     /// Commits all records, which are those between `from` and `to`. Returns `None` if another archiver was faster.
     pub(super) async fn commit(
         &mut self,
-        (from, to): (Option<&Offsets>, &Offsets),
+        from: Option<&Offsets>,
+        to: &Offsets,
         table: &mut Table,
         patience: &Patience,
     ) -> Result<Option<Commit>> {
@@ -151,8 +153,13 @@ impl Pending {
             return Ok(None);
         }
 
+        // Rule 1: the files and the offsets after them enter the table in one commit.
         let outcome = patience.retry(TABLE, async || table.append(&self.files, from, to).await).await?;
-        Ok((outcome == Outcome::Committed).then(|| Commit {
+        if outcome != Outcome::Committed {
+            return Ok(None);
+        }
+
+        Ok(Some(Commit {
             snapshot_id: table.snapshot_id(),
             records: self.files.iter().map(|file| file.records).sum(),
             misfits: self.misfits,

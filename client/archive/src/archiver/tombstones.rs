@@ -28,6 +28,7 @@ impl Archiver<'_> {
         if !has_holes || tombstone_retention(self.source).await.is_none_or(|retention| behind <= retention) {
             return Ok(Outcome::Committed);
         }
+
         let now = format!("{:.0}", jiff::Timestamp::now());
         self.source.patience.retry(TABLE, async || self.table.set_property(MISSED_TOMBSTONES, &now).await).await
     }
@@ -41,7 +42,9 @@ pub(super) fn snapshot_time(table: &Table) -> Option<SystemTime> {
 /// cannot tell: those that compaction leaves may all be young.
 pub async fn warn_about_tombstones(source: &Source, table: &Table, ends: &Ends) {
     let Some(age) = age(table, ends) else { return };
-    if let Some(retention) = tombstone_retention(source).await.filter(|retention| age > *retention) {
+    if let Some(retention) = tombstone_retention(source).await
+        && age > retention
+    {
         source.patience.say(&format!(
             "{} is compacted, and the table is {} old, which is more than its delete.retention.ms of {}: the table may lack \
              tombstones, and so keep keys that were deleted. Raise that setting, or archive more often",
@@ -54,7 +57,9 @@ pub async fn warn_about_tombstones(source: &Source, table: &Table, ends: &Ends) 
 
 /// A table that begins now has no older value that a tombstone could delete.
 fn age(table: &Table, ends: &Ends) -> Option<Duration> {
-    table.offsets().filter(|offsets| ends.left_after(offsets) > 0)?;
+    if ends.left_after(table.offsets()?) == 0 {
+        return None;
+    }
     snapshot_time(table)?.elapsed().ok()
 }
 

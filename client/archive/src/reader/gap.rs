@@ -18,6 +18,13 @@ pub struct Decisions {
     pub if_replaced: Option<IfReplaced>,
 }
 
+impl Decisions {
+    /// Returns a gap that may be passed, and otherwise fails with it.
+    fn accept_loss(self, gap: Gap) -> Result<Gap> {
+        if self.accepts_loss { Ok(gap) } else { Err(Error::Gap(gap)) }
+    }
+}
+
 /// Where to continue in another topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IfReplaced {
@@ -36,6 +43,14 @@ pub(super) struct Log {
     differing: Vec<Witness>,
 }
 
+/// The offsets that a log no longer has.
+struct Losses {
+    /// The table has them, and the log has lost them.
+    truncated: Vec<LostRange>,
+    /// The log has deleted them before they were archived.
+    deleted: Vec<LostRange>,
+}
+
 impl Log {
     pub(super) async fn look_up(source: &Source, offsets: Option<&Offsets>) -> Result<Self> {
         let admin = source.client.admin();
@@ -43,18 +58,24 @@ impl Log {
         let starts = source.list_offsets(&topic, StartFrom::Earliest, Isolation::ReadUncommitted).await?;
         let high_watermarks = source.list_offsets(&topic, StartFrom::Latest, Isolation::ReadUncommitted).await?;
 
-        let positions = offsets.iter().flat_map(|offsets| &offsets.next);
-        let known = positions.filter(|(partition, position)| position.epoch >= 0 && starts.contains_key(partition));
-        let epochs: Vec<_> = known.map(|(partition, position)| (*partition, position.epoch)).collect();
+        let mut epochs = Vec::new();
+        for (partition, position) in offsets.iter().flat_map(|offsets| &offsets.next) {
+            if position.epoch >= 0 && starts.contains_key(partition) {
+                epochs.push((*partition, position.epoch));
+            }
+        }
         let epoch_ends = admin.epoch_ends(&topic, &epochs).await?;
 
-        let is_in_log = |witness: &&Witness| {
-            starts
-                .get(&witness.partition)
-                .is_some_and(|start| (*start..high_watermarks[&witness.partition]).contains(&witness.offset))
-        };
-        let witnesses = offsets.iter().flat_map(|offsets| &offsets.witnesses).filter(is_in_log).copied().collect();
+        let mut witnesses = Vec::new();
+        for witness in offsets.iter().flat_map(|offsets| &offsets.witnesses) {
+            if let Some(start) = starts.get(&witness.partition)
+                && (*start..high_watermarks[&witness.partition]).contains(&witness.offset)
+            {
+                witnesses.push(*witness);
+            }
+        }
         let differing = witness::differing(source, &topic, witnesses).await?;
+
         Ok(Self { topic, starts, high_watermarks, epoch_ends, differing })
     }
 
@@ -77,28 +98,29 @@ impl Log {
                     {
                         return Err(Error::Gap(Gap::Replaced { topic: topic(), evidence }));
                     }
+
                     offsets.witnesses.clear();
                     offsets.next.retain(|partition, _| self.starts.contains_key(partition));
-                    offsets.next.values_mut().for_each(|position| position.epoch = NO_EPOCH);
+                    for position in offsets.next.values_mut() {
+                        position.epoch = NO_EPOCH;
+                    }
                     gaps.push(gap);
                 }
             }
         }
         offsets.topic_id = id_of(&self.topic);
 
-        let (truncated, deleted) = self.move_into_log(&mut offsets);
-        offsets.witnesses.retain(|witness| truncated.iter().all(|range| range.partition != witness.partition));
-        offsets.repeats |= !truncated.is_empty();
-        let truncated = (!truncated.is_empty()).then(|| Gap::Truncated { topic: topic(), ranges: truncated });
+        let Losses { truncated, deleted } = self.move_into_log(&mut offsets);
+        if !truncated.is_empty() {
+            offsets.witnesses.retain(|witness| truncated.iter().all(|range| range.partition != witness.partition));
+            offsets.repeats = true;
+            gaps.push(decisions.accept_loss(Gap::Truncated { topic: topic(), ranges: truncated })?);
+        }
+
         offsets.lost.extend(&deleted);
         offsets.lost.drain(..offsets.lost.len().saturating_sub(LOST_RANGES));
-        let deleted = (!deleted.is_empty()).then(|| Gap::Deleted { topic: topic(), ranges: deleted });
-
-        for gap in truncated.into_iter().chain(deleted) {
-            if !decisions.accepts_loss {
-                return Err(Error::Gap(gap));
-            }
-            gaps.push(gap);
+        if !deleted.is_empty() {
+            gaps.push(decisions.accept_loss(Gap::Deleted { topic: topic(), ranges: deleted })?);
         }
         Ok((offsets, gaps))
     }
@@ -116,9 +138,11 @@ impl Log {
             let new = if new.is_empty() { "no id".to_owned() } else { format!("the id {new}") };
             return Some(format!("it has {new}, and the archived one had the id {old}"));
         }
+
         if let Some(partition) = offsets.next.keys().find(|partition| !self.starts.contains_key(partition)) {
             return Some(format!("it has no partition {partition}"));
         }
+
         let Some((partition, _)) = self.epoch_ends.iter().find(|(_, end)| **end < 0) else {
             return self.other_record(offsets);
         };
@@ -146,8 +170,8 @@ impl Log {
         }
     }
 
-    /// Moves each position to an offset that the log has. Returns the ranges that were truncated, and those that were deleted.
-    fn move_into_log(&self, offsets: &mut Offsets) -> (Vec<LostRange>, Vec<LostRange>) {
+    /// Moves each position to an offset that the log has, and returns the ranges that it has passed.
+    fn move_into_log(&self, offsets: &mut Offsets) -> Losses {
         let mut truncated = Vec::new();
         let mut deleted = Vec::new();
         for (&partition, &start) in &self.starts {
@@ -164,7 +188,7 @@ impl Log {
                 *position = Position { offset: start, epoch: NO_EPOCH };
             }
         }
-        (truncated, deleted)
+        Losses { truncated, deleted }
     }
 }
 

@@ -11,7 +11,7 @@ mod witness;
 use std::time::Duration;
 
 use highwater_client::consumer::Fetch;
-use highwater_client::{Consumer, ConsumerBatch, ErrorCode, Topic};
+use highwater_client::{Consumer, ConsumerBatch, ErrorCode, Partition, Topic};
 use highwater_iceberg::{Offsets, Position};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -96,21 +96,21 @@ impl Reader {
             step => return step,
         };
         self.close();
+
         // The next look at the log explains an offset that is out of range.
         let is_out_of_range =
             matches!(&error, Error::Client(cause) if cause.code() == Some(ErrorCode::OffsetOutOfRange));
         if !error.is_transient() && !is_out_of_range {
             return Err(error);
         }
+
         tokio::time::sleep(self.outage.note(&self.source.patience, &error)?).await;
         Ok(Step::Idle)
     }
 
     /// Returns the offsets after all batches so far.
     pub fn offsets(&mut self) -> &Offsets {
-        for (partition, offset, epoch) in self.consumer.iter().flat_map(Consumer::exact_positions) {
-            self.offsets.next.insert(partition, Position { offset, epoch });
-        }
+        self.take_over_positions();
         &self.offsets
     }
 
@@ -119,13 +119,22 @@ impl Reader {
         self.unfinished.as_ref().unwrap_or(&self.ends).left_after(&self.offsets)
     }
 
+    /// Moves the offsets to where the consumer is, past markers and aborted records.
+    fn take_over_positions(&mut self) {
+        for (partition, offset, epoch) in self.consumer.iter().flat_map(Consumer::exact_positions) {
+            self.offsets.next.insert(partition, Position { offset, epoch });
+        }
+    }
+
     async fn step(&mut self) -> Result<Step> {
         if self.unfinished.as_ref().is_some_and(|ends| ends.0.is_empty()) {
             return Ok(Step::End);
         }
+
         if let Ok(survey) = self.surveys.try_recv() {
             self.handle_survey(survey)?;
         }
+
         let Some(consumer) = &mut self.consumer else {
             let offsets = self.offsets.clone();
             let log = Log::look_up(&self.source, Some(&offsets)).await?;
@@ -135,9 +144,11 @@ impl Reader {
 
         let Ok(fetched) = timeout(IDLE, consumer.next_batch()).await else {
             self.waited += IDLE;
-            self.offsets();
+            self.take_over_positions();
             let partitions: Vec<i32> = self.unfinished.iter().flat_map(|ends| ends.0.keys().copied()).collect();
-            partitions.into_iter().try_for_each(|partition| self.finish_at_end(partition))?;
+            for partition in partitions {
+                self.finish_at_end(partition)?;
+            }
             return Ok(Step::Idle);
         };
         let batch = fetched.expect("only a group ends a consumer")?;
@@ -168,9 +179,13 @@ impl Reader {
                 self.offsets.next.get(partition).is_some_and(|position| position.offset < *end)
             });
         }
-        let is_wanted = |partition: &i32| self.unfinished.as_ref().is_none_or(|ends| ends.0.contains_key(partition));
-        let wanted = self.offsets.next.iter().filter(|(partition, _)| is_wanted(partition));
-        let positions: Vec<_> = wanted.map(|(partition, next)| (*partition, next.offset, next.epoch)).collect();
+
+        let mut positions = Vec::new();
+        for (partition, next) in &self.offsets.next {
+            if self.unfinished.as_ref().is_none_or(|ends| ends.0.contains_key(partition)) {
+                positions.push((*partition, next.offset, next.epoch));
+            }
+        }
 
         let topic = (log.topic.name.as_str(), log.topic.id);
         self.consumer = Some(Consumer::exactly_from(&self.source.client, topic, &positions, fetch()));
@@ -178,14 +193,15 @@ impl Reader {
     }
 
     fn close(&mut self) {
-        self.offsets();
+        // The consumer has the newest positions, so they are saved before it is dropped.
+        self.take_over_positions();
         self.consumer = None;
     }
 
     /// Whether a batch continues the one before it. A fetch checks that itself from Kafka 2.7 on, and topics have ids from 2.8 on.
     async fn follows(&mut self, batch: &ConsumerBatch) -> Result<bool> {
         let partition = batch.partition();
-        let position = self.offsets.next[&batch.partition()];
+        let position = self.offsets.next[&partition];
         if !self.offsets.topic_id.is_empty() || position.epoch == NO_EPOCH || position.epoch == batch.leader_epoch() {
             return Ok(true);
         }
@@ -230,15 +246,18 @@ impl Reader {
         }
         self.ends = ends;
 
-        let is_as_known = |partition: &highwater_client::Partition| {
-            let position = self.offsets.next.get(&partition.index);
-            position
-                .is_some_and(|position| partition.leader_epoch == NO_EPOCH || partition.leader_epoch >= position.epoch)
-        };
-        if id_of(&topic) != self.offsets.topic_id || !topic.partitions.iter().all(is_as_known) {
+        if id_of(&topic) != self.offsets.topic_id
+            || !topic.partitions.iter().all(|partition| self.is_as_known(partition))
+        {
             self.close();
         }
         Ok(())
+    }
+
+    /// Whether the offsets have this partition, and its leader is not older than the records that were read.
+    fn is_as_known(&self, partition: &Partition) -> bool {
+        let Some(position) = self.offsets.next.get(&partition.index) else { return false };
+        partition.leader_epoch == NO_EPOCH || partition.leader_epoch >= position.epoch
     }
 }
 

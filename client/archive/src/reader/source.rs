@@ -63,6 +63,7 @@ impl Source {
             .values()
             .into_iter()
             .filter_map(|value| Record { value: Some(value), ..Record::default() }.schema_id());
+
         let mut doubt = None;
         for id in HashSet::<SchemaId>::from_iter(ids) {
             match codec.schema(id).await {
@@ -161,9 +162,9 @@ impl Source {
         at: StartFrom,
         isolation: Isolation,
     ) -> highwater_client::Result<BTreeMap<i32, i64>> {
-        let wanted: Vec<_> =
+        let queries: Vec<_> =
             topic.partitions.iter().map(|partition| (topic.name.clone(), partition.index, at)).collect();
-        let listed = self.client.admin().isolation(isolation).list_offsets(&wanted).await?;
+        let listed = self.client.admin().isolation(isolation).list_offsets(&queries).await?;
         Ok(listed.into_iter().map(|answer| (answer.partition, answer.offset)).collect())
     }
 }

@@ -30,11 +30,13 @@ pub(super) async fn differing(source: &Source, topic: &Topic, witnesses: Vec<Wit
     while !unseen.is_empty() {
         match timeout(IDLE, consumer.next_batch()).await.ok().flatten() {
             Some(Ok(batch)) => {
-                let expected = unseen.remove(&batch.partition());
-                let found = witness_of(&batch);
-                let differs =
-                    |witness: &Witness| found.is_some_and(|found| found.offset == witness.offset && found != *witness);
-                differing.extend(expected.filter(differs));
+                if let Some(archived) = unseen.remove(&batch.partition())
+                    && let Some(in_log) = witness_of(&batch)
+                    && in_log.offset == archived.offset
+                    && in_log != archived
+                {
+                    differing.push(archived);
+                }
                 consumer.pause(&topic.name, batch.partition())?;
                 heard = Instant::now();
             }
