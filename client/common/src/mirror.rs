@@ -139,12 +139,17 @@ pub fn partition_state(topic: &MirroredTopic, partition: &MirroredPartition) -> 
 
 /// Whether a mirror has topics, and all that are not promoted follow their source closely.
 pub fn has_caught_up(mirror: &Mirror) -> bool {
-    let follows = |partition: &MirroredPartition| {
-        let is_close =
-            |lag| partition.lag_ms.is_some_and(|lag_ms| lag_ms < if lag == 0 { SILENT_MS } else { CAUGHT_UP_MS });
-        partition.state == CopyState::Copying && partition.lag().is_some_and(is_close)
-    };
-    !mirror.topics.is_empty() && copied_partitions(&mirror.topics).all(|(_, partition)| follows(partition))
+    !mirror.topics.is_empty() && copied_partitions(&mirror.topics).all(|(_, partition)| follows_closely(partition))
+}
+
+fn follows_closely(partition: &MirroredPartition) -> bool {
+    if partition.state != CopyState::Copying {
+        return false;
+    }
+    let Some(lag) = partition.lag() else { return false };
+
+    let limit_ms = if lag == 0 { SILENT_MS } else { CAUGHT_UP_MS };
+    partition.lag_ms.is_some_and(|lag_ms| lag_ms < limit_ms)
 }
 
 /// Returns the word for a severity.

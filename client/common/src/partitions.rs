@@ -12,20 +12,22 @@ impl Partitions {
     pub fn parse(text: &str) -> Result<Self, String> {
         let wrong = || format!("{text} is not a list of partitions: write numbers and ranges, as in 0,2,4-6");
         let number = |text: &str| text.trim().parse::<i32>().ok().filter(|number| *number >= 0).ok_or_else(wrong);
-        let mut found = Vec::new();
+
+        let mut partitions = Vec::new();
         for part in text.split(',') {
             let (first, last) = part.split_once('-').unwrap_or((part, part));
             let first = number(first)?;
             let last = number(last)?;
-            let room = MAX_COUNT.saturating_sub(found.len());
+            let room = MAX_COUNT.saturating_sub(partitions.len());
             if first > last || usize::try_from(last.saturating_sub(first)).map_or(true, |more| more >= room) {
                 return Err(wrong());
             }
-            found.extend(first..=last);
+            partitions.extend(first..=last);
         }
-        found.sort_unstable();
-        found.dedup();
-        Ok(Self(found))
+
+        partitions.sort_unstable();
+        partitions.dedup();
+        Ok(Self(partitions))
     }
 }
 

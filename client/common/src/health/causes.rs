@@ -37,10 +37,15 @@ impl Symptoms {
         for id in &self.faults.unregistered {
             self.silent.entry(*id).or_insert_with(|| "it has not joined yet".to_owned());
         }
-        let urgent = [self.silent(), self.no_controller(), self.no_leader()];
-        let others = [self.behind(), self.denied()];
-        let lasting = self.lasting_problems().into_iter();
-        lasting.chain(urgent.into_iter().flatten()).chain(self.disks).chain(others.into_iter().flatten()).collect()
+
+        let mut problems = self.lasting_problems();
+        problems.extend(self.silent());
+        problems.extend(self.no_controller());
+        problems.extend(self.no_leader());
+        problems.extend(self.disks.iter().cloned());
+        problems.extend(self.behind());
+        problems.extend(self.denied());
+        problems
     }
 
     fn silent(&self) -> Option<Problem> {
@@ -52,11 +57,13 @@ impl Symptoms {
                 (format!("nodes {} are silent ({})", wording::ranges(&brokers), examples(reasons, "; ")), "them")
             }
         };
+
         let no_controller = self.lacks_controller().then(|| "the cluster has no controller".to_owned());
         let leaderless =
             self.count("no leader", |_, partition| self.is_affected(partition) && self.is_unled(partition));
         let weakened =
             self.count("replicas missing", |_, partition| self.is_affected(partition) && !self.is_unled(partition));
+
         let mut advice =
             if brokers.iter().all(|id| self.faults.refusals.contains_key(id) || self.faults.stuck.contains(id)) {
                 "See above".to_owned()
@@ -70,6 +77,7 @@ impl Symptoms {
         } else if leaderless.is_some() {
             advice.push_str("; if most replicas are permanently lost, see `highwater partition recover --dry-run`");
         }
+
         let effects = [no_controller, leaderless, weakened].into_iter().flatten().collect();
         Some(Problem { kind: Cause::Silent, brokers, cause, effects, advice })
     }
@@ -101,37 +109,39 @@ impl Symptoms {
     }
 
     fn behind(&self) -> Option<Problem> {
-        let all = self
-            .topics
-            .iter()
-            .flat_map(|topic| topic.partitions.iter().flat_map(|partition| self.lagging(topic, partition)));
-        let mut brokers: BTreeSet<i32> = all.collect();
+        let mut brokers = BTreeSet::new();
+        let mut lags_beside_silent = false;
+        for topic in &self.topics {
+            for partition in &topic.partitions {
+                let lagging = self.lagging(topic, partition);
+                lags_beside_silent |= self.is_affected(partition) && !lagging.is_empty();
+                brokers.extend(lagging);
+            }
+        }
+
         let joining = self.joining_the_controller();
         let replicas =
             self.count("replicas that are not in sync", |topic, partition| !self.lagging(topic, partition).is_empty());
         let controller = (!joining.is_empty()).then(|| "a replica of the controller is not in place yet".to_owned());
         brokers.extend(joining);
+
         let brokers: Vec<i32> = brokers.into_iter().collect();
         let cause = match brokers[..] {
             [] => return None,
             [id] => format!("node {id} is behind"),
             _ => format!("nodes {} are behind", wording::ranges(&brokers)),
         };
+
         let full = self.disks.iter().filter(|disk| disk.kind == Cause::DiskFull);
-        let lags_beside_silent = |topic: &Topic| {
-            topic
-                .partitions
-                .iter()
-                .any(|partition| self.is_affected(partition) && !self.lagging(topic, partition).is_empty())
-        };
         let advice = if full.flat_map(|full| &full.brokers).any(|id| brokers.contains(id)) {
             "Replicas go offline on a full disk, and are copied again once it has room"
-        } else if self.topics.iter().any(lags_beside_silent) {
+        } else if lags_beside_silent {
             "This passes after a start. After a move or a recovery, the new replicas of a partition wait for each other: start \
              the silent nodes, or name only running ones with `highwater partition move`"
         } else {
             "This passes after a start or a move: wait for it before you stop another node"
         };
+
         let advice = advice.to_owned();
         let effects = replicas.into_iter().chain(controller).collect();
         Some(Problem { kind: Cause::Behind, brokers, cause, effects, advice })
@@ -152,11 +162,13 @@ impl Symptoms {
     }
 
     fn lacks_controller(&self) -> bool {
-        let is_about_client = |kind| matches!(kind, Kind::Denied | Kind::Login | Kind::Protocol);
-        let answers = |quorum: &highwater_client::Result<Quorum>| {
-            quorum.as_ref().err().is_none_or(|error| is_about_client(error.kind()))
+        let has_answered = match &self.quorum {
+            Some(Ok(_)) => true,
+            // These errors are about the client.
+            Some(Err(error)) => matches!(error.kind(), Kind::Denied | Kind::Login | Kind::Protocol),
+            None => false,
         };
-        self.cluster.controller < 0 || !self.quorum.as_ref().is_some_and(answers)
+        self.cluster.controller < 0 || !has_answered
     }
 
     /// Returns the brokers that are not exactly one member of the controller's Raft group, voter or observer. A broker with a new
@@ -200,19 +212,18 @@ impl Symptoms {
     /// Says how many partitions have a symptom, as in "7 partitions have no leader (orders 0-5, clicks 2)". The topics of users
     /// come first.
     pub(super) fn count(&self, symptom: &str, has_it: impl Fn(&Topic, &Partition) -> bool) -> Option<String> {
-        let indices = |topic: &Topic| {
-            topic
-                .partitions
-                .iter()
-                .filter(|partition| has_it(topic, partition))
-                .map(|partition| partition.index)
-                .collect()
-        };
-        let mut found: Vec<(&Topic, Vec<i32>)> = self.topics.iter().map(|topic| (topic, indices(topic))).collect();
-        found.retain(|(_, indices)| !indices.is_empty());
-        found.sort_by_key(|(topic, _)| topic.is_internal);
-        let named = found.iter().map(|(topic, indices)| format!("{} {}", topic.name, wording::ranges(indices)));
-        match found.iter().map(|(_, indices)| indices.len()).sum() {
+        let mut affected: Vec<(&Topic, Vec<i32>)> = Vec::new();
+        for topic in &self.topics {
+            let partitions = topic.partitions.iter().filter(|partition| has_it(topic, partition));
+            let indices: Vec<i32> = partitions.map(|partition| partition.index).collect();
+            if !indices.is_empty() {
+                affected.push((topic, indices));
+            }
+        }
+        affected.sort_by_key(|(topic, _)| topic.is_internal);
+
+        let named = affected.iter().map(|(topic, indices)| format!("{} {}", topic.name, wording::ranges(indices)));
+        match affected.iter().map(|(_, indices)| indices.len()).sum() {
             0 => None,
             1 => Some(format!("1 partition has {symptom} ({})", examples(named, ", "))),
             count => Some(format!("{count} partitions have {symptom} ({})", examples(named, ", "))),

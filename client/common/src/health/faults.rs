@@ -50,30 +50,42 @@ impl Faults {
 impl Symptoms {
     /// Returns these problems, the most urgent first.
     pub(super) fn lasting_problems(&self) -> Vec<Problem> {
-        let of_replicas = [ReplicaFault::Conflict, ReplicaFault::Replaced, ReplicaFault::Offline];
-        let refused = self.faults.refusals.iter().filter(|(id, _)| self.silent.contains_key(id));
-        let refused = refused.map(|(id, refusal)| refused_directory(*id, *refusal));
-        let stuck = self.faults.stuck.iter().filter(|id| self.silent.contains_key(id)).map(|id| stuck_disk(*id));
-        refused.chain(stuck).chain(of_replicas.into_iter().filter_map(|fault| self.unusable_replicas(fault))).collect()
+        let mut problems = Vec::new();
+        for (id, refusal) in &self.faults.refusals {
+            if self.silent.contains_key(id) {
+                problems.push(refused_directory(*id, *refusal));
+            }
+        }
+        for id in &self.faults.stuck {
+            if self.silent.contains_key(id) {
+                problems.push(stuck_disk(*id));
+            }
+        }
+        for fault in [ReplicaFault::Conflict, ReplicaFault::Replaced, ReplicaFault::Offline] {
+            problems.extend(self.unusable_replicas(fault));
+        }
+        problems
+    }
+
+    /// Returns the brokers whose replica of a partition needs an operator because of this fault.
+    fn brokers_with(&self, fault: ReplicaFault, topic: &Topic, partition: &Partition) -> Vec<i32> {
+        // While a partition has a leader, the cluster replaces its other replicas by itself.
+        if fault != ReplicaFault::Conflict && partition.leader >= 0 {
+            return Vec::new();
+        }
+
+        let replicas = self.faults.of_partition(topic, partition).iter();
+        replicas.filter(|(_, own)| *own == fault).map(|(broker, _)| *broker).collect()
     }
 
     fn unusable_replicas(&self, fault: ReplicaFault) -> Option<Problem> {
-        // While a partition has a leader, the cluster replaces its other replicas by itself.
-        let brokers_of = |topic: &Topic, partition: &Partition| -> Vec<i32> {
-            let counts =
-                |found: ReplicaFault| found == fault && (fault == ReplicaFault::Conflict || partition.leader < 0);
-            self.faults
-                .of_partition(topic, partition)
-                .iter()
-                .filter(|fault| counts(fault.1))
-                .map(|fault| fault.0)
-                .collect()
-        };
-        let all = self
-            .topics
-            .iter()
-            .flat_map(|topic| topic.partitions.iter().flat_map(|partition| brokers_of(topic, partition)));
-        let brokers: Vec<i32> = all.collect::<BTreeSet<i32>>().into_iter().collect();
+        let mut brokers = BTreeSet::new();
+        for topic in &self.topics {
+            for partition in &topic.partitions {
+                brokers.extend(self.brokers_with(fault, topic, partition));
+            }
+        }
+        let brokers: Vec<i32> = brokers.into_iter().collect();
         let named = format!("node{} {}", if brokers.len() == 1 { "" } else { "s" }, wording::ranges(&brokers));
 
         let (kind, cause, symptom, advice) = match fault {
@@ -96,7 +108,7 @@ impl Symptoms {
                 "/readyz there has the reason. Restart the node once its disk works and has room; if a log is damaged, see `highwater partition recover --dry-run`",
             ),
         };
-        let effect = self.count(symptom, |topic, partition| !brokers_of(topic, partition).is_empty())?;
+        let effect = self.count(symptom, |topic, partition| !self.brokers_with(fault, topic, partition).is_empty())?;
         Some(Problem { kind, brokers, cause, effects: vec![effect], advice: advice.to_owned() })
     }
 }

@@ -118,9 +118,10 @@ async fn examine(client: &Client) -> Result<Health, String> {
     // In this order: with the topics, the client learns the addresses of new brokers.
     let topics = first_answer(LISTS_WITHIN, || admin.list_topics()).await?;
     let cluster = first_answer(LISTS_WITHIN, || admin.describe_cluster()).await?;
+
     let unfenced: Vec<i32> =
         cluster.brokers.iter().map(|broker| broker.id).filter(|id| !cluster.fenced.contains(id)).collect();
-    let (nodes, silent, quorum, details, stuck, of_mirrors, mut remote) = tokio::join!(
+    let (nodes, silent, quorum, details, subscription_warnings, mirror_warnings, mut remote) = tokio::join!(
         timeout(PATIENCE, admin.describe_nodes()),
         silent_brokers(client, &cluster),
         first_answer(PATIENCE, || async { Ok(admin.describe_quorum().await) }),
@@ -130,20 +131,30 @@ async fn examine(client: &Client) -> Result<Health, String> {
         Remote::ask(&admin, unfenced, None, true),
     );
     remote.unanswered.retain(|node, _| !silent.contains_key(node));
-    let cluster_id = cluster.cluster_id.clone();
+
     let mut free_bytes: bucket::FreeBytes = cluster.brokers.iter().map(|broker| (broker.id, None)).collect();
-    for node in nodes.iter().flatten().flat_map(|all| &all.nodes) {
-        free_bytes.entry(node.id).and_modify(|free| *free = node.free_bytes);
-    }
-    let (disks, mut warnings): (Vec<_>, Vec<_>) = details.into_iter().flatten().unzip();
-    warnings.push(two_replicas::warnings(&topics, cluster.brokers.len()));
-    warnings.extend([stuck, of_mirrors]);
-    let faults = nodes.iter().flatten().map(Faults::of).next().unwrap_or_default();
-    let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), disks: disks.concat(), faults };
+    let mut faults = Faults::default();
+    let mut warnings = Vec::new();
     // Apache Kafka and older releases cannot describe nodes.
-    let modes =
-        nodes.into_iter().flatten().flat_map(|all| all.nodes).filter_map(|node| unusual_mode(node.id, node.mode));
-    let warnings = modes.chain(warnings.concat()).collect();
+    if let Ok(Ok(nodes)) = nodes {
+        faults = Faults::of(&nodes);
+        for node in &nodes.nodes {
+            free_bytes.entry(node.id).and_modify(|free| *free = node.free_bytes);
+            warnings.extend(unusual_mode(node.id, node.mode));
+        }
+    }
+
+    let mut disks = Vec::new();
+    for broker in details.into_iter().flatten() {
+        disks.extend(broker.disks);
+        warnings.extend(broker.warnings);
+    }
+    warnings.extend(two_replicas::warnings(&topics, cluster.brokers.len()));
+    warnings.extend(subscription_warnings);
+    warnings.extend(mirror_warnings);
+
+    let cluster_id = cluster.cluster_id.clone();
+    let symptoms = Symptoms { cluster, topics, silent, quorum: quorum.ok(), disks, faults };
     let mut health = Health { problems: symptoms.problems(), warnings, bucket: None };
     bucket::examine(&mut health, &remote, &cluster_id, &free_bytes);
     Ok(health)
@@ -160,28 +171,45 @@ fn unusual_mode(id: i32, mode: NodeMode) -> Option<String> {
     }
 }
 
-/// Returns the problems of the disks of a broker, and its warnings. What the broker does not report is skipped.
-async fn details(client: &Client, broker: i32) -> (Vec<Problem>, Vec<String>) {
+/// What one broker says about itself.
+struct BrokerDetails {
+    disks: Vec<Problem>,
+    warnings: Vec<String>,
+}
+
+/// Asks a broker about its disks and its warnings. What it does not report is skipped.
+async fn details(client: &Client, broker: i32) -> BrokerDetails {
     let admin = client.admin();
     let names = [FREE_SPACE_FLOOR.to_owned(), ENFORCE.to_owned()];
-    let found = admin.describe_configs(&ConfigResource::Broker(broker), Some(&names), false).await;
+    let entries = admin.describe_configs(&ConfigResource::Broker(broker), Some(&names), false).await;
     let settings: BTreeMap<String, String> =
-        found.unwrap_or_default().into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
+        entries.unwrap_or_default().into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
+
     let mut disks = match settings.get(FREE_SPACE_FLOOR).and_then(|floor| floor.parse().ok()) {
         Some(floor) => full_disks(broker, floor, &admin.describe_log_dirs(broker).await.unwrap_or_default()),
         None => Vec::new(),
     };
-    let is_open = settings.get(ENFORCE).is_some_and(|value| value == "false");
-    let open = is_open.then(|| format!("node {broker} rejects no client, because it has {ENFORCE}=false"));
-    let expiry = client.certificate_expiry(broker).await.ok().flatten();
-    let expiring = expiry.and_then(|expiry| expiring_certificate(broker, expiry, SystemTime::now()));
+
+    let mut warnings = Vec::new();
+    if settings.get(ENFORCE).is_some_and(|value| value == "false") {
+        warnings.push(format!("node {broker} rejects no client, because it has {ENFORCE}=false"));
+    }
+    if let Ok(Some(expiry)) = client.certificate_expiry(broker).await {
+        warnings.extend(expiring_certificate(broker, expiry, SystemTime::now()));
+    }
+
     // An older node asks all others before it answers, and one of them may be silent.
     let (reported, waited) = tokio::join!(
         timeout(PATIENCE / 2, admin.node_warnings(broker)),
         timeout(PATIENCE / 2, admin.stuck_flush(broker))
     );
-    disks.extend(waited.into_iter().flatten().flatten().map(|waited| stuck_flush(broker, waited)));
-    (disks, open.into_iter().chain(expiring).chain(reported.into_iter().flatten().flatten()).collect())
+    if let Ok(Ok(Some(waited))) = waited {
+        disks.push(stuck_flush(broker, waited));
+    }
+    if let Ok(Ok(reported)) = reported {
+        warnings.extend(reported);
+    }
+    BrokerDetails { disks, warnings }
 }
 
 fn stuck_flush(broker: i32, waited: Duration) -> Problem {
@@ -238,9 +266,9 @@ mod tests {
             usable_bytes: Some(free).filter(|free| *free >= 0),
             replicas: Vec::new(),
         };
-        let found = full_disks(3, 100, &[dir(99), dir(100), dir(-1)]);
+        let entries = full_disks(3, 100, &[dir(99), dir(100), dir(-1)]);
         let line = "node 3 rejects records: 99 bytes are free for /data, and log.free.space.floor.bytes is 100. Add";
-        assert!(found.len() == 1 && found[0].to_string().starts_with(line), "{found:?}");
+        assert!(entries.len() == 1 && entries[0].to_string().starts_with(line), "{entries:?}");
     }
 
     /// The console checks on a task of its HTTP server.

@@ -19,12 +19,16 @@ pub async fn resolve<const N: usize>(
         // Answered by the client itself, without a request.
         _ => StartFrom::Offset(0),
     });
-    // One call for all partitions: it waits for missing leaders, and so waits only once.
+
     let starts = [&[StartFrom::Earliest, StartFrom::Latest], &times[..]].concat();
-    let of_partition =
-        |partition: &i32| starts.iter().map(|start| (topic.to_owned(), *partition, *start)).collect::<Vec<_>>();
-    let wanted: Vec<_> = partitions.iter().flat_map(of_partition).collect();
-    let listed = admin.list_offsets_each(&wanted).await?;
+    let mut queries = Vec::new();
+    for partition in partitions {
+        queries.extend(starts.iter().map(|start| (topic.to_owned(), *partition, *start)));
+    }
+    // One call for all partitions: it waits for missing leaders, and so waits only once.
+    let listed = admin.list_offsets_each(&queries).await?;
+
+    // Each partition has the log's start, its end, and an offset for each position.
     let resolved = listed.chunks(starts.len()).map(|listed| {
         let listed = listed.iter().cloned().collect::<Result<Vec<_>, Error>>()?;
         let mut offsets = listed.into_iter().map(|answer| answer.offset);
