@@ -40,12 +40,32 @@ pub(super) struct WantedTopic {
 
 /// Where a password, a secret or the value of a header comes from.
 pub(super) struct Password {
-    /// What its keys begin with.
-    noun: &'static str,
-    source: Source,
+    kind: SecretKind,
+    source: SecretSource,
 }
 
-enum Source {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SecretKind {
+    /// The password of a user.
+    Password,
+    /// The secret with which a subscription signs its requests.
+    Signing,
+    /// The value of a subscription's header.
+    Header,
+}
+
+impl SecretKind {
+    /// Returns what its keys begin with.
+    fn noun(self) -> &'static str {
+        match self {
+            Self::Password => "password",
+            Self::Signing => "secret",
+            Self::Header => "value",
+        }
+    }
+}
+
+enum SecretSource {
     Variable(String),
     File(PathBuf),
 }
@@ -66,6 +86,7 @@ impl Wanted {
                 "subscriptions",
                 "schemas",
             ])?;
+
         for (kind, table, empty) in [
             (Prune::Topics, &topics, "[topics]"),
             (Prune::Users, &users, "[users]"),
@@ -81,21 +102,21 @@ impl Wanted {
                 return Err(Mistake { at: None, text });
             }
         }
-        let entries = |table: Option<Entry<'_>>, add: &mut dyn FnMut(&Entry<'_>) -> Result<(), Mistake>| {
-            table.map_or(Ok(()), |table| table.entries()?.iter().try_for_each(add))
-        };
+
         let mut wanted = Self::default();
         if let Some(all) = all {
             wanted.brokers.push((ConfigResource::Cluster, all.at, settings(&all)?));
         }
-        entries(brokers, &mut |broker| wanted.add_broker(broker))?;
-        entries(topics, &mut |topic| wanted.add_topic(topic))?;
-        entries(users, &mut |user| wanted.add_user(user))?;
-        entries(quotas, &mut |quota| wanted.add_quota(quota))?;
-        entries(groups, &mut |group| wanted.add_group(group))?;
-        entries(subscriptions, &mut |subscription| wanted.add_subscription(subscription))?;
-        entries(schemas, &mut |subject| SubjectTable::parse(subject).map(|table| wanted.schemas.push(table)))?;
-        acls.iter().flat_map(Entry::elements).try_for_each(|rule| wanted.add_acls(&rule))?;
+        for_each_entry(brokers, |broker| wanted.add_broker(broker))?;
+        for_each_entry(topics, |topic| wanted.add_topic(topic))?;
+        for_each_entry(users, |user| wanted.add_user(user))?;
+        for_each_entry(quotas, |quota| wanted.add_quota(quota))?;
+        for_each_entry(groups, |group| wanted.add_group(group))?;
+        for_each_entry(subscriptions, |subscription| wanted.add_subscription(subscription))?;
+        for_each_entry(schemas, |subject| SubjectTable::parse(subject).map(|table| wanted.schemas.push(table)))?;
+        for rule in acls.iter().flat_map(Entry::elements) {
+            wanted.add_acls(&rule)?;
+        }
         Ok(wanted)
     }
 
@@ -146,7 +167,7 @@ impl Wanted {
                 plain.mistake("keep it out of this file: name a variable with password_env, or a password_file")
             );
         }
-        let password = Password::parse(entry, "password", entry.fields(["password_env", "password_file"])?)?;
+        let password = Password::parse(entry, SecretKind::Password, entry.fields(["password_env", "password_file"])?)?;
         self.users.insert(name, (entry.at, password));
         Ok(())
     }
@@ -172,10 +193,14 @@ impl Wanted {
         let no_user = || entry.mistake("name a user, as in user = \"billing\", or several in a list");
         let mut users = Vec::new();
         for user in user.ok_or_else(no_user)?.one_or_more()? {
-            let name = Some(user.name()?).filter(|name| !name.is_empty()).ok_or_else(no_user)?;
+            let name = user.name()?;
+            if name.is_empty() {
+                return Err(no_user());
+            }
             acl::check_user(&name).map_err(|why| user.mistake(why))?;
             users.push(name);
         }
+
         let resources: Vec<acl::Resource> =
             on.iter().flat_map(Entry::elements).map(|element| element.parsed(str::parse)).collect::<Result<_, _>>()?;
         if resources.is_empty() {
@@ -185,6 +210,7 @@ impl Wanted {
             Some(hosts) => hosts.one_or_more()?.iter().map(|host| host.parsed(str::parse)).collect::<Result<_, _>>()?,
             None => vec![AclHost::All],
         };
+
         let words = operations.joined()?;
         for (user, host) in users.iter().flat_map(|user| hosts.iter().map(move |host| (user, *host))) {
             let acls = acl::rules(permission, user, &words, &resources, host).map_err(|why| operations.mistake(why))?;
@@ -195,6 +221,15 @@ impl Wanted {
         }
         Ok(())
     }
+}
+
+/// Visits the entries of a table that the file need not have.
+fn for_each_entry(
+    table: Option<Entry<'_>>,
+    visit: impl FnMut(&Entry<'_>) -> Result<(), Mistake>,
+) -> Result<(), Mistake> {
+    let Some(table) = table else { return Ok(()) };
+    table.entries()?.iter().try_for_each(visit)
 }
 
 fn settings(table: &Entry<'_>) -> Result<Settings, Mistake> {
@@ -218,27 +253,28 @@ impl Password {
     /// Reads the keys `NOUN_env` and `NOUN_file` of a table.
     pub(super) fn parse(
         table: &Entry<'_>,
-        noun: &'static str,
+        kind: SecretKind,
         keys: [Option<Entry<'_>>; 2],
     ) -> Result<Option<Self>, Mistake> {
+        let noun = kind.noun();
         let source = match keys {
-            [Some(variable), None] => Source::Variable(variable.name()?),
-            [None, Some(file)] => Source::File(file.name()?.into()),
+            [Some(variable), None] => SecretSource::Variable(variable.name()?),
+            [None, Some(file)] => SecretSource::File(file.name()?.into()),
             [None, None] => return Ok(None),
             [Some(_), Some(_)] => return Err(table.mistake(format!("write {noun}_env or {noun}_file, not both"))),
         };
-        Ok(Some(Self { noun, source }))
+        Ok(Some(Self { kind, source }))
     }
 
     /// Reads the password. A relative path begins at the directory of `file`.
     pub(super) fn read(&self, file: &Path) -> Result<String, String> {
         let password = match &self.source {
-            Source::File(path) => password::read(&Path::new(".").join(file).with_file_name("").join(path))
+            SecretSource::File(path) => password::read(&Path::new(".").join(file).with_file_name("").join(path))
                 .map_err(|failure| failure.to_string())?,
-            Source::Variable(name) => password::of_variable(name, &format!("{}_env", self.noun))?,
+            SecretSource::Variable(name) => password::of_variable(name, &format!("{}_env", self.kind.noun()))?,
         };
         // The cluster trims a header or a secret, and takes an empty one for none. The spaces of a password count.
-        let counted = if self.noun == "password" { password.as_str() } else { password.trim() };
-        if counted.is_empty() { Err(format!("the {} is empty", self.noun)) } else { Ok(password) }
+        let counted = if self.kind == SecretKind::Password { password.as_str() } else { password.trim() };
+        if counted.is_empty() { Err(format!("the {} is empty", self.kind.noun())) } else { Ok(password) }
     }
 }

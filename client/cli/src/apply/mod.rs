@@ -70,9 +70,11 @@ pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
     let text = input::read_file(&arguments.file)?;
     let describe = |mistake: &document::Mistake| mistake.describe(&arguments.file, &text);
     let wanted = Wanted::parse(&text, &arguments.prune).map_err(|mistake| Failure::Usage(describe(&mistake)))?;
+
     let admin = arguments.connect.client().await?.admin();
     let plan::Plan { changes, mistakes } = plan::compare(&admin, &wanted, &arguments).await?;
     let schemas = schemas::compare(&wanted.schemas, &arguments, &text).await?;
+
     let mut mistakes: Vec<String> = mistakes.iter().map(describe).collect();
     mistakes.extend(schemas.iter().flat_map(|(_, plan)| plan.mistakes.clone()));
     if !mistakes.is_empty() {
@@ -86,21 +88,24 @@ pub(crate) async fn run(arguments: ApplyArguments) -> Result<(), Failure> {
     let count = wording::count(total, "change");
     if total == 0 {
         eprintln!("the cluster is as {} says", arguments.file.display());
-    } else if arguments.dry_run {
-        eprintln!("{count} can be made");
-    } else {
-        let actions = changes.iter().map(|change| change.action).chain(of_schemas.iter().map(|change| change.action));
-        let deletions = actions.filter(|action| *action == Action::Delete).count();
-        let among =
-            if deletions > 0 { format!(", with {}", wording::count(deletions, "deletion")) } else { String::new() };
-        confirm::destruction(&format!("make {count}{among}"), arguments.yes)?;
-        // Schemas come first: a topic may begin to demand one, and this client may lose its rights.
-        if let Some((registry, plan)) = &schemas {
-            plan.make(registry, total).await?;
-        }
-        make(&admin, &changes, of_schemas.len()).await?;
-        eprintln!("made {count}");
+        return Ok(());
     }
+    if arguments.dry_run {
+        eprintln!("{count} can be made");
+        return Ok(());
+    }
+
+    let actions = changes.iter().map(|change| change.action).chain(of_schemas.iter().map(|change| change.action));
+    let deletions = actions.filter(|action| *action == Action::Delete).count();
+    let among = if deletions > 0 { format!(", with {}", wording::count(deletions, "deletion")) } else { String::new() };
+    confirm::destruction(&format!("make {count}{among}"), arguments.yes)?;
+
+    // Schemas come first: a topic may begin to demand one, and this client may lose its rights.
+    if let Some((registry, plan)) = &schemas {
+        plan.make(registry, total).await?;
+    }
+    make(&admin, &changes, of_schemas.len()).await?;
+    eprintln!("made {count}");
     Ok(())
 }
 

@@ -303,21 +303,21 @@ impl<'a> Comparison<'a> {
         if wanted.subscriptions.is_empty() && !prunes {
             return Ok(());
         }
+
         let existing = subscriptions::existing(self.admin).await?;
         let topics: BTreeSet<String> = self.admin.list_topics().await?.into_iter().map(|topic| topic.name).collect();
-        let is_there = |topic: &str| wanted.topics.contains_key(topic) || topics.contains(topic);
-        let is_pruned = self.prunes(Prune::Topics);
         for (name, subscription) in &wanted.subscriptions {
             let now = existing.iter().find(|candidate| candidate.name == *name);
-            let mut needed = subscription.topics();
-            if let Some(topic) =
-                needed.find(|topic| is_pruned && topics.contains(*topic) && !wanted.topics.contains_key(*topic))
+            let is_there = |topic: &str| wanted.topics.contains_key(topic) || topics.contains(topic);
+
+            if self.prunes(Prune::Topics)
+                && let Some(topic) =
+                    subscription.topics().find(|topic| topics.contains(*topic) && !wanted.topics.contains_key(*topic))
             {
-                self.reject(
-                    Some(subscription.at),
-                    format!("--prune would delete topic {topic}, which subscription {name} uses"),
-                );
+                let text = format!("--prune would delete topic {topic}, which subscription {name} uses");
+                self.reject(Some(subscription.at), text);
             }
+
             // One that it has already may have been deleted since, or be created later.
             let is_old = |topic: &str| {
                 now.is_some_and(|now| {
@@ -327,12 +327,11 @@ impl<'a> Comparison<'a> {
             if let Some(topic) = subscription.topics().find(|topic| !is_there(topic) && !is_old(topic)) {
                 let near = suggestion::nearest(topic, topics.iter().chain(wanted.topics.keys()).map(String::as_str));
                 let advice = near.map_or("add it to the file".to_owned(), |near| format!("did you mean {near}?"));
-                self.reject(
-                    Some(subscription.at),
-                    format!("subscription {name}: topic {topic} does not exist: {advice}"),
-                );
+                let text = format!("subscription {name}: topic {topic} does not exist: {advice}");
+                self.reject(Some(subscription.at), text);
                 continue;
             }
+
             match subscription.compare(now, self.arguments) {
                 Ok(difference) if difference.settings.is_empty() => {}
                 Ok(subscriptions::Difference { details, settings }) => {
@@ -347,6 +346,7 @@ impl<'a> Comparison<'a> {
                 Err(Mistake { at, text }) => self.reject(at, format!("subscription {name}: {text}")),
             }
         }
+
         for old in existing.iter().filter(|old| prunes && !wanted.subscriptions.contains_key(&old.name)) {
             self.add(Action::Delete, "subscription", &old.name, Vec::new(), Step::DeleteSubscription(old.name.clone()));
         }
@@ -359,13 +359,19 @@ impl<'a> Comparison<'a> {
         self.plan.mistakes.extend(together::collisions(wanted, &existing));
         self.totals.replicas = together::total_replicas(wanted, &existing);
 
-        let is_pruned =
-            |old: &Topic| self.prunes(Prune::Topics) && !old.is_internal && !wanted.topics.contains_key(&old.name);
-        let pruned: Vec<String> = existing.values().filter(|old| is_pruned(old)).map(|old| old.name.clone()).collect();
-        let compared = wanted.topics.iter().filter(|(name, topic)| {
-            existing.contains_key(name) && (!topic.settings.is_empty() || self.prunes(Prune::Settings))
-        });
-        let names: Vec<String> = compared.map(|(name, _)| name).chain(&pruned).cloned().collect();
+        let mut pruned = Vec::new();
+        if self.prunes(Prune::Topics) {
+            let unnamed = existing.values().filter(|old| !old.is_internal && !wanted.topics.contains_key(&old.name));
+            pruned.extend(unnamed.map(|old| old.name.clone()));
+        }
+
+        let mut names = Vec::new();
+        for (name, topic) in &wanted.topics {
+            if existing.contains_key(name) && (!topic.settings.is_empty() || self.prunes(Prune::Settings)) {
+                names.push(name.clone());
+            }
+        }
+        names.extend(pruned.iter().cloned());
         let current = self.current_settings(&names).await?;
 
         for (name, topic) in &wanted.topics {
@@ -374,6 +380,7 @@ impl<'a> Comparison<'a> {
                 None => self.create_topic(name, topic).await,
             }
         }
+
         if !pruned.is_empty() && self.is_deletion_disabled().await {
             self.reject(None, "--prune would delete topics, and the cluster has delete.topic.enable=false".to_owned());
         }

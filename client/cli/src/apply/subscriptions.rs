@@ -10,7 +10,7 @@ use highwater_common::subscription::{self, HEADERS};
 
 use super::change::Detail;
 use super::document::{Entry, Mistake, quoted};
-use super::file::{Password, Settings};
+use super::file::{Password, SecretKind, Settings};
 use super::{ApplyArguments, Prune};
 use crate::failure::Failure;
 
@@ -67,7 +67,7 @@ impl WantedSubscription {
         settings.insert(URL.to_owned(), (url.at, url.name()?));
 
         let mut secrets = BTreeMap::new();
-        if let Some(source) = Password::parse(entry, SECRET, [variable, file])? {
+        if let Some(source) = Password::parse(entry, SecretKind::Signing, [variable, file])? {
             secrets.insert(SECRET.to_owned(), (entry.at, Some(source)));
         }
         for header in headers.as_ref().map(Entry::entries).transpose()?.unwrap_or_default() {
@@ -76,7 +76,7 @@ impl WantedSubscription {
                     header.mistake("keep the value out of this file: write { value_env = \"NAME\" }, or value_file")
                 );
             }
-            let source = Password::parse(&header, "value", header.fields(["value_env", "value_file"])?)?;
+            let source = Password::parse(&header, SecretKind::Header, header.fields(["value_env", "value_file"])?)?;
             if secrets.insert(format!("{HEADERS}{}", header.key.trim().to_lowercase()), (header.at, source)).is_some() {
                 return Err(header.mistake("this header is there twice"));
             }
@@ -119,8 +119,10 @@ impl WantedSubscription {
         }
 
         let is_named = |name: &str| self.settings.contains_key(name) || self.secrets.contains_key(name);
-        for setting in own.filter(|setting| !is_named(&setting.name) && setting.name != SECRET && setting.name != START)
-        {
+        for setting in own {
+            if is_named(&setting.name) || setting.name == SECRET || setting.name == START {
+                continue;
+            }
             if arguments.prune.contains(&Prune::Settings) {
                 difference.add(&setting.name, Some(setting.value.as_deref().unwrap_or(HIDDEN)), None, None);
             } else if has_new_url && setting.name.starts_with(HEADERS) {

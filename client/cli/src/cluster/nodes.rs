@@ -1,5 +1,7 @@
 //! `cluster nodes`: shows each broker with its partitions.
 
+use std::collections::BTreeSet;
+
 use highwater_client::admin::NodeStatus;
 use highwater_client::{Broker, Partition};
 use highwater_common::units;
@@ -30,33 +32,27 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     let topics = admin.list_topics().await?;
     let statuses = admin.describe_nodes().await.map(|all| all.nodes).unwrap_or_default();
     let silent: Vec<i32> = if statuses.is_empty() {
-        client
-            .diagnose()
-            .await
-            .iter()
-            .filter(|diagnosis| diagnosis.error.is_some())
-            .map(|diagnosis| diagnosis.broker.id)
-            .collect()
+        let diagnoses = client.diagnose().await;
+        let failed = diagnoses.iter().filter(|diagnosis| diagnosis.error.is_some());
+        failed.map(|diagnosis| diagnosis.broker.id).collect()
     } else {
         statuses.iter().filter(|status| !status.is_alive).map(|status| status.id).collect()
     };
-    let count = |is_counted: &dyn Fn(&Partition) -> bool| {
-        topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
-    };
-    let mut ids: Vec<i32> =
-        cluster.brokers.iter().map(|broker| broker.id).chain(statuses.iter().map(|status| status.id)).collect();
-    ids.sort_unstable();
-    ids.dedup();
-    let node = |id: i32| Node {
+
+    let mut ids: BTreeSet<i32> = cluster.brokers.iter().map(|broker| broker.id).collect();
+    ids.extend(statuses.iter().map(|status| status.id));
+
+    let partitions: Vec<&Partition> = topics.iter().flat_map(|topic| &topic.partitions).collect();
+    let mut nodes = ids.into_iter().map(|id| Node {
         id,
         broker: cluster.brokers.iter().find(|broker| broker.id == id),
         status: statuses.iter().find(|status| status.id == id),
         is_silent: silent.contains(&id),
         is_fenced: cluster.fenced.contains(&id),
-        leads: count(&|partition| partition.leader == id),
-        replicas: count(&|partition| partition.replicas.contains(&id)),
-    };
-    let mut nodes = ids.into_iter().map(node);
+        leads: partitions.iter().filter(|partition| partition.leader == id).count(),
+        replicas: partitions.iter().filter(|partition| partition.replicas.contains(&id)).count(),
+    });
+
     if arguments.json {
         return nodes.try_for_each(|node| output::object(&node.object()));
     }

@@ -87,19 +87,21 @@ pub(super) async fn add(AddArguments { node: (id, address), options }: AddArgume
     let admin = options.admin().await?;
     admin.alter_nodes(NodeChange::Add(id, address.clone()), options.dry_run).await?;
     let nodes = admin.describe_nodes().await?;
-    let others = nodes.nodes.iter().filter(|node| node.id != id && node.mode == NodeMode::Active);
-    let others = others.filter_map(|node| Some(format!("{}={}", node.id, node.peer_address.as_ref()?))).take(3);
-    let list = others.chain([format!("{id}={address}")]).collect::<Vec<_>>().join(",");
+
+    let active = nodes.nodes.iter().filter(|node| node.id != id && node.mode == NodeMode::Active);
+    let peers = active.filter_map(|node| Some(format!("{}={}", node.id, node.peer_address.as_ref()?)));
+    let mut peers: Vec<String> = peers.take(3).collect();
+    peers.push(format!("{id}={address}"));
+    let list = peers.join(",");
     let start = format!("highwater serve --id {id} --nodes {list} --dir DIR --kafka 0.0.0.0:9092");
-    let has_joined =
-        |nodes: &Nodes| find(nodes, id).is_some_and(|node| node.is_alive && node.mode != NodeMode::Joining);
+
     let report = |result: &str, sentence: &str| {
         output::changed(options.json, &json!({ "node": id, "nodes": list, "result": result }), sentence)
     };
     if options.dry_run {
         return report("planned", &format!("node {id} can be added at {address}"));
     }
-    if !has_joined(&nodes) {
+    if !has_joined(&nodes, id) {
         let sentence = format!(
             "added node {id}. Start it with an empty directory, and the settings of the others:\n\n    {start}\n"
         );
@@ -107,9 +109,15 @@ pub(super) async fn add(AddArguments { node: (id, address), options }: AddArgume
             return report("added", &sentence);
         }
         eprintln!("{sentence}");
-        until(&admin, async |nodes, _| (!has_joined(nodes)).then(|| format!("waiting for node {id} to start"))).await?;
+        let waiting =
+            async |nodes: &Nodes, _| (!has_joined(nodes, id)).then(|| format!("waiting for node {id} to start"));
+        until(&admin, waiting).await?;
     }
     report("joined", &format!("node {id} has joined; `highwater cluster balance` gives it its share of the partitions"))
+}
+
+fn has_joined(nodes: &Nodes, id: i32) -> bool {
+    find(nodes, id).is_some_and(|node| node.is_alive && node.mode != NodeMode::Joining)
 }
 
 /// Runs `cluster drain`.
@@ -117,6 +125,7 @@ pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) ->
     let admin = options.admin().await?;
     let leaders = find(&admin.describe_nodes().await?, id).map_or(0, |node| node.leaders);
     admin.alter_nodes(NodeChange::Drain(id), options.dry_run).await?;
+
     let partitions = wording::count(leaders, "partition");
     let (result, sentence) = if options.dry_run {
         (
@@ -124,32 +133,41 @@ pub(super) async fn drain(NodeArguments { node: id, options }: NodeArguments) ->
             format!("node {id} can be drained: {partitions} would get other leaders, and keep a majority without it"),
         )
     } else if options.wait {
-        let left = async |nodes: &Nodes, _| {
-            let node = find(nodes, id).filter(|node| node.mode == NodeMode::Drained)?;
-            let left = node.leaders - node.sole_leaders + usize::from(nodes.controller == Some(id));
-            (left > 0).then(|| format!("{} left", wording::count(left, "leadership")))
-        };
-        match find(&until(&admin, left).await?, id).filter(|node| node.mode == NodeMode::Drained) {
-            None => return Err(Failure::error(format!("somebody has undrained or removed node {id} meanwhile"))),
-            Some(node) if node.leaders > 0 => {
-                let partitions = wording::count(node.leaders, "partition");
-                let advice = "see `highwater cluster health` before you stop it";
-                return Err(Failure::error(format!(
-                    "node {id} still leads {partitions} that no other node can lead: {advice}"
-                )));
-            }
-            Some(_) => (
-                "drained",
-                format!("node {id} is drained, and may be stopped; afterwards, run `highwater cluster undrain {id}`"),
-            ),
-        }
+        wait_until_drained(&admin, id).await?;
+        (
+            "drained",
+            format!("node {id} is drained, and may be stopped; afterwards, run `highwater cluster undrain {id}`"),
+        )
     } else {
         (
             "draining",
             format!("draining node {id}: {partitions} get other leaders; add --wait to see when it may be stopped"),
         )
     };
+
     output::changed(options.json, &json!({ "node": id, "leaders": leaders, "result": result }), &sentence)
+}
+
+/// Waits until a node has lost all leaderships that others can take. Fails if any are left.
+async fn wait_until_drained(admin: &Admin, id: i32) -> Result<(), Failure> {
+    let left = async |nodes: &Nodes, _| {
+        let node = find(nodes, id).filter(|node| node.mode == NodeMode::Drained)?;
+        let left = node.leaders - node.sole_leaders + usize::from(nodes.controller == Some(id));
+        (left > 0).then(|| format!("{} left", wording::count(left, "leadership")))
+    };
+    let nodes = until(admin, left).await?;
+
+    let Some(node) = find(&nodes, id).filter(|node| node.mode == NodeMode::Drained) else {
+        return Err(Failure::error(format!("somebody has undrained or removed node {id} meanwhile")));
+    };
+    if node.leaders > 0 {
+        let partitions = wording::count(node.leaders, "partition");
+        let advice = "see `highwater cluster health` before you stop it";
+        return Err(Failure::error(format!(
+            "node {id} still leads {partitions} that no other node can lead: {advice}"
+        )));
+    }
+    Ok(())
 }
 
 /// Runs `cluster undrain`.
@@ -157,6 +175,7 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
     let admin = options.admin().await?;
     let was_leaving = find(&admin.describe_nodes().await?, id).is_some_and(|node| node.mode == NodeMode::Leaving);
     admin.alter_nodes(NodeChange::Undrain(id), options.dry_run).await?;
+
     if options.wait {
         let mut deadline = Instant::now() + LEADERSHIPS_RETURN;
         let left = async |nodes: &Nodes, _| {
@@ -174,6 +193,7 @@ pub(super) async fn undrain(NodeArguments { node: id, options }: NodeArguments) 
         };
         until(&admin, left).await?;
     }
+
     let (result, sentence) =
         if options.dry_run { ("planned", "can be made active again") } else { ("active", "is active again") };
     let advice = if was_leaving {
@@ -190,15 +210,17 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
     let admin = options.admin().await?;
     let mut moves = admin.alter_nodes(NodeChange::Remove(id), true).await?;
     Racks::of(&admin).await?.warn_of_plan(&moves);
+
     if options.dry_run {
         return options.show_plan(&moves, &format!("node {id} can be removed"), Some(id));
     }
-    let is_new = find(&admin.describe_nodes().await?, id).map(|node| node.mode != NodeMode::Leaving);
-    if is_new == Some(true) {
+    let mode = find(&admin.describe_nodes().await?, id).map(|node| node.mode);
+    if mode.is_some_and(|mode| mode != NodeMode::Leaving) {
         confirm::destruction(&format!("remove node {id}, with {}", summary(&moves)), yes)?;
         moves = admin.alter_nodes(NodeChange::Remove(id), false).await?;
     }
-    if is_new.is_some() && !options.wait {
+
+    if mode.is_some() && !options.wait {
         let advice = format!("`highwater cluster remove {id} --wait` says when its host may be switched off");
         return options.report(
             &moves,
@@ -207,6 +229,7 @@ pub(super) async fn remove(arguments: RemoveArguments) -> Result<(), Failure> {
             &format!("removing node {id}, with {}; {advice}", summary(&moves)),
         );
     }
+
     let left = async |nodes: &Nodes, progress: Option<String>| {
         let node = find(nodes, id).filter(|node| node.mode == NodeMode::Leaving)?;
         if node.replicas == 0 {
@@ -243,10 +266,12 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
             "node {id} was added, and has not joined: start it first, or run `highwater cluster remove {id}`"
         )));
     }
+
     for node in nodes.nodes.iter().filter(|node| !node.is_alive || node.mode == NodeMode::Drained) {
         let state = if node.is_alive { "drained" } else { "silent" };
         eprintln!("node {} is {state}, so it neither gives nor gets replicas", node.id);
     }
+
     let racks = Racks::of(&admin).await?;
     let moves = admin.alter_nodes(NodeChange::Balance, options.dry_run).await?;
     racks.warn_of_plan(&moves);
@@ -256,57 +281,84 @@ pub(super) async fn balance(options: Options) -> Result<(), Failure> {
     if options.dry_run {
         return options.show_plan(&moves, "the cluster can be balanced", None);
     }
+
     let running = if moves.is_empty() { "the moves that have started".to_owned() } else { summary(&moves) };
     if !options.wait {
         let sentence = format!("balancing, with {running}; `highwater cluster moves --wait` shows the progress");
         return options.report(&moves, "balancing", None, &sentence);
     }
+
     eprintln!("balancing, with {running}");
     until(&admin, async |_, progress| progress).await?;
-    let topics = admin.list_topics().await?;
-    let topics: BTreeMap<&str, &Topic> = topics.iter().map(|topic| (topic.name.as_str(), topic)).collect();
-    let is_elsewhere = |moving: &&PartitionMove| {
-        let partitions = topics.get(moving.partition.topic.as_str()).into_iter().flat_map(|topic| &topic.partitions);
-        partitions.filter(|found| found.index == moving.partition.partition).any(|found| found.replicas != moving.to)
-    };
-    if let left @ 1.. = moves.iter().filter(is_elsewhere).count() {
+
+    let left = count_unmade(&moves, &admin.list_topics().await?);
+    if left > 0 {
         return Err(Failure::error(format!("somebody has cancelled or replaced {left} of the {} moves", moves.len())));
     }
     options.report(&moves, "balanced", None, "all moves have finished")
+}
+
+/// Counts the moves whose partitions exist, and have other replicas than planned.
+fn count_unmade(moves: &[PartitionMove], topics: &[Topic]) -> usize {
+    let topics: BTreeMap<&str, &Topic> = topics.iter().map(|topic| (topic.name.as_str(), topic)).collect();
+
+    let mut count = 0;
+    for moving in moves {
+        let Some(topic) = topics.get(moving.partition.topic.as_str()) else { continue };
+        let index = moving.partition.partition;
+        if topic.partitions.iter().any(|partition| partition.index == index && partition.replicas != moving.to) {
+            count += 1;
+        }
+    }
+    count
 }
 
 /// Runs `cluster moves`.
 pub(super) async fn moves(MovesArguments { cancel, options }: MovesArguments) -> Result<(), Failure> {
     let admin = options.admin().await?;
     if cancel {
-        let before = admin.describe_nodes().await?;
-        let moves = admin.alter_nodes(NodeChange::Cancel, options.dry_run).await?;
-        if options.wait {
-            until(&admin, async |_, progress| progress).await?;
-        }
-        let (result, done) = if options.dry_run { ("planned", "would cancel") } else { ("cancelled", "cancelled") };
-        let mut sentence = format!("{done} {}", wording::count(moves.len(), "move"));
-        for node in before.nodes.iter().filter(|node| node.mode == NodeMode::Leaving) {
-            sentence += &format!(", and the removal of node {}", node.id);
-        }
-        if before.moves.len() > moves.len() {
-            sentence +=
-                "; the other moves belong to no balance or removal: `highwater partition move` takes a partition back";
-        }
-        return options.report(&moves, result, None, &sentence);
+        return cancel_moves(&admin, &options).await;
     }
+
     let nodes =
         if options.wait { until(&admin, async |_, progress| progress).await? } else { admin.describe_nodes().await? };
+
     if nodes.moves.is_empty() || options.json {
         let result = if nodes.moves.is_empty() { "idle" } else { "moving" };
         return options.report(&nodes.moves, result, None, "no partition is moving");
     }
-    let row = |moving: &PartitionMove| {
-        let state =
-            moving.obstacle.clone().unwrap_or_else(|| if moving.is_running { "running" } else { "waiting" }.to_owned());
-        [move_row(moving), vec![units::human_size(moving.bytes_left), state]].concat()
-    };
-    output::table(&[&MOVE_COLUMNS[..], &["LEFT", "STATE"]].concat(), &nodes.moves.iter().map(row).collect::<Vec<_>>())
+
+    let mut rows = Vec::new();
+    for moving in &nodes.moves {
+        let state = match &moving.obstacle {
+            Some(obstacle) => obstacle,
+            None if moving.is_running => "running",
+            None => "waiting",
+        };
+        let mut row = move_row(moving);
+        row.extend([units::human_size(moving.bytes_left), state.to_owned()]);
+        rows.push(row);
+    }
+    output::table(&[&MOVE_COLUMNS[..], &["LEFT", "STATE"]].concat(), &rows)
+}
+
+async fn cancel_moves(admin: &Admin, options: &Options) -> Result<(), Failure> {
+    let before = admin.describe_nodes().await?;
+    let moves = admin.alter_nodes(NodeChange::Cancel, options.dry_run).await?;
+    if options.wait {
+        until(admin, async |_, progress| progress).await?;
+    }
+
+    let (result, done) = if options.dry_run { ("planned", "would cancel") } else { ("cancelled", "cancelled") };
+    let mut sentence = format!("{done} {}", wording::count(moves.len(), "move"));
+    for node in before.nodes.iter().filter(|node| node.mode == NodeMode::Leaving) {
+        sentence += &format!(", and the removal of node {}", node.id);
+    }
+    if before.moves.len() > moves.len() {
+        sentence +=
+            "; the other moves belong to no balance or removal: `highwater partition move` takes a partition back";
+    }
+    options.report(&moves, result, None, &sentence)
 }
 
 impl Options {

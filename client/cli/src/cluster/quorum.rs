@@ -1,6 +1,6 @@
 //! `cluster quorum`: shows the Raft group of the controller.
 
-use highwater_client::admin::QuorumMember;
+use highwater_client::admin::{Quorum, QuorumMember};
 use highwater_common::silence;
 use serde_json::json;
 
@@ -13,19 +13,15 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
     let client = arguments.connect.client().await?;
     let quorum = client.admin().describe_quorum().await?;
     let silent = silence::silent_brokers(&client, &client.admin().describe_cluster().await?).await;
+
     // A member need not be a broker: it may not have started yet, or be one of Apache Kafka's separate controllers.
     let state = |member: &QuorumMember| silence::state(silent.contains_key(&member.broker) || member.heard_at < 0);
-    let lag = |member: &QuorumMember| quorum.high_watermark.saturating_sub(member.log_end).max(0);
-    let role = |member: &QuorumMember| match member.is_voter {
-        true if member.broker == quorum.leader => "leader",
-        true => "voter",
-        false => "observer",
-    };
+
     if arguments.json {
         let member = |member: &QuorumMember| {
             json!({
-                "broker": member.broker, "role": role(member), "log_end": member.log_end, "lag": lag(member),
-                "heard_at": member.heard_at, "state": state(member),
+                "broker": member.broker, "role": role(&quorum, member), "log_end": member.log_end,
+                "lag": lag(&quorum, member), "heard_at": member.heard_at, "state": state(member),
             })
         };
         return output::object(&json!({
@@ -33,6 +29,7 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
             "members": quorum.members.iter().map(member).collect::<Vec<_>>(),
         }));
     }
+
     let now = now_ms();
     let row = |member: &QuorumMember| {
         let heard = match member.heard_at {
@@ -40,12 +37,25 @@ pub(super) async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
             at => format!("{} ms ago", now.saturating_sub(at).max(0)),
         };
         let log_end = member.log_end.to_string();
-        let lag = lag(member).to_string();
-        vec![member.broker.to_string(), role(member).to_owned(), log_end, lag, heard, state(member).to_owned()]
+        let lag = lag(&quorum, member).to_string();
+        vec![member.broker.to_string(), role(&quorum, member).to_owned(), log_end, lag, heard, state(member).to_owned()]
     };
+
     output::line(&format!("epoch {}, committed up to {}", quorum.epoch, quorum.high_watermark))?;
     output::table(
         &["BROKER", "ROLE", "LOG-END", "LAG", "HEARD", "STATE"],
         &quorum.members.iter().map(row).collect::<Vec<_>>(),
     )
+}
+
+fn lag(quorum: &Quorum, member: &QuorumMember) -> i64 {
+    quorum.high_watermark.saturating_sub(member.log_end).max(0)
+}
+
+fn role(quorum: &Quorum, member: &QuorumMember) -> &'static str {
+    match member.is_voter {
+        true if member.broker == quorum.leader => "leader",
+        true => "voter",
+        false => "observer",
+    }
 }

@@ -51,6 +51,7 @@ impl Changes {
         let all = set.chain(self.unset.iter().map(|name| (name.trim().to_owned(), None)));
         let (levels, stored): (Vec<_>, Vec<_>) = all.partition(|(name, _)| name == LOG_LEVEL);
         let notes = check(admin, &brokers, &stored).await?;
+
         let change = |(name, value): (String, Option<String>)| match value {
             Some(value) => ConfigChange::Set(name, value),
             None => ConfigChange::Unset(name),
@@ -60,16 +61,21 @@ impl Changes {
             true => brokers.ids.iter().copied().map(ConfigResource::Broker).collect(),
             false => vec![ConfigResource::Cluster],
         };
-        for validate_only in [true, false].into_iter().filter(|validate_only| *validate_only || !dry_run) {
+
+        let passes: &[bool] = if dry_run { &[true] } else { &[true, false] };
+        for &validate_only in passes {
             if !changes.is_empty() {
                 for resource in &resources {
                     admin.alter_configs(resource, &changes, validate_only).await?;
                 }
             }
-            for (broker, (_, level)) in brokers.ids.iter().flat_map(|id| levels.iter().map(move |level| (id, level))) {
-                admin.set_log_level(*broker, level.as_deref(), validate_only).await?;
+            for broker in brokers.ids {
+                for (_, level) in &levels {
+                    admin.set_log_level(*broker, level.as_deref(), validate_only).await?;
+                }
             }
         }
+
         notes.iter().for_each(|note| eprintln!("{note}"));
         let object = json!({
             "brokers": brokers.are_named.then_some(brokers.ids), "result": "changed", "dry_run": dry_run, "notes": notes,

@@ -80,6 +80,7 @@ impl Levels {
             answer.ok().and_then(Result::ok)
         };
         let answers = join_all(cluster.brokers.iter().map(|broker| ask(broker.id))).await;
+
         for (broker, answer) in cluster.brokers.iter().zip(answers) {
             let Some(mut features) = answer else {
                 silent.push(broker.id);
@@ -91,16 +92,14 @@ impl Levels {
             brokers.push((broker.id, feature));
             all_features.push(features);
         }
+
         // A broker that has just started may not know the newest level yet.
         let level = brokers.iter().map(|(_, feature)| feature.level).max().unwrap_or(0);
         let kafka = KAFKA_FEATURES.map(|(name, json_name)| {
-            let known = || {
-                all_features
-                    .iter()
-                    .map(|features| features.get(name).map_or((0, 0), |feature| (feature.level, feature.highest)))
-            };
-            let level = known().map(|(level, _)| level).max().unwrap_or(0);
-            KafkaFeature { name, json_name, level, highest: known().map(|(_, highest)| highest).min().unwrap_or(0) }
+            let features = all_features.iter().map(|features| features.get(name));
+            let level = features.clone().map(|feature| feature.map_or(0, |feature| feature.level)).max();
+            let highest = features.map(|feature| feature.map_or(0, |feature| feature.highest)).min();
+            KafkaFeature { name, json_name, level: level.unwrap_or(0), highest: highest.unwrap_or(0) }
         });
         Ok(Self { level, brokers, silent, kafka })
     }
@@ -140,6 +139,7 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     let level = levels.level;
     let highest = levels.highest();
     let obstacle = levels.obstacle();
+
     // Old releases cannot describe nodes, and the client asks one broker after the other.
     let mut nodes = Vec::new();
     for _ in &levels.brokers {
@@ -149,6 +149,7 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
         }
     }
     let release = |id: i32| nodes.iter().find(|node| node.id == id).and_then(|node| node.release.as_deref());
+
     if arguments.json {
         let broker = |(id, feature): &(i32, Feature)| -> Value {
             json!({ "id": id, "lowest": feature.lowest, "highest": feature.highest, "release": release(*id) })
@@ -162,6 +163,7 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
         }
         return output::object(&object);
     }
+
     let next = if let Some(obstacle) = obstacle {
         obstacle
     } else if highest > level {
@@ -180,21 +182,19 @@ async fn status(arguments: ClusterArguments) -> Result<(), Failure> {
     for feature in &levels.kafka {
         output::line(&format!("{} is at level {}", feature.name, feature.level))?;
     }
-    let alive = levels.brokers.iter().map(|(id, feature)| {
+
+    let mut rows = Vec::new();
+    for (id, feature) in &levels.brokers {
+        let supported = format!("{}-{}", feature.lowest, feature.highest);
         let unknown = if feature.highest < 4 { "older" } else { "-" };
-        (
-            *id,
-            [
-                format!("{}-{}", feature.lowest, feature.highest),
-                release(*id).unwrap_or(unknown).to_owned(),
-                "alive".to_owned(),
-            ],
-        )
-    });
-    let mut rows: Vec<_> =
-        alive.chain(levels.silent.iter().map(|id| (*id, ["-", "-", "silent"].map(str::to_owned)))).collect();
+        let release = release(*id).unwrap_or(unknown).to_owned();
+        rows.push((*id, vec![id.to_string(), supported, release, "alive".to_owned()]));
+    }
+    for id in &levels.silent {
+        rows.push((*id, vec![id.to_string(), "-".to_owned(), "-".to_owned(), "silent".to_owned()]));
+    }
     rows.sort();
-    let rows: Vec<Vec<String>> = rows.into_iter().map(|(id, cells)| [&[id.to_string()], &cells[..]].concat()).collect();
+    let rows: Vec<Vec<String>> = rows.into_iter().map(|(_, row)| row).collect();
     output::table(&["BROKER", "SUPPORTED", "RELEASE", "STATE"], &rows)
 }
 

@@ -168,13 +168,15 @@ impl Backlog {
             return Ok(is_over);
         }
         self.unassigned_since = Instant::now();
+
         let new: Vec<_> = assigned.iter().filter(|partition| !self.ends.contains_key(*partition)).cloned().collect();
         if !new.is_empty() {
-            let wanted: Vec<_> =
+            let queries: Vec<_> =
                 new.iter().map(|partition| (partition.topic.clone(), partition.partition, StartFrom::Latest)).collect();
-            let ends = self.admin.list_offsets(&wanted).await?;
+            let ends = self.admin.list_offsets(&queries).await?;
             self.ends.extend(new.into_iter().zip(ends.into_iter().map(|end| end.offset)));
         }
+
         let is_read = |partition: &TopicPartition| {
             let position = consumer.position(&partition.topic, partition.partition);
             position.zip(self.ends.get(partition)).is_some_and(|(position, end)| position >= *end)

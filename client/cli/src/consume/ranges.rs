@@ -85,34 +85,38 @@ pub(super) async fn select(client: &Client, arguments: &ConsumeArguments) -> Res
     let mut selection = Selection::default();
     for topic in topics(client, arguments).await? {
         let described = admin.describe_topic(&topic).await.map_err(|error| error.needing(Operation::Read))?;
-        let all = || described.partitions.iter().map(|partition| partition.index).collect();
-        let partitions = arguments.partitions.as_ref().map_or_else(all, |chosen| chosen.0.clone());
-        let OffsetRange { begin, end } = arguments.range();
-        let specs = [begin, last_offset(end), Position::Latest];
-        let mut ends = Vec::new().into_iter();
+        let partitions = match &arguments.partitions {
+            Some(chosen) => chosen.0.clone(),
+            None => described.partitions.iter().map(|partition| partition.index).collect(),
+        };
+
+        // Here `Latest` is the last stable offset. An open transaction puts the high watermark above it.
+        let mut high_watermarks = Vec::new().into_iter();
         if arguments.isolation()? == Isolation::ReadCommitted {
-            ends = resolve(&client.admin(), &topic, &partitions, [Position::Latest]).await?.into_iter();
+            high_watermarks = resolve(&client.admin(), &topic, &partitions, [Position::Latest]).await?.into_iter();
         }
-        for (partition, offsets) in partitions.iter().zip(resolve(&admin, &topic, &partitions, specs).await?) {
-            let high_watermark = ends.next().and_then(Result::ok);
-            match offsets {
-                Ok([begin, until, latest]) => {
-                    let until = end.filter(|end| !is_future(*end)).map(|_| until);
-                    let end = until.into_iter().chain(arguments.exit.then_some(latest)).min();
-                    if end == Some(latest) && high_watermark.is_some_and(|[high]| high > latest) {
-                        eprintln!(
-                            "highwater: {topic}-{partition} has an open transaction at offset {latest}; stopping there"
-                        );
-                    } else if begin > latest && end.is_some_and(|end| end <= begin) {
-                        eprintln!("highwater: {topic}-{partition} ends at offset {latest}, before {begin}");
-                    }
-                    selection.ranges.push(PartitionRange { topic: topic.clone(), partition: *partition, begin, end });
-                }
+
+        let OffsetRange { begin, end } = arguments.range();
+        let resolved = resolve(&admin, &topic, &partitions, [begin, last_offset(end), Position::Latest]).await?;
+        for (partition, offsets) in partitions.iter().zip(resolved) {
+            let high_watermark = high_watermarks.next().and_then(Result::ok);
+            let [begin, until, latest] = match offsets {
+                Ok(offsets) => offsets,
                 Err(error) => {
                     eprintln!("highwater: {error}; skipping this partition");
                     selection.skipped += 1;
+                    continue;
                 }
+            };
+
+            let until = end.is_some_and(|end| !is_future(end)).then_some(until);
+            let end = until.into_iter().chain(arguments.exit.then_some(latest)).min();
+            if end == Some(latest) && high_watermark.is_some_and(|[high]| high > latest) {
+                eprintln!("highwater: {topic}-{partition} has an open transaction at offset {latest}; stopping there");
+            } else if begin > latest && end.is_some_and(|end| end <= begin) {
+                eprintln!("highwater: {topic}-{partition} ends at offset {latest}, before {begin}");
             }
+            selection.ranges.push(PartitionRange { topic: topic.clone(), partition: *partition, begin, end });
         }
         selection.partition_counts.insert(topic, described.partitions.len());
     }

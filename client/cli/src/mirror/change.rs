@@ -94,7 +94,12 @@ impl Change {
             ("acls", self.no_acls.then(|| false.to_string())),
             ("quotas", self.no_quotas.then(|| false.to_string())),
         ];
-        settings.extend(given.into_iter().filter(|(_, value)| value.is_some()).map(|(name, it)| (name.to_owned(), it)));
+        for (name, value) in given {
+            if value.is_some() {
+                settings.extend([(name.to_owned(), value)]);
+            }
+        }
+
         super::source::check_lengths(&settings)?;
         Ok(settings)
     }

@@ -219,22 +219,25 @@ fn registry_properties(
     let (of_tls, mut properties): (Vec<_>, Vec<_>) = given.into_iter().partition(|(name, _)| name.starts_with("ssl."));
     let origins: Vec<_> = properties.extract_if(.., |(name, _)| name == "basic.auth.credentials.source").collect();
     properties.retain(|(_, value)| !value.is_empty());
+
     if origins.last().is_some_and(|(_, origin)| origin.eq_ignore_ascii_case("SASL_INHERIT")) {
-        let login: BTreeMap<_, _> = source.and_then(Prober::login).iter().flat_map(|it| it.as_properties()).collect();
+        let login: BTreeMap<_, _> =
+            source.and_then(Prober::login).iter().flat_map(|login| login.as_properties()).collect();
         let login = login.get("sasl.username").zip(login.get("sasl.password"));
         properties.extend(login.map(|(user, password)| (BASIC_LOGIN.to_owned(), format!("{user}:{password}"))));
     }
 
     let mut bare_urls = Vec::new();
     for url in urls.split(',').map(str::trim).filter(|url| !url.is_empty()) {
-        let Some((scheme, (login, rest))) = url.split_once("://").and_then(|(a, b)| Some((a, b.rsplit_once('@')?)))
-        else {
+        if let Some((scheme, after_scheme)) = url.split_once("://")
+            && let Some((login, rest)) = after_scheme.rsplit_once('@')
+        {
+            bare_urls.push(format!("{scheme}://{rest}"));
+            properties.clear();
+            properties.push((BASIC_LOGIN.to_owned(), percent_decode_str(login).decode_utf8_lossy().into_owned()));
+        } else {
             bare_urls.push(url.to_owned());
-            continue;
-        };
-        bare_urls.push(format!("{scheme}://{rest}"));
-        properties.clear();
-        properties.push((BASIC_LOGIN.to_owned(), percent_decode_str(login).decode_utf8_lossy().into_owned()));
+        }
     }
 
     // As for the other commands, a registry without CAs of its own has those of the brokers.
@@ -242,8 +245,11 @@ fn registry_properties(
         _ if !is_https => None,
         Some(source) if of_tls.is_empty() => Some(source.tls().for_other_hosts()),
         _ => {
-            let builder = of_tls.iter().try_fold(Client::builder("localhost"), |it, (key, value)| it.set(key, value));
-            Some(builder?.prober()?.tls())
+            let mut builder = Client::builder("localhost");
+            for (key, value) in &of_tls {
+                builder = builder.set(key, value)?;
+            }
+            Some(builder.prober()?.tls())
         }
     };
     if let Some(tls) = tls {

@@ -40,11 +40,13 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
         Some(topic) => vec![admin.describe_topic(topic).await?],
         None => admin.list_topics().await?,
     };
-    let of_topic = |topic: &'_ Topic| -> Vec<(String, Partition)> {
-        let wanted = topic.partitions.iter().filter(|partition| arguments.matches(partition));
-        wanted.map(|partition| (topic.name.clone(), partition.clone())).collect()
-    };
-    let partitions: Vec<(String, Partition)> = topics.iter().flat_map(of_topic).collect();
+
+    let mut partitions: Vec<(String, Partition)> = Vec::new();
+    for Topic { name, partitions: all, .. } in topics {
+        let matching = all.into_iter().filter(|partition| arguments.matches(partition));
+        partitions.extend(matching.map(|partition| (name.clone(), partition)));
+    }
+
     if arguments.json {
         return partitions.iter().try_for_each(|(topic, partition)| {
             output::object(&json!({
@@ -54,6 +56,7 @@ pub(super) async fn run(arguments: ListArguments) -> Result<(), Failure> {
             }))
         });
     }
+
     let row = |(topic, partition): &(String, Partition)| {
         vec![
             topic.clone(),

@@ -131,6 +131,7 @@ async fn carry_out(admin: &Admin, plans: &[RecoveryPlan]) -> Result<(), Failure>
             first.remains.conflicting().into_iter().map(replace).collect()
         }
     };
+
     for change in changes {
         match admin.alter_nodes(change, false).await {
             Ok(_) => {}
@@ -168,6 +169,7 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
         Some(topic) => vec![admin.describe_topic(topic).await?],
         None => admin.list_topics().await?,
     };
+
     let unusable = match admin.describe_nodes().await {
         Ok(nodes) => nodes.unusable_replicas,
         Err(error) if is_unknown_request(&error) => Vec::new(),
@@ -176,28 +178,31 @@ async fn partitions_in_need(admin: &Admin, arguments: &RecoverArguments) -> Resu
     let faults: Faults =
         unusable.into_iter().map(|replica| ((replica.partition, replica.node), replica.fault)).collect();
 
-    let mut found = Vec::new();
+    let mut in_need = Vec::new();
     let mut silent = BTreeMap::new();
     for topic in topics {
-        if let Some(wanted) = arguments.partition
-            && topic.partitions.iter().all(|partition| partition.index != wanted)
+        if let Some(index) = arguments.partition
+            && topic.partitions.iter().all(|partition| partition.index != index)
         {
-            return Err(Failure::NotFound(format!("{} has no partition {wanted}", topic.name)));
+            return Err(Failure::NotFound(format!("{} has no partition {index}", topic.name)));
         }
+
         let backups = backup_ends(admin, &topic, arguments).await?;
-        for partition in
-            topic.partitions.iter().filter(|partition| arguments.partition.is_none_or(|index| index == partition.index))
-        {
+        for partition in &topic.partitions {
+            if arguments.partition.is_some_and(|index| index != partition.index) {
+                continue;
+            }
+
             let id = TopicPartition::new(topic.name.clone(), partition.index);
             let differs = |broker: &i32| faults.get(&(id.clone(), *broker)) == Some(&ReplicaFault::Conflict);
             if partition.leader < 0 || partition.replicas.iter().any(differs) {
                 let replicas = replicas(admin, &id, partition, &faults, &mut silent).await;
                 let backup = backups.get(&partition.index).copied();
-                found.push(Remains { partition: id, has_leader: partition.leader >= 0, backup, replicas });
+                in_need.push(Remains { partition: id, has_leader: partition.leader >= 0, backup, replicas });
             }
         }
     }
-    Ok(found)
+    Ok(in_need)
 }
 
 /// Returns how far the bucket has each partition, if any of them lacks a leader. Without an answer, the operator has to choose.
